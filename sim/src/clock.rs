@@ -34,7 +34,7 @@ impl Clock {
         // This is a hot path and few clocks drift, so skip the division when possible.
         let elapsed = if rate == PPM { elapsed } else { elapsed * rate / PPM };
         let local = i128::from(self.anchor_local) + elapsed;
-        Instant(u64::try_from(local).expect("a clock that ran for 584 years"))
+        Instant(u64::try_from(local).expect("the clock overflowed u64 nanoseconds (584 years)"))
     }
 
     /// The wall clock at a true time, in milliseconds since the epoch.
@@ -59,7 +59,7 @@ impl Clock {
     /// Sets the drift from `true_nanos` on, in parts per million (negative is slower). Must be at least
     /// -900,000, because a stopped clock would hang its process.
     pub fn set_drift(&mut self, true_nanos: u64, drift_ppm: i32) {
-        assert!(drift_ppm >= -900_000, "a clock must go on: {drift_ppm}");
+        assert!(drift_ppm >= -900_000, "drift must be at least -900000 ppm: {drift_ppm}");
         self.anchor_local = self.now(true_nanos).0;
         self.anchor_true = true_nanos;
         self.drift_ppm = drift_ppm;

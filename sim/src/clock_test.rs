@@ -16,7 +16,7 @@ fn drift_makes_a_clock_fast_or_slow() {
 }
 
 #[test]
-fn a_jump_moves_the_wall_only() {
+fn jump_moves_only_the_wall_clock() {
     let mut clock = Clock::new(Instant(5), 1000);
     clock.jump_wall(-400);
     assert_eq!((clock.wall_ms(0), clock.now(0)), (600, Instant(5)));
@@ -24,7 +24,7 @@ fn a_jump_moves_the_wall_only() {
 
 proptest! {
     #[test]
-    fn the_way_back_is_the_first_moment_that_shows_it(
+    fn true_nanos_returns_first_time_at_or_after_local_instant(
         drift in -900_000..2_000_000i32,
         start in 0..1u64 << 40,
         ahead in 0..1u64 << 50,

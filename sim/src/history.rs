@@ -381,7 +381,7 @@ pub struct ValueError;
 
 impl fmt::Display for ValueError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("not a value: client/counter expected")
+        f.write_str("invalid value: expected client/counter")
     }
 }
 

@@ -48,7 +48,7 @@ impl Stream {
 
     /// A number in `0..below`, without bias (Lemire). Panics when `below` is zero.
     pub fn below(&mut self, below: u64) -> u64 {
-        assert!(below > 0, "a choice among nothing");
+        assert!(below > 0, "the upper bound must be positive");
         let mut wide = u128::from(self.next_u64()) * u128::from(below);
         if (wide as u64) < below {
             let threshold = below.wrapping_neg() % below;
@@ -61,7 +61,7 @@ impl Stream {
 
     /// A number in `min..=max`. Panics when `min > max`.
     pub fn between(&mut self, min: u64, max: u64) -> u64 {
-        assert!(min <= max, "an empty range: {min}..={max}");
+        assert!(min <= max, "empty range: {min}..={max}");
         match (max - min).checked_add(1) {
             Some(width) => min + self.below(width),
             None => self.next_u64(),

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn xoshiro_gives_its_authors_numbers() {
+fn xoshiro_matches_reference_output() {
     // First outputs of xoshiro256++ from the state 1, 2, 3, 4, as in the authors' C and rand_xoshiro's test.
     let mut stream = Stream { state: [1, 2, 3, 4] };
     let expected = [41943041, 58720359, 3588806011781223, 3591011842654386, 9228616714210784205];
@@ -11,7 +11,7 @@ fn xoshiro_gives_its_authors_numbers() {
 }
 
 #[test]
-fn split_mix_gives_its_authors_numbers() {
+fn split_mix_matches_reference_output() {
     let mut state = 1234567;
     assert_eq!(
         [0; 3].map(|_| split_mix(&mut state)),
@@ -20,7 +20,7 @@ fn split_mix_gives_its_authors_numbers() {
 }
 
 #[test]
-fn names_and_seeds_separate_streams() {
+fn different_names_or_seeds_give_different_streams() {
     let first = |seed, name| Stream::new(seed, name).next_u64();
     assert_eq!(first(7, "disk/b1"), first(7, "disk/b1"));
     assert_ne!(first(7, "disk/b1"), first(7, "disk/b2"));
@@ -28,7 +28,7 @@ fn names_and_seeds_separate_streams() {
 }
 
 #[test]
-fn draws_stay_within_their_bounds_and_reach_them() {
+fn samples_stay_within_bounds_and_reach_them() {
     let mut stream = Stream::new(1, "bounds");
     let mut seen = [false; 3];
     for _ in 0..1000 {

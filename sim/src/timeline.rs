@@ -49,12 +49,12 @@ impl Timeline {
                 None => return,
             },
             RecordKind::Process(life) => match life {
-                ProcessEvent::Booted => format!("the process starts, incarnation {}", record.incarnation),
-                ProcessEvent::Exited => "the process ends".to_string(),
-                ProcessEvent::Killed => "the process is killed".to_string(),
-                ProcessEvent::PowerLost => "the power is gone".to_string(),
-                ProcessEvent::Paused => "the process is stopped in its tracks".to_string(),
-                ProcessEvent::Resumed => "the process goes on".to_string(),
+                ProcessEvent::Booted => format!("process started, incarnation {}", record.incarnation),
+                ProcessEvent::Exited => "process exited".to_string(),
+                ProcessEvent::Killed => "process killed".to_string(),
+                ProcessEvent::PowerLost => "power lost".to_string(),
+                ProcessEvent::Paused => "process paused".to_string(),
+                ProcessEvent::Resumed => "process resumed".to_string(),
             },
             RecordKind::Wire(wire) => format!("{wire:?}"),
             RecordKind::Note(note) => note.clone(),
@@ -72,7 +72,7 @@ impl Timeline {
         let text = match &entry.step {
             Step::Invoke { call } => format!("#{} {}", entry.op, describe_call(call)),
             Step::Ok { reply } => format!("#{} {}", entry.op, describe_reply(reply)),
-            Step::Fail { error } => format!("#{} refused: {error}", entry.op),
+            Step::Fail { error } => format!("#{} failed: {error}", entry.op),
             Step::Info { error } => format!("#{} unknown: {error}", entry.op),
             // Already written as a trace record.
             Step::Note { .. } => return,
@@ -90,70 +90,81 @@ impl Timeline {
     fn describe_event(&self, event: &Event) -> Option<String> {
         Some(match event {
             Event::Started { .. } => "serves".to_string(),
-            Event::Stopped { .. } => "has stopped in order".to_string(),
+            Event::Stopped { .. } => "shut down cleanly".to_string(),
             Event::Recovered { partition, start, end, truncated_bytes, clean } => {
                 let how =
-                    if *clean { "clean".to_string() } else { format!("{truncated_bytes} bytes cut off") };
+                    if *clean { "clean".to_string() } else { format!("{truncated_bytes} bytes truncated") };
                 format!("recovered {} [{start}, {end}), {how}", self.partition_name(*partition))
             }
             Event::BecameLeader { partition, epoch } => {
-                format!("leads {} in epoch {epoch}", self.partition_name(*partition))
+                format!("became leader of {} in epoch {epoch}", self.partition_name(*partition))
             }
             Event::BecameFollower { partition, epoch, leader } => {
-                format!("follows b{leader} of {} in epoch {epoch}", self.partition_name(*partition))
+                format!(
+                    "became follower of b{leader} for {} in epoch {epoch}",
+                    self.partition_name(*partition)
+                )
             }
             Event::InSync { partition, epoch, partition_epoch, members } => {
                 let (place, members) = (self.partition_name(*partition), brokers(members));
-                format!("{place} in epoch {epoch}, as of {partition_epoch}: in sync are {members}")
+                format!(
+                    "ISR of {place} is {members} (leader epoch {epoch}, partition epoch {partition_epoch})"
+                )
             }
             Event::IsrWritten { partition, epoch, partition_epoch, members } => {
                 let (place, members) = (self.partition_name(*partition), brokers(members));
-                format!("writes {place} in epoch {epoch}, {partition_epoch}: in sync are {members}")
+                format!(
+                    "wrote ISR {members} for {place} (leader epoch {epoch}, partition epoch \
+                 {partition_epoch})"
+                )
             }
             Event::Voted { partition, epoch, candidate } => {
-                format!("votes for b{candidate} in epoch {epoch} of {}", self.partition_name(*partition))
+                format!("voted for b{candidate} in epoch {epoch} of {}", self.partition_name(*partition))
             }
             Event::Resigned { partition, epoch } => {
-                format!("gives up {} of epoch {epoch}", self.partition_name(*partition))
+                format!("resigned as leader of {} in epoch {epoch}", self.partition_name(*partition))
             }
             Event::Left { partition } => {
-                format!("has no replica of {} any more", self.partition_name(*partition))
+                format!("removed its replica of {}", self.partition_name(*partition))
             }
             Event::Truncated { partition, end } => {
-                format!("cut {} at {end}", self.partition_name(*partition))
+                format!("truncated {} to {end}", self.partition_name(*partition))
             }
             Event::SnapshotTaken { partition, end, epoch } => {
                 format!("took snapshot {end}-{epoch} of {}", self.partition_name(*partition))
             }
             Event::SnapshotInstalled { partition, end, epoch } => {
-                format!("replaced {} by snapshot {end}-{epoch}", self.partition_name(*partition))
+                format!("replaced the log of {} with snapshot {end}-{epoch}", self.partition_name(*partition))
             }
             Event::Trimmed { partition, start } => {
-                format!("{} begins at {start}", self.partition_name(*partition))
+                format!("log start offset of {} is {start}", self.partition_name(*partition))
             }
             Event::Cleaned { partition, to } => {
-                format!("{} is compacted up to {to}", self.partition_name(*partition))
+                format!("compacted {} up to {to}", self.partition_name(*partition))
             }
             Event::Appended { partition, base, end, .. } => {
                 format!("appended {} [{base}, {end})", self.partition_name(*partition))
             }
             Event::Synced { partition, end } => {
-                format!("synced {} up to {end}", self.partition_name(*partition))
+                format!("fsynced {} up to {end}", self.partition_name(*partition))
             }
             Event::HighWatermark { partition, to } => {
                 format!("high watermark of {} is {to}", self.partition_name(*partition))
             }
             Event::Rolled { partition, base } => {
-                format!("new segment of {} at {base}", self.partition_name(*partition))
+                format!("rolled a new segment of {} at {base}", self.partition_name(*partition))
             }
             Event::Acknowledged { partition, base, end, acks } => {
-                format!("acknowledges {} [{base}, {end}), acks {acks:?}", self.partition_name(*partition))
+                format!("acknowledged {} [{base}, {end}), acks {acks:?}", self.partition_name(*partition))
             }
             Event::Served { partition, from, to, high_watermark } => {
-                format!("serves {} [{from}, {to}) of {high_watermark}", self.partition_name(*partition))
+                format!(
+                    "served {} [{from}, {to}), high watermark {high_watermark}",
+                    self.partition_name(*partition)
+                )
             }
-            Event::BrokerFenced { broker, sign, .. } => format!("fences b{broker}: {sign:?}"),
-            Event::Fenced(why) => format!("gives up its log directory: {why:?}"),
+            Event::BrokerFenced { broker, sign, .. } => format!("fenced b{broker}: {sign:?}"),
+            Event::Fenced(why) => format!("log directory failed: {why:?}"),
             Event::Answered(_) | Event::Connected | Event::Disconnected => return None,
         })
     }
@@ -175,7 +186,10 @@ fn describe_call(call: &Call) -> String {
     match call {
         Call::Produce { topic, partition, acks, values } => {
             let first = values.first().map_or("nothing".to_string(), |v| v.to_string());
-            format!("produce {topic}-{partition} {} from {first}, acks {acks}", values.len())
+            format!(
+                "produce {} records to {topic}-{partition} starting with {first}, acks {acks}",
+                values.len()
+            )
         }
         Call::Fetch { topic, partition, from } => format!("fetch {topic}-{partition} from {from}"),
         Call::Assign { topic, partition, from, .. } => format!("assigned {topic}-{partition} from {from}"),
@@ -187,15 +201,17 @@ fn describe_call(call: &Call) -> String {
             let replicated = if *replicas == 1 {
                 String::new()
             } else {
-                format!(" times {replicas}, {min_insync} in sync")
+                format!(", {replicas} replicas, min ISR {min_insync}")
             };
             format!("create {topic}, {partitions} partitions{replicated}, {promise}")
         }
         Call::GrowTopic { topic, partitions } => format!("grow {topic} to {partitions} partitions"),
         Call::MovePartition { topic, partition, brokers: Some(to) } => {
-            format!("move {topic}-{partition} to {to:?}")
+            format!("reassign {topic}-{partition} to {to:?}")
         }
-        Call::MovePartition { topic, partition, brokers: None } => format!("leave {topic}-{partition} there"),
+        Call::MovePartition { topic, partition, brokers: None } => {
+            format!("cancel reassignment of {topic}-{partition}")
+        }
         Call::DeleteTopic { topic } => format!("delete {topic}"),
         Call::DeleteRecords { topic, partition, to } => {
             format!("delete records of {topic}-{partition} up to {to}")
@@ -206,7 +222,7 @@ fn describe_call(call: &Call) -> String {
         Call::Metadata => "list topics".to_string(),
         Call::JoinGroup { group, generation, partitions } => {
             let names: Vec<_> = partitions.iter().map(|(topic, index)| format!("{topic}-{index}")).collect();
-            format!("reads {} in generation {generation} of {group}", names.join(" "))
+            format!("assigned {} in generation {generation} of {group}", names.join(" "))
         }
         Call::LeaveGroup { group, generation } => format!("leave {group} in generation {generation}"),
         Call::CommitOffsets { group, generation, offsets } => {
@@ -228,10 +244,12 @@ fn describe_reply(reply: &Reply) -> String {
         Reply::Produced { base: ..0 } => "somewhere".to_string(),
         Reply::Produced { base } => format!("at {base}"),
         Reply::Fetched { high_watermark, records, .. } => match (records.first(), records.last()) {
-            (Some((first, _)), Some((last, _))) => format!("got {first}..={last} of {high_watermark}"),
-            _ => format!("got nothing of {high_watermark}"),
+            (Some((first, _)), Some((last, _))) => {
+                format!("got {first}..={last}, high watermark {high_watermark}")
+            }
+            _ => format!("got no records, high watermark {high_watermark}"),
         },
-        Reply::Corrupt { why, .. } => format!("got rubbish: {why}"),
+        Reply::Corrupt { why, .. } => format!("got corrupt records: {why}"),
         Reply::Offset { offset } => format!("offset {offset}"),
         Reply::Topics { topics } => format!("{} topics", topics.len()),
         Reply::Configs { configs } => {

@@ -13,7 +13,7 @@ fn the_hash_is_fnv_1a() {
 }
 
 #[test]
-fn every_bit_counts_and_so_does_its_place() {
+fn hash_depends_on_every_bit_and_its_position() {
     let hash = |bytes: &[u8]| {
         let mut hasher = TraceHasher::default();
         hasher.write(bytes);
@@ -30,7 +30,7 @@ fn every_bit_counts_and_so_does_its_place() {
 }
 
 #[test]
-fn every_field_of_a_record_counts() {
+fn hash_depends_on_every_record_field() {
     let record = Record {
         at_nanos: 1,
         node: NodeId(1),

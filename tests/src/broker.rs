@@ -30,7 +30,7 @@ impl Broker {
         let settings = settings.iter().map(|setting| setting.to_string()).collect();
         if let Some(peer) = peer() {
             let port = peer.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
-            let port = port.expect("TIDEMARK_PEER is 127.0.0.1:PORT");
+            let port = port.expect("TIDEMARK_PEER must be 127.0.0.1:PORT");
             return Broker { child: None, port, settings, directory };
         }
         let mut broker = Broker { child: None, port: free_port(), settings, directory };
@@ -48,7 +48,7 @@ impl Broker {
     /// Like [`Broker::start`], for tests that control the process. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_own(settings: &[&str]) -> Option<Broker> {
         if peer().is_some() {
-            eprintln!("skipped: the peer's process is not ours to handle");
+            eprintln!("skipped: this test controls the broker process, and TIDEMARK_PEER is set");
             return None;
         }
         Some(Broker::start(settings))
@@ -58,7 +58,7 @@ impl Broker {
     /// replaced by the node ID. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_cluster(nodes: usize, settings: &[&str]) -> Option<Vec<Broker>> {
         if peer().is_some() {
-            eprintln!("skipped: the peer's process is not ours to handle");
+            eprintln!("skipped: this test controls the broker process, and TIDEMARK_PEER is set");
             return None;
         }
         let ports: Vec<(u16, u16)> = (0..nodes).map(|_| (free_port(), free_port())).collect();
@@ -92,16 +92,21 @@ impl Broker {
     }
 
     fn spawn(&mut self) {
-        assert!(self.child.is_none(), "it runs already");
+        assert!(self.child.is_none(), "the broker is already running");
         self.child = Some(self.command(&[]).spawn().expect("starting the binary under test"));
     }
 
     fn wait_until_serving(&mut self) {
         let deadline = Instant::now() + DEADLINE;
         while !serves(self.port) {
-            let ended = self.child.as_mut().and_then(|child| child.try_wait().expect("the child is ours"));
-            assert!(ended.is_none(), "the broker ended with {ended:?}:\n{}", self.output());
-            assert!(Instant::now() < deadline, "it doesn't serve after {DEADLINE:?}:\n{}", self.output());
+            let ended =
+                self.child.as_mut().and_then(|child| child.try_wait().expect("polling the child process"));
+            assert!(ended.is_none(), "the broker exited with {ended:?}:\n{}", self.output());
+            assert!(
+                Instant::now() < deadline,
+                "the broker is not serving after {DEADLINE:?}:\n{}",
+                self.output()
+            );
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -109,17 +114,17 @@ impl Broker {
     /// Runs a second process with the same settings, overridden by `settings`, and waits for it to exit.
     pub fn run_second_process(&self, settings: &[&str]) -> (ExitStatus, String) {
         let mut child = self.command(settings).spawn().expect("starting the binary under test");
-        let status = wait(&mut child, "a process that can't start");
+        let status = wait(&mut child, "a broker that should fail to start");
         (status, self.output())
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self) {
-        let mut child = self.child.take().expect("it runs");
-        let ended = child.try_wait().expect("the child is ours");
-        assert!(ended.is_none(), "it had ended by itself with {ended:?}:\n{}", self.output());
-        child.kill().expect("the child is ours");
-        child.wait().expect("the child is ours");
+        let mut child = self.child.take().expect("the broker is running");
+        let ended = child.try_wait().expect("polling the child process");
+        assert!(ended.is_none(), "the broker had already exited with {ended:?}:\n{}", self.output());
+        child.kill().expect("killing the child process");
+        child.wait().expect("waiting for the child process");
     }
 
     /// Sends SIGSTOP. The process is suspended, but its connections stay open.
@@ -133,18 +138,18 @@ impl Broker {
     }
 
     fn signal(&self, signal: &str) {
-        let child = self.child.as_ref().expect("it runs");
+        let child = self.child.as_ref().expect("the broker is running");
         let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
-        assert!(sent.is_ok_and(|status| status.success()), "{signal} to the child");
+        assert!(sent.is_ok_and(|status| status.success()), "cannot send {signal} to the broker");
     }
 
     /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self) {
-        let mut child = self.child.take().expect("it runs");
+        let mut child = self.child.take().expect("the broker is running");
         let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
-        assert!(sent.is_ok_and(|status| status.success()), "SIGTERM to the child");
-        let status = wait(&mut child, "a broker told to stop");
-        assert!(status.success(), "SIGTERM ended it with {status}:\n{}", self.output());
+        assert!(sent.is_ok_and(|status| status.success()), "cannot send SIGTERM to the broker");
+        let status = wait(&mut child, "a broker that received SIGTERM");
+        assert!(status.success(), "the broker exited with {status} after SIGTERM:\n{}", self.output());
     }
 
     /// Whether the broker is a running child process, which the test may stop.
@@ -179,14 +184,15 @@ impl Broker {
 
     fn command(&self, settings: &[&str]) -> Command {
         let printed = self.directory.path().join("printed");
-        let printed = File::options().create(true).append(true).open(printed).expect("a file for its output");
+        let printed =
+            File::options().create(true).append(true).open(printed).expect("opening the output file");
         let mut command = Command::new(binary());
         command.args(["--set", &format!("listeners=PLAINTEXT://127.0.0.1:{}", self.port)]);
         command.args(["--set", &format!("log.dirs={}", self.data().display())]);
         for setting in self.settings.iter().map(String::as_str).chain(settings.iter().copied()) {
             command.args(["--set", &setting.replace("{port}", &self.port.to_string())]);
         }
-        let errors = printed.try_clone().expect("a second handle");
+        let errors = printed.try_clone().expect("cloning the output file handle");
         command.stdin(Stdio::null()).stdout(printed).stderr(errors).current_dir(self.directory.path());
         command
     }
@@ -201,7 +207,7 @@ impl Drop for Broker {
         if std::thread::panicking() && peer().is_none() {
             let printed = self.output();
             let from = printed.char_indices().nth_back(4000).map_or(0, |(at, _)| at);
-            eprintln!("── the broker printed ──\n{}", &printed[from..]);
+            eprintln!("── broker output ──\n{}", &printed[from..]);
         }
     }
 }
@@ -209,8 +215,9 @@ impl Drop for Broker {
 /// Creates a directory for a broker, which is removed on drop. It is on the build's file system because the
 /// system's temporary directory may be in memory, where fsync does nothing.
 pub fn directory() -> TempDir {
-    let test = std::env::current_exe().expect("the test's own path");
-    tempfile::tempdir_in(test.parent().expect("cargo's folder of tests")).expect("a directory for the broker")
+    let test = std::env::current_exe().expect("the path of the test binary");
+    tempfile::tempdir_in(test.parent().expect("the directory of the test binary"))
+        .expect("a directory for the broker")
 }
 
 /// The binary under test: `TIDEMARK_BIN` if set, otherwise the debug build, which is built first.
@@ -239,14 +246,14 @@ fn peer() -> Option<String> {
 /// Returns a port that is free now. If another process binds it first, the broker reports that and exits.
 pub(crate) fn free_port() -> u16 {
     let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
-    listener.local_addr().expect("it is bound").port()
+    listener.local_addr().expect("the listener is bound").port()
 }
 
 /// Waits until a broker responds on this port.
 pub(crate) fn wait_until_served(port: u16) {
     let deadline = Instant::now() + DEADLINE;
     while !serves(port) {
-        assert!(Instant::now() < deadline, "nobody serves on port {port} after {DEADLINE:?}");
+        assert!(Instant::now() < deadline, "no broker is serving on port {port} after {DEADLINE:?}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
@@ -271,12 +278,12 @@ fn serves(port: u16) -> bool {
 pub(crate) fn wait(child: &mut Child, what: &str) -> ExitStatus {
     let deadline = Instant::now() + DEADLINE;
     loop {
-        if let Some(status) = child.try_wait().expect("the child is ours") {
+        if let Some(status) = child.try_wait().expect("polling the child process") {
             return status;
         }
         if Instant::now() > deadline {
             let _ = child.kill();
-            panic!("{what} didn't end within {DEADLINE:?}");
+            panic!("{what} did not exit within {DEADLINE:?}");
         }
         std::thread::sleep(Duration::from_millis(5));
     }

@@ -45,13 +45,13 @@ impl ThreeNodeCluster {
 
     /// Sends SIGKILL to one node.
     pub fn kill(&mut self, id: usize) {
-        assert!(self.down.insert(id), "it is down");
+        assert!(self.down.insert(id), "the node is already down");
         self.nodes[id - 1].kill();
     }
 
     /// Sends SIGTERM to one node.
     pub fn stop(&mut self, id: usize) {
-        assert!(self.down.insert(id), "it is down");
+        assert!(self.down.insert(id), "the node is already down");
         self.nodes[id - 1].stop();
     }
 
@@ -62,7 +62,7 @@ impl ThreeNodeCluster {
 
     /// Restarts the nodes that are down, one at a time.
     pub fn restart_down_nodes(&mut self) {
-        assert!(!self.down.is_empty(), "all are up");
+        assert!(!self.down.is_empty(), "all nodes are already up");
         while let Some(id) = self.down.first().copied() {
             self.restart_node(id);
         }
@@ -70,22 +70,22 @@ impl ThreeNodeCluster {
 
     /// Restarts one node that is down.
     pub fn restart_node(&mut self, id: usize) {
-        assert!(self.down.remove(&id), "it is up");
+        assert!(self.down.remove(&id), "the node is already up");
         self.nodes[id - 1].restart();
     }
 
     /// Runs a Kafka tool against the nodes that are up.
     pub fn tool(&self, class: &str, arguments: &[&str]) -> Output {
         let addresses: Vec<String> = self.up().map(|id| self.node(id).address()).collect();
-        let mut java = kafka_tools().expect("looked for before");
+        let mut java = kafka_tools().expect("checked at startup");
         java.arg(class).args(["--bootstrap-server", &addresses.join(",")]).args(arguments);
         run(&mut java, b"")
     }
 
     /// Like [`ThreeNodeCluster::tool`], for kafka-cluster, which takes its subcommand as the first argument.
     pub fn cluster_tool(&self, command: &str, arguments: &[&str]) -> Output {
-        let address = self.node(self.up().next().expect("one is up")).address();
-        let mut java = kafka_tools().expect("looked for before");
+        let address = self.node(self.up().next().expect("at least one node is up")).address();
+        let mut java = kafka_tools().expect("checked at startup");
         java.args([CLUSTER, command, "--bootstrap-server", &address]).args(arguments);
         run(&mut java, b"")
     }
@@ -140,7 +140,7 @@ impl ThreeNodeCluster {
 pub fn wait_until(what: &str, mut done: impl FnMut() -> bool) {
     let deadline = Instant::now() + DEADLINE;
     while !done() {
-        assert!(Instant::now() < deadline, "{what}: not after {DEADLINE:?}");
+        assert!(Instant::now() < deadline, "{what}: timed out after {DEADLINE:?}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

@@ -37,7 +37,7 @@ impl Peer {
             data.display(),
             settings.join("\n")
         );
-        std::fs::write(&file, properties).expect("a file beside its data");
+        std::fs::write(&file, properties).expect("writing server.properties");
         let mut format = kafka_tools()?;
         format.args(["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c"]).arg(&file);
         for feature in features {
@@ -46,7 +46,7 @@ impl Peer {
         run(&mut format, b"").expect("formatting Apache Kafka's directory");
         let mut kafka = kafka_tools()?;
         kafka.arg("kafka.Kafka").arg(&file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let child = kafka.spawn().expect("java was there");
+        let child = kafka.spawn().expect("starting java");
         wait_until_served(port);
         Some(Peer { child, port, quorum, directory })
     }
@@ -60,11 +60,11 @@ impl Peer {
     pub fn replace_with_tidemark(mut self, clean_shutdown: bool) -> Broker {
         if clean_shutdown {
             let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
-            assert!(sent.is_ok_and(|status| status.success()), "SIGTERM to Apache Kafka");
-            wait(&mut self.child, "Apache Kafka, told to stop");
+            assert!(sent.is_ok_and(|status| status.success()), "cannot send SIGTERM to Apache Kafka");
+            wait(&mut self.child, "Apache Kafka after SIGTERM");
         } else {
-            self.child.kill().expect("the child is ours");
-            self.child.wait().expect("the child is ours");
+            self.child.kill().expect("killing the child process");
+            self.child.wait().expect("waiting for the child process");
         }
         let settings = [
             "node.id=1".to_owned(),

@@ -58,7 +58,7 @@ impl Peers {
             std::fs::create_dir(&home).expect("a directory for each node");
             let file = home.join("server.properties");
             let text = properties(&peers.ports, index, &home, settings);
-            std::fs::write(&file, text).expect("a file beside its data");
+            std::fs::write(&file, text).expect("writing server.properties");
             let mut format = kafka_tools()?;
             format.args(["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk"]);
             format.args(["--add-scram", SCRAM_USER, "-c"]).arg(&file);
@@ -66,7 +66,7 @@ impl Peers {
             let mut kafka = kafka_tools()?;
             kafka.args(["-Xmx1g", "kafka.Kafka"]).arg(&file);
             kafka.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-            peers.nodes.push(kafka.spawn().expect("java was there"));
+            peers.nodes.push(kafka.spawn().expect("starting java"));
         }
         peers.ports.iter().for_each(|ports| wait_until_served(ports.open));
         Some(peers)

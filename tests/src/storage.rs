@@ -46,15 +46,15 @@ pub fn batches(directory: &Path) -> BTreeMap<u64, Vec<u8>> {
         while !rest.is_empty() {
             // The base offset and the batch length.
             let (head, _) =
-                rest.split_at_checked(12).unwrap_or_else(|| panic!("half a batch in {segment:?}"));
+                rest.split_at_checked(12).unwrap_or_else(|| panic!("partial batch in {segment:?}"));
             let offset = u64::from_be_bytes(head[..8].try_into().expect("eight bytes"));
             let length = u32::from_be_bytes(head[8..].try_into().expect("four bytes")) as usize;
             let batch = rest.split_at_checked(12 + length);
-            let (batch, remaining) = batch.unwrap_or_else(|| panic!("half a batch in {segment:?}"));
+            let (batch, remaining) = batch.unwrap_or_else(|| panic!("partial batch in {segment:?}"));
             assert_eq!(
                 batches.insert(offset, batch.to_vec()),
                 None,
-                "offset {offset} is twice in {directory:?}"
+                "offset {offset} occurs twice in {directory:?}"
             );
             rest = remaining;
         }

@@ -35,7 +35,7 @@ impl Output {
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
-        .expect("tests lives one folder below the root")
+        .expect("tests is directly below the workspace root")
         .to_path_buf()
 }
 
@@ -53,8 +53,8 @@ pub fn run(command: &mut Command, input: &[u8]) -> Output {
     // Write from another thread, so a program that prints while it reads cannot deadlock with this one. A
     // write error is ignored: the exit code shows whether the program failed.
     let feeder = std::thread::spawn(move || drop(stdin.write_all(&input)));
-    let output = child.wait_with_output().expect("the child is ours");
-    feeder.join().expect("feeding does not panic");
+    let output = child.wait_with_output().expect("waiting for the child process");
+    feeder.join().expect("the stdin thread does not panic");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     Output { success: output.status.success(), stdout: output.stdout, stderr }
 }
@@ -114,7 +114,7 @@ fn fetch_kafka_tools() -> bool {
 /// Fetches a Maven project's runtime dependencies into `cache_dir/libs` if necessary. Returns false if Maven
 /// is missing.
 pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
-    let pom = std::fs::read(project.join("pom.xml")).expect("a project file");
+    let pom = std::fs::read(project.join("pom.xml")).expect("reading pom.xml");
     // The copy of pom.xml is written last, so it marks a complete download of those versions.
     if std::fs::read(cache_dir.join("pom.xml")).ok().as_ref() != Some(&pom) {
         if !runs_successfully("mvn", &["--version"]) {
@@ -124,7 +124,7 @@ pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
         maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
         maven.arg(format!("-DoutputDirectory={}", cache_dir.join("libs").display())).current_dir(project);
         run(&mut maven, b"").expect("mvn dependency:copy-dependencies");
-        std::fs::write(cache_dir.join("pom.xml"), pom).expect("a folder below target");
+        std::fs::write(cache_dir.join("pom.xml"), pom).expect("copying pom.xml to the cache directory");
     }
     true
 }
@@ -164,7 +164,7 @@ fn runs_successfully(program: &str, arguments: &[&str]) -> bool {
 
 fn missing<T>(what: &str) -> Option<T> {
     let ci = std::env::var("CI").is_ok_and(|value| value == "true");
-    assert!(!ci, "{what} is missing, and CI leaves nothing out");
+    assert!(!ci, "{what} is missing, and tests may not be skipped in CI");
     eprintln!("skipped: {what} is missing");
     None
 }

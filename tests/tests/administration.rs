@@ -45,7 +45,7 @@ impl Fixture {
     }
 
     fn tool(&self, class: &str, arguments: &[&str]) -> Output {
-        let mut java = kafka_tools().expect("looked for before");
+        let mut java = kafka_tools().expect("checked earlier");
         java.arg(class).args(arguments).args(["--bootstrap-server", &self.broker.address()]);
         run(&mut java, b"")
     }
@@ -83,7 +83,7 @@ fn kafka_topics_creates_lists_and_describes() {
 
 /// A topic config, a cluster-wide broker default and a per-broker config each take effect without a restart.
 #[test]
-fn kafka_configs_changes_what_a_running_broker_obeys() {
+fn kafka_configs_changes_take_effect_without_restart() {
     let Some(fixture) = Fixture::start("reconfigured") else { return };
     let alter = |entity: &[&str], change: [&str; 2]| {
         fixture.tool("kafka.admin.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
@@ -104,9 +104,9 @@ fn kafka_configs_changes_what_a_running_broker_obeys() {
         (&broker[..], "message.max.bytes"),
     ] {
         alter(entity, ["--add-config", &format!("{name}=2000")]).expect("setting a config");
-        wait_until("a shorter limit", || !produce_succeeds());
-        alter(entity, ["--delete-config", name]).expect("taking a config away");
-        wait_until("the old limit", produce_succeeds);
+        wait_until("the lower limit takes effect", || !produce_succeeds());
+        alter(entity, ["--delete-config", name]).expect("deleting a config");
+        wait_until("the default limit is restored", produce_succeeds);
     }
     for (entity, change) in [(&topic[..], "no.such.config=1"), (&broker[..], "log.dirs=/tmp")] {
         let rejected = alter(entity, ["--add-config", change]);
@@ -115,7 +115,7 @@ fn kafka_configs_changes_what_a_running_broker_obeys() {
 }
 
 #[test]
-fn kafka_configs_changes_how_much_a_running_broker_logs() {
+fn kafka_configs_changes_log_levels_without_restart() {
     let Some(fixture) = Fixture::start("logged") else { return };
     let loggers = ["--entity-type", "broker-loggers", "--entity-name", "1"];
     let configs =
@@ -127,17 +127,17 @@ fn kafka_configs_changes_how_much_a_running_broker_logs() {
     assert_level("INFO");
     configs(&["--alter", "--add-config", "tidemark_server.shard=TRACE"]).expect("setting a level");
     assert_level("TRACE");
-    configs(&["--alter", "--delete-config", "tidemark_server.shard"]).expect("taking a level away");
+    configs(&["--alter", "--delete-config", "tidemark_server.shard"]).expect("resetting a level");
     assert_level("INFO");
     let rejected = configs(&["--alter", "--add-config", "kafka.server=TRACE"]);
     assert!(!rejected.success, "{rejected:?}");
 }
 
 #[test]
-fn kafka_features_tells_and_changes_what_is_finalized() {
+fn kafka_features_describes_and_updates_finalized_features() {
     let Some(fixture) = Fixture::start("finalized") else { return };
     let features = |arguments: &[&str]| {
-        let mut java = kafka_tools().expect("looked for before");
+        let mut java = kafka_tools().expect("checked earlier");
         java.args(["org.apache.kafka.tools.FeatureCommand", "--bootstrap-server", &fixture.broker.address()]);
         run(java.args(arguments), b"")
     };
@@ -158,7 +158,7 @@ fn kafka_features_tells_and_changes_what_is_finalized() {
 }
 
 #[test]
-fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
+fn describe_commands_of_kafka_configs_cluster_and_reassign_partitions_succeed() {
     let Some(fixture) = Fixture::start("configured") else { return };
     let configs = |arguments: &[&str]| {
         let described = fixture.tool("kafka.admin.ConfigCommand", &[&["--describe"], arguments].concat());
@@ -178,7 +178,7 @@ fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
     );
 
     let cluster = "org.apache.kafka.tools.ClusterTool";
-    let id = fixture.tool(cluster, &["cluster-id"]).expect("asking for the cluster's id").text();
+    let id = fixture.tool(cluster, &["cluster-id"]).expect("getting the cluster ID").text();
     assert!(id.starts_with("Cluster ID: "), "{id}");
     let nodes = fixture.tool(cluster, &["list-endpoints", "--include-fenced-brokers"]);
     let nodes = nodes.expect("listing endpoints").text();
@@ -191,7 +191,7 @@ fn kafka_configs_cluster_and_reassign_partitions_find_what_they_ask_for() {
 
 /// A broker has one log directory, so a move to that directory is a no-op and any other is rejected.
 #[test]
-fn kafka_reassign_partitions_moves_no_replica_to_another_directory() {
+fn kafka_reassign_partitions_accepts_only_the_current_log_dir() {
     let Some(fixture) = Fixture::start("housed") else { return };
     let described = fixture
         .tool("org.apache.kafka.tools.LogDirsCommand", &["--describe", "--topic-list", &fixture.topic]);
@@ -203,25 +203,25 @@ fn kafka_reassign_partitions_moves_no_replica_to_another_directory() {
         let topic = &fixture.topic;
         let partition = format!(r#"{{"topic":"{topic}","partition":0,"replicas":[1],"log_dirs":["{dir}"]}}"#);
         let json = format!(r#"{{"version":1,"partitions":[{partition}]}}"#);
-        std::fs::write(&plan, json).expect("a plan");
+        std::fs::write(&plan, json).expect("writing the plan");
         let file = ["--reassignment-json-file", plan.to_str().expect("UTF-8")];
         fixture.tool(REASSIGN, &[&["--execute"], &file[..]].concat())
     };
-    let same_dir = send(log_dir).expect("a replica that is there").text();
+    let same_dir = send(log_dir).expect("moving a replica to its current directory").text();
     assert!(same_dir.contains("Successfully started moving log directory"), "{same_dir}");
     let unknown_dir = send("/no/such/directory");
     assert!(!unknown_dir.success, "{unknown_dir:?}");
 }
 
 #[test]
-fn kafka_transactions_tells_who_has_produced() {
+fn kafka_transactions_describes_producers() {
     let Some(fixture) = Fixture::start("written") else { return };
     let mut produce = Command::new(binary());
     produce.args(["produce", &fixture.topic, "-p", "0", "--bootstrap-server", &fixture.broker.address()]);
     run(&mut produce, b"1\n2\n3\n").expect("producing");
     let producers = |partition: &str| {
         // This tool takes `--bootstrap-server` before the subcommand.
-        let mut java = kafka_tools().expect("looked for before");
+        let mut java = kafka_tools().expect("checked earlier");
         java.args([TRANSACTIONS, "--bootstrap-server", &fixture.broker.address()]);
         java.args(["describe-producers", "--topic", &fixture.topic, "--partition", partition]);
         run(&mut java, b"").expect("describing producers").text()
@@ -236,7 +236,7 @@ fn kafka_transactions_tells_who_has_produced() {
 }
 
 #[test]
-fn kafka_delete_records_moves_a_partitions_beginning() {
+fn kafka_delete_records_advances_log_start_offset() {
     let Some(fixture) = Fixture::start("deleted") else { return };
     let topic = ["-t", &fixture.topic, "-p", "0"];
     let Some(mut producing) = kcat(&fixture.broker.address(), &[&["-P"], &topic[..]].concat()) else {
@@ -254,13 +254,13 @@ fn kafka_delete_records_moves_a_partitions_beginning() {
             "org.apache.kafka.tools.DeleteRecordsCommand",
             &["--offset-json-file", file.to_str().expect("a path")],
         );
-        std::fs::remove_file(&file).expect("it was there");
+        std::fs::remove_file(&file).expect("removing the file");
         output.expect("deleting records").text()
     };
     assert!(delete(3).contains("low_watermark: 3"));
     let mut consuming =
         kcat(&fixture.broker.address(), &[&["-C", "-e", "-o", "beginning"], &topic[..]].concat())
-            .expect("it was there");
+            .expect("checked earlier");
     assert_eq!(run(&mut consuming, b"").expect("consuming").text(), "d\n");
     let rejected = delete(5);
     assert!(rejected.contains("OffsetOutOfRange") || rejected.contains("not within the range"), "{rejected}");

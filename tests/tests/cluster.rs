@@ -13,7 +13,7 @@ use tidemark_tests::{
 };
 
 #[test]
-fn administrators_go_on_when_the_active_controller_is_killed() {
+fn admin_operations_continue_after_active_controller_is_killed() {
     let settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"];
     let Some(mut cluster) = ThreeNodeCluster::start(&settings) else { return };
     cluster.create("one", "6", "1");
@@ -21,14 +21,14 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
     cluster.tool(TOPICS, &["--alter", "--topic", "one", "--partitions", "9"]).expect("adding partitions");
     assert_eq!(cluster.leaders("one").len(), 9);
     let elect = ["--election-type", "preferred", "--all-topic-partitions"];
-    cluster.tool(ELECTION, &elect).expect("electing leaders that lead");
+    cluster.tool(ELECTION, &elect).expect("electing leaders that are already preferred");
 
     let killed = cluster.active_controller();
     cluster.kill(killed);
     cluster.create("after", "3", "1");
     let successor = cluster.active_controller();
     assert_ne!(successor, killed);
-    wait_until("leaders that live", || {
+    wait_until("all leaders are live brokers", || {
         cluster.leaders("all").values().all(|(leader, _)| *leader != 0 && *leader != killed as i32)
     });
     let moved: Vec<i32> = cluster
@@ -37,7 +37,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
         .filter(|(_, (leader, preferred))| leader != preferred)
         .map(|(at, _)| *at)
         .collect();
-    assert!(!moved.is_empty(), "node {killed} was nobody's preferred leader");
+    assert!(!moved.is_empty(), "node {killed} was not the preferred leader of any partition");
     let partition = moved[0].to_string();
     let elect = ["--election-type", "preferred", "--topic", "all", "--partition", &partition];
     let rejected = cluster.tool(ELECTION, &elect);
@@ -47,7 +47,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
     cluster.tool(TOPICS, &["--delete", "--topic", "one"]).expect("deleting");
     assert_eq!(cluster.topics(), ["after", "all"]);
     for node in cluster.up() {
-        wait_until("the directories of a deleted topic", || cluster.dirs(node, "one").is_empty());
+        wait_until("the deleted topic's directories are removed", || cluster.dirs(node, "one").is_empty());
         assert!(!cluster.dirs(node, "all").is_empty());
     }
     let id = killed.to_string();
@@ -65,7 +65,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
     // Once it has caught up, it is elected for the partitions that prefer it.
     let elect = ["--election-type", "preferred", "--all-topic-partitions"];
     let mut elected = String::new();
-    wait_until("elections of whoever is back", || {
+    wait_until("the restarted broker is elected", || {
         let output = cluster.tool(ELECTION, &elect);
         elected += &output.text();
         output.success
@@ -86,7 +86,7 @@ fn administrators_go_on_when_the_active_controller_is_killed() {
 
 /// Reassigns the topic one broker at a time, as when draining a broker. No record is lost or duplicated.
 #[test]
-fn a_topic_moves_to_other_brokers_while_it_is_written() {
+fn reassignment_keeps_all_produced_records() {
     let Some(cluster) = ThreeNodeCluster::start(&[]) else { return };
     cluster.create("moved", "3", "2");
     let produce = |from: usize| {
@@ -107,15 +107,17 @@ fn a_topic_moves_to_other_brokers_while_it_is_written() {
             |index| format!("{{\"topic\":\"moved\",\"partition\":{index},\"replicas\":{replicas}}}");
         let partitions: Vec<String> = (0..3).map(partition).collect();
         let json = format!("{{\"version\":1,\"partitions\":[{}]}}", partitions.join(","));
-        std::fs::write(&plan, json).expect("a plan");
+        std::fs::write(&plan, json).expect("writing the plan");
         let started = reassign(&["--execute", "--throttle", "100000000"]);
         assert!(started.contains("Successfully started partition reassignments"), "{started}");
-        wait_until("partitions that have arrived", || {
+        wait_until("the reassignments complete", || {
             reassign(&["--verify"]).matches("is completed.").count() == 3
         });
         let removed =
             [1, 2, 3].into_iter().find(|id| !replicas.contains(&id.to_string())).expect("one of three");
-        wait_until("the directories of what has moved", || cluster.dirs(removed, "moved").is_empty());
+        wait_until("the removed replicas' directories are deleted", || {
+            cluster.dirs(removed, "moved").is_empty()
+        });
     }
     let mut consumer = Command::new(binary());
     consumer.args(["consume", "moved", "--from-beginning", "--exit-at-end"]);
@@ -129,7 +131,7 @@ fn a_topic_moves_to_other_brokers_while_it_is_written() {
 /// Both replicas are killed in sequence, and only the first one restarts. The partition has no leader until
 /// an unclean election discards the records that only the second replica has.
 #[test]
-fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
+fn unclean_election_discards_records_of_dead_replica() {
     let settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"];
     let Some(mut cluster) = ThreeNodeCluster::start(&settings) else { return };
     cluster.create("torn", "1", "2");
@@ -138,8 +140,8 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     let follower = |cluster: &ThreeNodeCluster| {
         cluster.up().find(|id| *id != last && !cluster.dirs(*id, "torn").is_empty())
     };
-    wait_until("a replica that follows", || follower(&cluster).is_some());
-    let first = follower(&cluster).expect("just looked at");
+    wait_until("a follower replica exists", || follower(&cluster).is_some());
+    let first = follower(&cluster).expect("checked above");
     let address = cluster.node(6 - first - last).address();
     let tidemark = |arguments: &[&str], input: &str| {
         let mut client = Command::new(binary());
@@ -154,14 +156,14 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     cluster.kill(last);
     // This restores the controller majority.
     cluster.restart_node(first);
-    wait_until("a partition that nobody leads", || leader(&cluster) == 0);
+    wait_until("the partition has no leader", || leader(&cluster) == 0);
 
     let elect = |kind| ["--election-type", kind, "--topic", "torn", "--partition", "0"];
     let rejected = cluster.tool(ELECTION, &elect("preferred"));
     assert!(!rejected.success, "{}", rejected.text());
-    let elected = cluster.tool(ELECTION, &elect("unclean")).expect("electing whoever is there").text();
+    let elected = cluster.tool(ELECTION, &elect("unclean")).expect("running an unclean election").text();
     assert!(elected.contains("Successfully completed leader election (UNCLEAN)"), "{elected}");
-    wait_until("a leader", || leader(&cluster) == first);
+    wait_until("the restarted replica is the leader", || leader(&cluster) == first);
     produce("they go on with this\n");
     let left = "both have this\nthey go on with this\n";
     assert_eq!(consume(), left);
@@ -169,7 +171,7 @@ fn what_only_a_broker_that_is_gone_has_is_given_up_on_request() {
     // After its restart, the old leader must truncate the records that only it had.
     cluster.restart_down_nodes();
     let behind = ["--describe", "--topic", "torn", "--under-replicated-partitions"];
-    wait_until("both in sync", || {
+    wait_until("both replicas are in the ISR", || {
         cluster.tool(TOPICS, &behind).expect("describing").text().trim().is_empty()
     });
     assert_eq!(consume(), left);
@@ -206,7 +208,7 @@ fn lags(cluster: &ThreeNodeCluster) -> BTreeMap<usize, u64> {
 }
 
 #[test]
-fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
+fn metadata_stays_identical_when_each_node_is_killed() {
     let settings = [
         // Once the cluster is idle, every node has a snapshot of the whole log.
         "metadata.log.max.record.bytes.between.snapshots=1",
@@ -221,7 +223,7 @@ fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
         cluster.create(&topic, "9", "1");
         assert_ne!(cluster.active_controller(), victim);
         let lags = lags(&cluster);
-        assert_eq!(lags.keys().copied().collect::<Vec<_>>(), [1, 2, 3], "all voters are told of");
+        assert_eq!(lags.keys().copied().collect::<Vec<_>>(), [1, 2, 3], "all voters are listed");
         assert!(cluster.up().all(|id| lags[&id] < 10), "{lags:?}");
         assert_eq!(cluster.leaders(&topic).len(), 9);
         if victim > 1 {
@@ -230,17 +232,17 @@ fn whichever_node_is_killed_tools_go_on_and_all_nodes_keep_the_same_metadata() {
         assert_eq!(cluster.topics(), std::slice::from_ref(&topic));
         // The killed node's files are readable before recovery.
         let left = [".log", ".checkpoint"].map(|end| files(&cluster.metadata(victim), end)).concat();
-        assert!(dump(&decoder, &left).expect("looked for").contains("REGISTER_BROKER_RECORD"));
+        assert!(dump(&decoder, &left).expect("checked earlier").contains("REGISTER_BROKER_RECORD"));
         cluster.restart_down_nodes();
-        wait_until("a node that has caught up", || self::lags(&cluster).get(&victim) == Some(&0));
+        wait_until("the restarted node catches up", || self::lags(&cluster).get(&victim) == Some(&0));
     }
     wait_until("snapshots on all nodes", || !common_snapshots(&cluster).is_empty());
     cluster.stop_all();
     let every =
         |end: &str| -> Vec<PathBuf> { (1..=3).flat_map(|id| files(&cluster.metadata(id), end)).collect() };
-    let dumped = dump(&decoder, &every(".log")).expect("looked for");
+    let dumped = dump(&decoder, &every(".log")).expect("checked earlier");
     assert!(dumped.contains("\"name\":\"round-3\""), "{dumped}");
-    let dumped = dump(&decoder, &every(".checkpoint")).expect("looked for");
+    let dumped = dump(&decoder, &every(".checkpoint")).expect("checked earlier");
     assert_eq!(dumped.matches("SnapshotFooter").count(), every(".checkpoint").len(), "{dumped}");
     assert_same_metadata(&cluster);
 }
@@ -255,7 +257,7 @@ fn assert_same_metadata(cluster: &ThreeNodeCluster) {
         log.range(common.clone()).map(|(offset, bytes)| (*offset, bytes.clone())).collect()
     };
     let one = within(&logs[0]);
-    assert!(one.len() > 5, "too little in common to say anything: {common:?}");
+    assert!(one.len() > 5, "the logs overlap too little to compare: {common:?}");
     for (at, log) in logs.iter().enumerate() {
         assert!(within(log) == one, "the logs of nodes 1 and {} differ within {common:?}", at + 1);
     }

@@ -62,7 +62,7 @@ fn topics_are_created_described_listed_and_deleted() {
 }
 
 #[test]
-fn one_screen_tells_how_a_cluster_is() {
+fn status_shows_controller_partitions_and_groups() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
@@ -79,12 +79,12 @@ fn one_screen_tells_how_a_cluster_is() {
 
 /// A broker cut off from the quorum keeps serving stale metadata, so `status` must not report it as healthy.
 #[test]
-fn a_cluster_that_has_lost_its_majority_says_so() {
+fn status_reports_lost_controller_majority() {
     let Some(mut nodes) = Broker::start_cluster(3, &[]) else { return };
     let address = nodes[0].address();
     let run_status = || run(&mut tidemark(&address, &["status"]), b"");
     run_ok(&address, &["topics", "create", "tide", "--partitions", "1", "--replication-factor", "3"], "");
-    wait_until("all of them have caught up", || {
+    wait_until("all replicas are in sync", || {
         let output = run_status();
         output.success && output.text().contains(": all replicas are in sync\n")
     });
@@ -97,11 +97,13 @@ fn a_cluster_that_has_lost_its_majority_says_so() {
     assert!(!output.success && !output.text().contains("all replicas are in sync"), "{output:?}");
     let status = tidemark(&address, &["status"]).stdout(Stdio::null()).status().expect("the binary");
     assert_eq!(status.code(), Some(UNHEALTHY));
-    wait_until("it is in the log", || nodes[0].output().contains("there is no active controller"));
+    wait_until("the broker logs the missing controller", || {
+        nodes[0].output().contains("there is no active controller")
+    });
 }
 
 #[test]
-fn what_is_produced_is_consumed_whatever_the_manner() {
+fn records_round_trip_with_every_producer_option() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
@@ -126,7 +128,7 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
                 std::thread::sleep(Duration::from_millis(50));
                 all_arrived()
             });
-            assert!(arrived, "records that were sent with acks=0");
+            assert!(arrived, "records sent with acks=0 did not arrive");
         }
         expected += &lines;
     }
@@ -137,7 +139,7 @@ fn what_is_produced_is_consumed_whatever_the_manner() {
 }
 
 #[test]
-fn a_topic_is_compressed_as_it_says_whatever_its_producers_do() {
+fn topic_compression_type_overrides_producer_codec() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let address = &broker.address();
     // Each codec's index is its ID in Kafka's batch attributes.
@@ -160,7 +162,7 @@ fn a_topic_is_compressed_as_it_says_whatever_its_producers_do() {
 }
 
 #[test]
-fn a_group_goes_on_where_it_has_written_to() {
+fn group_resumes_after_last_printed_record() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "shared", "--partitions", "4"], "");
@@ -178,7 +180,7 @@ fn a_group_goes_on_where_it_has_written_to() {
 
 /// Records produced while the group has no members are still delivered to it.
 #[test]
-fn a_group_that_has_read_nothing_goes_on_where_it_began() {
+fn group_that_read_nothing_resumes_at_its_start_offset() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "quiet", "--partitions", "2"], "");
@@ -189,7 +191,7 @@ fn a_group_that_has_read_nothing_goes_on_where_it_began() {
 }
 
 #[test]
-fn keys_partitions_and_offsets_are_what_others_make_of_them() {
+fn keys_partitions_and_offsets_are_compatible_with_kcat() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "keyed", "--partitions", "4"], "");
@@ -203,7 +205,7 @@ fn keys_partitions_and_offsets_are_what_others_make_of_them() {
         let lines = text.lines().filter(|line| line.contains("|a|"));
         lines.filter_map(|line| line.split('|').next()).map(str::to_owned).collect()
     };
-    assert_eq!(with_a(&text).len(), 1, "a key has one partition:\n{text}");
+    assert_eq!(with_a(&text).len(), 1, "one key must map to one partition:\n{text}");
     assert!(text.contains("|a|1\n") && text.contains("|a|x::y\n") && text.contains("||empty\n"), "{text}");
     assert!(text.contains("Partition:3|") && text.contains("|null|without\n"), "{text}");
     let one = consume(address, "keyed", &["-p", "3", "--max-messages", "1", "--timeout-ms", "20000"]);
@@ -216,12 +218,12 @@ fn keys_partitions_and_offsets_are_what_others_make_of_them() {
         run(&mut kcat, b"a:theirs\n").expect("kcat");
         let text = consume(address, "keyed", &flags);
         assert!(text.contains("|a|theirs\n"), "{text}");
-        assert_eq!(with_a(&text).len(), 1, "the same one for others:\n{text}");
+        assert_eq!(with_a(&text).len(), 1, "kcat must map the key to the same partition:\n{text}");
     }
 }
 
 #[test]
-fn what_can_not_be_done_is_said_with_what_to_do() {
+fn errors_name_the_problem_and_the_remedy() {
     let broker = Broker::start(&["auto.create.topics.enable=false"]);
     let address = &broker.address();
     let unreachable = run_failing("127.0.0.1:1", &["topics"], "");
@@ -259,7 +261,7 @@ fn what_can_not_be_done_is_said_with_what_to_do() {
 /// The leader is killed while the producer runs. Every line arrives once and in order, and the gap is
 /// reported.
 #[test]
-fn a_producer_goes_on_without_its_leader() {
+fn producer_survives_leader_kill() {
     let Some(mut nodes) = Broker::start_cluster(3, &["min.insync.replicas=2"]) else { return };
     let addresses: Vec<String> = nodes.iter().map(Broker::address).collect();
     let all = addresses.join(",");
@@ -279,12 +281,12 @@ fn a_producer_goes_on_without_its_leader() {
             nodes[leader - 1].kill();
         }
         let line = format!("{n}\n");
-        lines.write_all(line.as_bytes()).expect("it reads");
+        lines.write_all(line.as_bytes()).expect("writing to the producer");
         expected += &line;
         std::thread::sleep(Duration::from_millis(2));
     }
     drop(lines);
-    let output = produce.wait_with_output().expect("the child is ours");
+    let output = produce.wait_with_output().expect("waiting for the child process");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success(), "{stderr}");
     assert!(
@@ -298,7 +300,7 @@ fn a_producer_goes_on_without_its_leader() {
 /// Leader epochs restart when a topic is recreated. The old topic's epoch must not block the consumer
 /// forever.
 #[test]
-fn a_consumer_hears_of_a_topic_that_was_created_anew() {
+fn consumer_reports_recreated_topic() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let address = &broker.address();
     let create = ["topics", "create", "tide", "--partitions", "1"];
@@ -315,7 +317,7 @@ fn a_consumer_hears_of_a_topic_that_was_created_anew() {
     run_ok(address, &["topics", "delete", "tide"], "");
     run_ok(address, &create, "");
     run_ok(address, &["produce", "tide"], "new\n");
-    let output = consumer.wait_with_output().expect("the child is ours");
+    let output = consumer.wait_with_output().expect("waiting for the child process");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(CLIENT_FAILED), "{stderr}");
     assert!(stderr.contains("deleted and created anew: --from-beginning"), "{stderr}");
@@ -323,7 +325,7 @@ fn a_consumer_hears_of_a_topic_that_was_created_anew() {
 
 /// Lines before the invalid one are delivered, even if they are still lingering in a batch.
 #[test]
-fn a_line_without_a_key_costs_none_before_it() {
+fn line_without_key_does_not_lose_earlier_lines() {
     let broker = Broker::start(&[]);
     let address = &broker.address();
     run_ok(address, &["topics", "create", "keyed", "--partitions", "1"], "");
@@ -341,7 +343,7 @@ fn a_line_without_a_key_costs_none_before_it() {
 /// The broker is paused and the buffer is full. The first signal stops reading input, and the second stops
 /// waiting for acknowledgements.
 #[test]
-fn a_producer_that_has_no_room_can_be_stopped() {
+fn producer_with_full_buffer_stops_on_second_signal() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let address = &broker.address();
     run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
@@ -349,7 +351,7 @@ fn a_producer_that_has_no_room_can_be_stopped() {
     produce.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut produce = produce.spawn().expect("the binary");
     let mut lines = produce.stdin.take().expect("piped above");
-    lines.write_all(b"first\n").expect("it reads");
+    lines.write_all(b"first\n").expect("writing to the producer");
     wait_until("the first record", || consume(address, "tide", &[]) == "first\n");
     broker.pause();
     // Write more than the producer's buffer and input queue hold. Longer lines would hit the input limit
@@ -363,18 +365,21 @@ fn a_producer_that_has_no_room_can_be_stopped() {
     let signal = |name: &str| Command::new("kill").args([name, &id]).status();
     assert!(signal("-TERM").is_ok_and(|sent| sent.success()));
     std::thread::sleep(Duration::from_millis(500));
-    assert!(produce.try_wait().expect("the child is ours").is_none(), "it waits for what it was given");
+    assert!(
+        produce.try_wait().expect("polling the child process").is_none(),
+        "the producer must wait for buffered records"
+    );
     assert!(signal("-INT").is_ok_and(|sent| sent.success()));
     let ended = (0..100).any(|_| {
         std::thread::sleep(Duration::from_millis(50));
-        produce.try_wait().expect("the child is ours").is_some()
+        produce.try_wait().expect("polling the child process").is_some()
     });
     if !ended {
-        produce.kill().expect("the child is ours");
+        produce.kill().expect("killing the child process");
     }
-    let output = produce.wait_with_output().expect("the child is ours");
+    let output = produce.wait_with_output().expect("waiting for the child process");
     broker.resume();
-    feeder.join().expect("it ends with its reader");
+    feeder.join().expect("the writer thread ends when the producer exits");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(ended && output.status.code() == Some(6), "{stderr}");
     assert!(stderr.contains("records 1 are told as delivered, 0 as not"), "{stderr}");
@@ -383,7 +388,7 @@ fn a_producer_that_has_no_room_can_be_stopped() {
 
 /// A command that waits silently would look hung.
 #[test]
-fn a_command_says_what_it_waits_for() {
+fn command_reports_unresponsive_broker() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let address = broker.address();
     run_ok(&address, &["topics", "create", "tide", "--partitions", "1"], "");

@@ -40,7 +40,7 @@ fn check_client(client: &str, program: &dyn Fn() -> Command) {
             failed.push(nodes);
         }
     }
-    assert!(failed.is_empty(), "{client} does not keep its claims on {failed:?} nodes");
+    assert!(failed.is_empty(), "{client} failed its checks on {failed:?} nodes");
 }
 
 /// Runs a client's program. It prints `restart` to request a restart of all brokers, and reads `done` when
@@ -60,7 +60,7 @@ fn run_checks(mut program: Command, brokers: &mut [Broker]) -> bool {
             let _ = writeln!(input, "done");
         }
     }
-    child.wait().expect("the child is ours").success()
+    child.wait().expect("waiting for the child process").success()
 }
 
 /// Restarts each broker once, alternating between SIGKILL and SIGTERM.
@@ -160,7 +160,7 @@ fn java() {
         return;
     }
     check_client("Apache Kafka's Java client", &|| {
-        let mut command = kafka_tools().expect("looked for before");
+        let mut command = kafka_tools().expect("checked earlier");
         command.arg(sources().join("Claims.java"));
         command
     });
@@ -171,7 +171,7 @@ fn platform(source: &str) -> Option<Command> {
     let cache_dir = cache_dir("java");
     // Check this first, because it prints a skip notice if Maven is missing.
     kafka_tools()?;
-    assert!(fetch_jars(&sources(), &cache_dir), "Maven was there");
+    assert!(fetch_jars(&sources(), &cache_dir), "Maven is missing");
     let mut command = Command::new("java");
     command.arg("-cp").arg(cache_dir.join("libs").join("*")).arg(sources().join(source));
     Some(command)
@@ -181,7 +181,7 @@ fn platform(source: &str) -> Option<Command> {
 #[ignore = "cargo xtask conformance"]
 fn kafka_streams() {
     if platform("WordCount.java").is_some() {
-        check_client("Kafka Streams", &|| platform("WordCount.java").expect("looked for before"));
+        check_client("Kafka Streams", &|| platform("WordCount.java").expect("checked earlier"));
     }
 }
 
@@ -189,7 +189,7 @@ fn kafka_streams() {
 #[ignore = "cargo xtask conformance"]
 fn kafka_connect() {
     if platform("Connect.java").is_some() {
-        check_client("Kafka Connect", &|| platform("Connect.java").expect("looked for before"));
+        check_client("Kafka Connect", &|| platform("Connect.java").expect("checked earlier"));
     }
 }
 

@@ -34,34 +34,36 @@ fn election_state(dir: &Path) -> Option<String> {
 }
 
 #[test]
-fn a_voter_of_a_new_cluster_is_told_that_it_never_voted() {
+fn format_writes_initial_quorum_state_for_new_voter() {
     let dir = directory();
     let (code, text) = format(dir.path(), &["--set", VOTERS]);
-    assert_eq!(code, Some(2), "each node would found a cluster of its own: {text}");
+    assert_eq!(code, Some(2), "without a cluster ID, each node would create its own cluster: {text}");
     let (code, text) = format(dir.path(), &["-t", "a-cluster", "--set", VOTERS]);
     assert_eq!(code, Some(0), "{text}");
-    let meta = std::fs::read_to_string(dir.path().join("data/meta.properties")).expect("it is formatted");
+    let meta =
+        std::fs::read_to_string(dir.path().join("data/meta.properties")).expect("reading meta.properties");
     assert!(meta.contains("cluster.id=a-cluster") && meta.contains("node.id=1"), "{meta}");
-    let voted = election_state(dir.path()).expect("a voter's file");
+    let voted = election_state(dir.path()).expect("reading quorum-state");
     assert!(voted.contains("\"leaderEpoch\":0") && voted.contains("\"votedId\":-1"), "{voted}");
 }
 
 #[test]
-fn a_voter_that_lost_its_disk_does_not_say_that_it_never_voted() {
+fn format_replacement_leaves_no_quorum_state() {
     let dir = directory();
     // Simulate a format that was interrupted just before its last step.
     assert_eq!(format(dir.path(), &["-t", "a-cluster", "--set", VOTERS]).0, Some(0));
-    std::fs::remove_file(dir.path().join("data/meta.properties")).expect("it was there");
+    std::fs::remove_file(dir.path().join("data/meta.properties")).expect("removing meta.properties");
     let (code, text) = format(dir.path(), &["-t", "a-cluster", "--set", VOTERS, "--replacement"]);
     assert_eq!((code, election_state(dir.path())), (Some(0), None), "{text}");
 }
 
 #[test]
-fn what_is_formatted_is_not_formatted_again() {
+fn formatted_directory_is_not_formatted_again() {
     let dir = directory();
     assert_eq!(format(dir.path(), &["--cluster-id", "a-cluster"]).0, Some(0));
-    assert_eq!(election_state(dir.path()), None, "it is alone, and has nobody to vote for");
-    let meta = || std::fs::read_to_string(dir.path().join("data/meta.properties")).expect("it is formatted");
+    assert_eq!(election_state(dir.path()), None, "a single voter needs no quorum-state file");
+    let meta =
+        || std::fs::read_to_string(dir.path().join("data/meta.properties")).expect("reading meta.properties");
     let before = meta();
     for (arguments, wanted) in [
         (vec!["-t", "a-cluster"], 4),
@@ -77,16 +79,16 @@ fn what_is_formatted_is_not_formatted_again() {
 }
 
 #[test]
-fn nobody_takes_over_what_lies_around() {
+fn format_rejects_directory_with_existing_partitions() {
     let dir = directory();
-    std::fs::create_dir_all(dir.path().join("data/orders-0")).expect("a partition of somebody's");
+    std::fs::create_dir_all(dir.path().join("data/orders-0")).expect("creating a partition directory");
     let (code, text) = format(dir.path(), &["-t", "a-cluster"]);
     assert_eq!(code, Some(4), "{text}");
     assert!(text.contains("orders-0"), "{text}");
 }
 
 #[test]
-fn ids_are_drawn_for_clusters() {
+fn random_uuid_prints_distinct_ids() {
     let generate = || run_and_capture(Command::new(binary()).arg("random-uuid"));
     let ((code, one), (_, other)) = (generate(), generate());
     assert_eq!((code, one.trim().len()), (Some(0), 22), "{one}");

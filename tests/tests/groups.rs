@@ -19,7 +19,7 @@ fn read_by_a_group(address: &str, topic: &str, group: &str) -> Option<()> {
 /// Consumes `count` records as a member of the group.
 fn read(address: &str, topic: &str, group: &str, count: &str) -> String {
     let arguments = ["-G", group, "-c", count, "-q", "-X", "auto.offset.reset=earliest", topic];
-    run(&mut kcat(address, &arguments).expect("looked for before"), b"").expect("reading as a group").text()
+    run(&mut kcat(address, &arguments).expect("checked earlier"), b"").expect("reading as a group").text()
 }
 
 #[test]
@@ -30,7 +30,7 @@ fn librdkafka_and_kafka_python_read_as_groups() {
 }
 
 #[test]
-fn a_group_goes_on_after_a_restart_and_a_kill() {
+fn group_resumes_after_restart_and_kill() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     if read_by_a_group(&broker.address(), "kept", "readers").is_none() {
         return;
@@ -44,7 +44,7 @@ fn a_group_goes_on_after_a_restart_and_a_kill() {
         broker.restart();
         let produce = ["-P", "-t", "kept", "-p", "0"];
         let line = format!("after {round}\n");
-        run(&mut kcat(&broker.address(), &produce).expect("looked for before"), line.as_bytes())
+        run(&mut kcat(&broker.address(), &produce).expect("checked earlier"), line.as_bytes())
             .expect("producing");
         assert_eq!(read(&broker.address(), "kept", "readers", "1"), line);
     }
@@ -57,7 +57,7 @@ fn kafka_consumer_groups_lists_describes_resets_and_deletes() {
     }
     let broker = Broker::start(&[]);
     let tool = |arguments: &[&str]| {
-        let mut java: Command = kafka_tools().expect("looked for before");
+        let mut java: Command = kafka_tools().expect("checked earlier");
         java.arg("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand").args(arguments);
         run(java.args(["--bootstrap-server", &broker.address()]), b"")
     };

@@ -6,7 +6,7 @@ use tidemark_tests::{
 };
 
 #[test]
-fn what_is_sent_again_is_answered_as_the_first_time() {
+fn duplicate_request_gets_the_original_response() {
     let Some(python) = python() else { return };
     let broker = Broker::start(&[]);
     let state = broker.scratch().join("state.json");
@@ -16,7 +16,7 @@ fn what_is_sent_again_is_answered_as_the_first_time() {
 }
 
 #[test]
-fn a_restart_and_a_kill_forget_no_producer() {
+fn producer_state_survives_restart_and_kill() {
     let Some(python) = python() else { return };
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let state = broker.scratch().join("state.json").display().to_string();
@@ -39,7 +39,7 @@ fn a_restart_and_a_kill_forget_no_producer() {
 }
 
 #[test]
-fn silent_producers_are_forgotten_as_configured() {
+fn idle_producers_expire_as_configured() {
     let Some(python) = python() else { return };
     let settings = ["producer.id.expiration.ms=1", "producer.id.expiration.check.interval.ms=100"];
     let Some(broker) = Broker::start_own(&settings) else { return };
@@ -48,7 +48,7 @@ fn silent_producers_are_forgotten_as_configured() {
 }
 
 #[test]
-fn the_next_leader_knows_the_producers_of_the_last_one() {
+fn producer_state_survives_leader_change() {
     let Some(python) = python() else { return };
     let settings = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"];
     let Some(mut cluster) = ThreeNodeCluster::start(&settings) else { return };
@@ -78,7 +78,7 @@ fn the_next_leader_knows_the_producers_of_the_last_one() {
         let isr = described.split("Isr: ").nth(1).and_then(|rest| rest.split_whitespace().next());
         isr.is_some_and(|isr| isr.split(',').any(|member| member == id.to_string()))
     };
-    wait_until("the first one in sync", || in_sync(&cluster, first));
+    wait_until("the first leader rejoins the ISR", || in_sync(&cluster, first));
     cluster.stop(second);
     wait_until("a third leader", || ![0, second].contains(&leader(&cluster)));
     run_step(&cluster, leader(&cluster), "go-on");
@@ -95,17 +95,18 @@ fn kcat_produces_with_idempotence() {
     let settings = ["-X", "enable.idempotence=true", "-X", "batch.num.messages=50"];
     for _ in 0..2 {
         let arguments = [&["-P", "-t", &topic, "-p", "0"], &settings[..]].concat();
-        run(&mut kcat(&broker.address(), &arguments).expect("looked for"), lines.as_bytes())
+        run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), lines.as_bytes())
             .expect("producing");
     }
     let arguments = ["-C", "-t", &topic, "-p", "0", "-e", "-q"];
-    let read =
-        run(&mut kcat(&broker.address(), &arguments).expect("looked for"), b"").expect("consuming").text();
-    assert!(read == lines.repeat(2), "the lines are not those that were sent");
+    let read = run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), b"")
+        .expect("consuming")
+        .text();
+    assert!(read == lines.repeat(2), "the consumed lines differ from those produced");
 }
 
 #[test]
-fn kafkas_own_tool_reads_the_snapshots_of_producers() {
+fn dump_log_reads_producer_snapshots() {
     if kafka_tools().is_none() || kcat("", &[]).is_none() {
         return;
     }
@@ -115,15 +116,16 @@ fn kafkas_own_tool_reads_the_snapshots_of_producers() {
     let lines: String = (0..3000).map(|n| format!("value {n} {}\n", "x".repeat(1000))).collect();
     let arguments = ["-P", "-t", "dumped", "-p", "0", "-X", "enable.idempotence=true"];
     let arguments = [&arguments[..], &["-X", "batch.num.messages=100"]].concat();
-    run(&mut kcat(&broker.address(), &arguments).expect("looked for"), lines.as_bytes()).expect("producing");
+    run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), lines.as_bytes())
+        .expect("producing");
     broker.stop();
     let partition = broker.data().join("dumped-0");
     let (segments, snapshots) = (files(&partition, ".log"), files(&partition, ".snapshot"));
     assert!(segments.len() > 2, "{segments:?}");
     // One snapshot per segment except the first, and one at the log end.
     assert_eq!(snapshots.len(), segments.len(), "{snapshots:?}");
-    let dumped = dump(&[], &snapshots).expect("looked for");
+    let dumped = dump(&[], &snapshots).expect("checked earlier");
     assert!(dumped.contains("producerEpoch: 0"), "{dumped}");
-    assert!(dumped.contains("lastSequence: 2999"), "the last one's\n{dumped}");
+    assert!(dumped.contains("lastSequence: 2999"), "the last sequence is missing:\n{dumped}");
     assert!(dumped.contains("lastOffset: 2999"), "{dumped}");
 }

@@ -21,7 +21,7 @@ impl Fixture {
     }
 
     fn kcat(&self, arguments: &[&str], input: &[u8]) -> Output {
-        run(&mut kcat(&self.broker.address(), arguments).expect("looked for before"), input)
+        run(&mut kcat(&self.broker.address(), arguments).expect("checked earlier"), input)
     }
 
     /// Produces to partition 0, creating the topic if necessary, and expects success.
@@ -55,7 +55,7 @@ fn records_come_back_in_order_with_every_codec() {
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
         fixture.produce(&["-z", codec], lines.as_bytes());
     }
-    assert!(fixture.consume("%s\n", &[]) == lines.repeat(5), "the lines are not those that were sent");
+    assert!(fixture.consume("%s\n", &[]) == lines.repeat(5), "the consumed lines differ from those produced");
 }
 
 #[test]
@@ -70,19 +70,23 @@ fn keys_headers_and_tombstones_are_kept() {
 }
 
 #[test]
-fn every_level_of_acknowledgement_arrives() {
+fn records_arrive_with_every_acks_setting() {
     let Some(fixture) = Fixture::start("acks") else { return };
     fixture.produce(&["-X", "acks=all"], b"all\n");
     fixture.produce(&["-X", "acks=1"], b"one\n");
     fixture.produce(&["-X", "acks=0"], b"none\n");
     let deadline = Instant::now() + Duration::from_secs(60);
     while fixture.consume("%s ", &[]) != "all one none " {
-        assert!(Instant::now() < deadline, "acks=0 didn't arrive: {:?}", fixture.consume("%s ", &[]));
+        assert!(
+            Instant::now() < deadline,
+            "the acks=0 record did not arrive: {:?}",
+            fixture.consume("%s ", &[])
+        );
     }
 }
 
 #[test]
-fn reading_starts_where_it_is_told() {
+fn consumer_starts_at_requested_offset() {
     let Some(fixture) = Fixture::start("offsets") else { return };
     fixture.produce(&[], b"0\n1\n2\n3\n4\n");
     assert_eq!(fixture.consume("%s ", &["-o", "3"]), "3 4 ");
@@ -91,27 +95,27 @@ fn reading_starts_where_it_is_told() {
     assert_eq!(fixture.consume("%s ", &["-o", "end"]), "");
     for (timestamp, offset) in [("-2", "0"), ("-1", "5"), ("1", "0")] {
         let query = format!("{}:0:{timestamp}", fixture.topic);
-        let response = fixture.kcat(&["-Q", "-t", &query], b"").expect("asking for an offset").text();
+        let response = fixture.kcat(&["-Q", "-t", &query], b"").expect("querying an offset").text();
         assert_eq!(response.trim(), format!("{} [0] offset {offset}", fixture.topic));
     }
 }
 
 #[test]
-fn a_message_too_large_is_refused_and_the_next_is_taken() {
+fn oversized_message_is_rejected_and_next_is_accepted() {
     let Some(fixture) = Fixture::start("large") else { return };
     let large = fixture.broker.scratch().join("large");
     std::fs::write(&large, vec![b'x'; 2_000_000]).expect("a file");
     let large = large.display().to_string();
     let rejected = fixture
         .kcat(&["-P", "-t", &fixture.topic, "-p", "0", "-X", "message.max.bytes=4000000", &large], b"");
-    assert!(!rejected.success, "2 MB were taken");
+    assert!(!rejected.success, "a 2 MB message was accepted");
     assert!(rejected.stderr.contains("Message size too large"), "{}", rejected.stderr);
     fixture.produce(&[], b"after\n");
     assert_eq!(fixture.consume("%o %s", &[]), "0 after");
 }
 
 #[test]
-fn an_unknown_topic_is_told_and_not_created() {
+fn unknown_topic_is_reported_and_not_created() {
     let Some(fixture) = Fixture::start("unknown") else { return };
     let consuming = ["-C", "-t", &fixture.topic, "-e", "-X", "allow.auto.create.topics=false"];
     for _ in 0..2 {
@@ -122,7 +126,7 @@ fn an_unknown_topic_is_told_and_not_created() {
 }
 
 #[test]
-fn a_lot_of_lines_comes_back_identical() {
+fn bulk_data_round_trips_unchanged() {
     let Some(fixture) = Fixture::start("bulk") else { return };
     let megabytes = if full() { 1024 } else { 16 };
     let path = fixture.broker.scratch().join("lines");
@@ -139,5 +143,5 @@ fn a_lot_of_lines_comes_back_identical() {
     fixture.produce(&["-l", &path.display().to_string()], b"");
     let read = fixture.kcat(&["-C", "-t", &fixture.topic, "-p", "0", "-e", "-q"], b"").expect("consuming");
     assert_eq!(read.stdout.len(), lines.len());
-    assert!(read.stdout == lines, "the lines are not those that were sent");
+    assert!(read.stdout == lines, "the consumed lines differ from those produced");
 }

@@ -7,7 +7,7 @@
 use tidemark_tests::{Broker, History, binary, full, kcat, python, script};
 
 #[test]
-fn nothing_acknowledged_is_lost_or_doubled_by_kills() {
+fn kills_do_not_lose_or_duplicate_acknowledged_records() {
     let Some(python) = python() else { return };
     // Only the port and directory are needed, because the script starts and kills the binary itself.
     let Some(mut broker) = Broker::start_own(&[]) else { return };
@@ -28,6 +28,6 @@ fn nothing_acknowledged_is_lost_or_doubled_by_kills() {
         arguments.push(("--kcat", kcat.get_program().display().to_string()));
     }
     let arguments: Vec<&str> = arguments.iter().flat_map(|(name, value)| [*name, value]).collect();
-    script(&python, "kill_loop.py", &arguments).expect("the loop of kills");
-    history.check().expect("the checkers' verdict");
+    script(&python, "kill_loop.py", &arguments).expect("the kill loop");
+    history.check().expect("checking the history");
 }

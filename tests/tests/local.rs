@@ -21,7 +21,7 @@ struct LocalCluster {
 
 impl LocalCluster {
     fn start(directory: TempDir, arguments: &[&str]) -> LocalCluster {
-        let printed = File::create(directory.path().join("printed")).expect("a file for its output");
+        let printed = File::create(directory.path().join("printed")).expect("creating the output file");
         let child = Command::new(binary())
             .arg("local")
             .args(arguments)
@@ -39,9 +39,9 @@ impl LocalCluster {
 
     /// Waits for the ready message and returns the bootstrap addresses.
     fn ready(&mut self) -> String {
-        wait_until("it is ready", || {
-            let ended = self.child.try_wait().expect("the child is ours");
-            assert!(ended.is_none(), "it ended with {ended:?}:\n{}", self.output());
+        wait_until("the cluster is ready", || {
+            let ended = self.child.try_wait().expect("polling the child process");
+            assert!(ended.is_none(), "tidemark local exited with {ended:?}:\n{}", self.output());
             let printed = self.output();
             let (_, rest) = printed.split_once("nodes are ready: connect to ")?;
             rest.split_once(';').map(|(addresses, _)| addresses.to_owned())
@@ -60,14 +60,14 @@ impl LocalCluster {
     }
 
     fn wait_for_exit(&mut self) -> ExitStatus {
-        wait_until("it has ended", || self.child.try_wait().expect("the child is ours"))
+        wait_until("tidemark local exits", || self.child.try_wait().expect("polling the child process"))
     }
 }
 
 impl Drop for LocalCluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("── it printed ──\n{}", self.output());
+            eprintln!("── tidemark local output ──\n{}", self.output());
         }
         // The nodes exit when their parent does.
         let _ = self.child.kill();
@@ -77,7 +77,7 @@ impl Drop for LocalCluster {
 
 fn signal(name: &str, process: u32) {
     let sent = Command::new("kill").args([name, &process.to_string()]).status();
-    assert!(sent.is_ok_and(|status| status.success()), "{name} to {process}");
+    assert!(sent.is_ok_and(|status| status.success()), "cannot send {name} to {process}");
 }
 
 fn wait_until<T>(what: &str, mut is: impl FnMut() -> Option<T>) -> T {
@@ -86,7 +86,7 @@ fn wait_until<T>(what: &str, mut is: impl FnMut() -> Option<T>) -> T {
         if let Some(is) = is() {
             return is;
         }
-        assert!(Instant::now() < deadline, "{DEADLINE:?} have passed, and not: {what}");
+        assert!(Instant::now() < deadline, "timed out after {DEADLINE:?}: {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
@@ -100,14 +100,14 @@ fn topic_works(addresses: &str, topic: &str) {
     let line = format!("to {topic}\n");
     // Metadata may briefly still list a killed node as the leader.
     let arguments = ["-P", "-t", topic, "-p", "0", "-X", "message.timeout.ms=30000"];
-    run(&mut kcat(addresses, &arguments).expect("looked for before"), line.as_bytes()).expect("kcat");
+    run(&mut kcat(addresses, &arguments).expect("checked earlier"), line.as_bytes()).expect("kcat");
     let read = ["-C", "-t", topic, "-p", "0", "-c", "1", "-q"];
-    let read = run(&mut kcat(addresses, &read).expect("looked for before"), b"").expect("kcat");
+    let read = run(&mut kcat(addresses, &read).expect("checked earlier"), b"").expect("kcat");
     assert_eq!(read.text(), line);
 }
 
 #[test]
-fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
+fn cluster_survives_node_kill_and_leaves_no_processes() {
     if std::env::var_os("TIDEMARK_PEER").is_some() || kcat("", &[]).is_none() {
         return;
     }
@@ -119,17 +119,20 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     let mut describe = Command::new(binary());
     describe.args(["topics", "describe", "before", "--bootstrap-server", &addresses]);
     let described = run(&mut describe, b"").expect("describing").text();
-    assert!(described.contains("ReplicationFactor: 3"), "nobody said how many: {described}");
+    assert!(
+        described.contains("ReplicationFactor: 3"),
+        "the default replication factor must be 3: {described}"
+    );
     signal("-KILL", nodes[0]);
-    wait_until("the end of a node is told", || local.output().contains("ended: signal: 9").then_some(()));
+    wait_until("the node's exit is reported", || local.output().contains("ended: signal: 9").then_some(()));
     // Until the node is fenced, it may be chosen as a new topic's leader. It must be fenced because its
     // process is dead, not because its nine-second session expired.
     let fenced = "a broker is gone and is fenced id=1";
-    wait_until("a node that is gone is fenced", || local.output().contains(fenced).then_some(()));
+    wait_until("the killed node is fenced", || local.output().contains(fenced).then_some(()));
     topic_works(&addresses, "after");
     local.signal("-INT");
     assert_eq!(local.wait_for_exit().code(), Some(7), "a node has failed: {}", local.output());
-    assert!(!nodes.iter().any(|node| is_running(*node)), "nothing is left running");
+    assert!(!nodes.iter().any(|node| is_running(*node)), "a node is still running");
 
     // Restart the same cluster with all its nodes, and shut it down cleanly this time.
     let directory = std::mem::replace(&mut local.directory, directory());
@@ -138,11 +141,11 @@ fn goes_on_without_one_of_its_nodes_and_leaves_nothing_behind() {
     let nodes = local.nodes();
     local.signal("-TERM");
     assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
-    assert!(!nodes.iter().any(|node| is_running(*node)), "nothing is left running");
+    assert!(!nodes.iter().any(|node| is_running(*node)), "a node is still running");
 }
 
 #[test]
-fn its_nodes_end_with_it() {
+fn nodes_exit_when_parent_is_killed() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
@@ -151,13 +154,13 @@ fn its_nodes_end_with_it() {
     let nodes = local.nodes();
     assert_eq!(nodes.len(), 1);
     local.signal("-KILL");
-    wait_until("its node has ended", || (!is_running(nodes[0])).then_some(()));
+    wait_until("the node exits", || (!is_running(nodes[0])).then_some(()));
     let clean = local.directory.path().join("tidemark-cluster/node-1/.kafka_cleanshutdown");
-    assert!(clean.exists(), "in order");
+    assert!(clean.exists(), "the node did not shut down cleanly");
 }
 
 #[test]
-fn a_node_that_cannot_start_ends_them_all() {
+fn node_startup_failure_stops_all_nodes() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
@@ -173,19 +176,19 @@ fn a_node_that_cannot_start_ends_them_all() {
 }
 
 #[test]
-fn a_taken_port_is_told_before_anything_starts() {
+fn port_in_use_is_reported_before_any_node_starts() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
     let taken = std::net::TcpListener::bind(("127.0.0.1", 0)).expect("a port");
-    let port = taken.local_addr().expect("it is bound").port().to_string();
+    let port = taken.local_addr().expect("the listener is bound").port().to_string();
     let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", &port]);
     assert_eq!(local.wait_for_exit().code(), Some(3), "{}", local.output());
     assert!(local.output().contains("--port chooses others"), "{}", local.output());
 }
 
 #[test]
-fn a_cluster_keeps_its_number_of_nodes() {
+fn restart_with_different_node_count_is_rejected() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
@@ -200,7 +203,10 @@ fn a_cluster_keeps_its_number_of_nodes() {
         assert_eq!(local.wait_for_exit().code(), Some(4), "{}", local.output());
         let expected = "tidemark-cluster: a cluster of 3 nodes stores there";
         assert!(local.output().contains(expected), "{}", local.output());
-        assert!(!local.directory.path().join("tidemark-cluster/node-4").exists(), "nothing is made");
+        assert!(
+            !local.directory.path().join("tidemark-cluster/node-4").exists(),
+            "no node directory may be created"
+        );
     }
     let mut single = Command::new(binary());
     single.args(["--set", "log.dirs=tidemark-cluster"]).current_dir(local.directory.path());
@@ -208,8 +214,8 @@ fn a_cluster_keeps_its_number_of_nodes() {
     assert!(!single.success && single.stderr.contains("start it by `tidemark local "), "{}", single.stderr);
     // A node that has lost its data can still start, as long as its directory exists.
     let lost = local.directory.path().join("tidemark-cluster/node-3");
-    std::fs::remove_dir_all(&lost).expect("its directory");
-    std::fs::create_dir(&lost).expect("an empty one");
+    std::fs::remove_dir_all(&lost).expect("removing the node's directory");
+    std::fs::create_dir(&lost).expect("creating an empty directory");
     let directory = std::mem::replace(&mut local.directory, tempfile::tempdir().expect("another"));
     let mut local = LocalCluster::start(directory, &["--nodes", "3", "--port", "0"]);
     local.ready();

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tidemark_tests::{Broker, binary, directory, kcat, run};
 
 #[test]
-fn says_where_it_listens_and_stores() {
+fn startup_logs_address_and_data_directory() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     broker.stop();
     let printed = broker.output();
@@ -19,7 +19,7 @@ fn says_where_it_listens_and_stores() {
 }
 
 #[test]
-fn a_taken_port_is_told_by_message_and_exit_code() {
+fn port_in_use_is_reported_with_exit_code() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let elsewhere = format!("log.dirs={}", broker.scratch().join("elsewhere").display());
     let (status, printed) = broker.run_second_process(&[&elsewhere]);
@@ -28,7 +28,7 @@ fn a_taken_port_is_told_by_message_and_exit_code() {
 }
 
 #[test]
-fn a_taken_directory_is_told_by_message_and_exit_code() {
+fn locked_directory_is_reported_with_exit_code() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let (status, printed) = broker.run_second_process(&["listeners=PLAINTEXT://127.0.0.1:0"]);
     assert_eq!(status.code(), Some(4), "{printed}");
@@ -36,7 +36,7 @@ fn a_taken_directory_is_told_by_message_and_exit_code() {
 }
 
 #[test]
-fn a_setting_that_makes_no_sense_is_told_by_message_and_exit_code() {
+fn invalid_setting_is_reported_with_exit_code() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let (status, printed) = broker.run_second_process(&["num.partitions=several"]);
     assert_eq!(status.code(), Some(2), "{printed}");
@@ -46,16 +46,17 @@ fn a_setting_that_makes_no_sense_is_told_by_message_and_exit_code() {
 /// The client only sees its connection close and reconnects immediately, so the log must not repeat the
 /// message.
 #[test]
-fn a_client_that_wants_security_is_told_of_once() {
+fn tls_or_sasl_client_is_logged_once() {
     // The start of a TLS handshake, and the header of a SaslHandshake (17) version 0 request.
     let sasl = [0, 0, 0, 10, 0, 17, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
     for (prefix, message) in [(&[0x16, 3, 1, 1][..], "begins as TLS does"), (&sasl[..], "SaslHandshake")] {
         let Some(broker) = Broker::start_own(&[]) else { return };
         for _ in 0..3 {
-            let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).expect("it listens");
-            stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a time above zero");
-            stream.write_all(prefix).expect("it reads");
-            assert_eq!(stream.read(&mut [0]).expect("it closes the connection"), 0);
+            let mut stream =
+                TcpStream::connect(("127.0.0.1", broker.port())).expect("connecting to the broker");
+            stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a nonzero timeout");
+            stream.write_all(prefix).expect("writing to the broker");
+            assert_eq!(stream.read(&mut [0]).expect("the broker closes the connection"), 0);
         }
         let printed = broker.output();
         assert_eq!(printed.matches(message).count(), 1, "{printed}");
@@ -64,19 +65,19 @@ fn a_client_that_wants_security_is_told_of_once() {
 
 /// Kafka's start script takes the file as a positional argument.
 #[test]
-fn a_file_of_settings_in_the_place_of_a_command_is_told_with_what_to_do() {
+fn positional_config_file_suggests_config_flag() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
     let dir = directory();
     let file = dir.path().join("server.properties");
-    std::fs::write(&file, "num.partitions=4\n").expect("a file of settings");
+    std::fs::write(&file, "num.partitions=4\n").expect("writing the config file");
     let output = run(Command::new(binary()).arg(&file), b"");
     assert!(!output.success && output.stderr.contains("--config"), "{}", output.stderr);
 }
 
 #[test]
-fn a_mistyped_level_of_the_log_is_told() {
+fn mistyped_log_level_is_reported() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
@@ -85,14 +86,14 @@ fn a_mistyped_level_of_the_log_is_told() {
 }
 
 #[test]
-fn what_was_acknowledged_is_there_after_a_stop_and_after_a_kill() {
+fn acknowledged_records_survive_stop_and_kill() {
     if kcat("", &[]).is_none() {
         return;
     }
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     let address = broker.address();
     let kcat = |arguments: &[&str], input: &[u8]| {
-        run(&mut kcat(&address, arguments).expect("looked for before"), input).expect("kcat").text()
+        run(&mut kcat(&address, arguments).expect("checked earlier"), input).expect("kcat").text()
     };
     let mut expected = String::new();
     for round in 0..6 {

@@ -12,7 +12,7 @@ fn run_checks(name: &str, arguments: &[&str]) {
 }
 
 #[test]
-fn librdkafka_gets_along() {
+fn librdkafka_checks_pass() {
     run_checks("librdkafka_checks.py", &[]);
 }
 
@@ -26,18 +26,18 @@ fn consumers_fetch_from_the_replica_in_their_rack() {
 }
 
 #[test]
-fn kafka_python_gets_along() {
+fn kafka_python_checks_pass() {
     run_checks("kafka_python_checks.py", &[]);
 }
 
 #[test]
-fn a_lot_of_data_comes_back_identical() {
+fn bulk_data_round_trips_unchanged() {
     let megabytes = if full() { "1024" } else { "16" };
     run_checks("bulk.py", &["confluent-kafka", megabytes]);
     run_checks("bulk.py", &["kafka-python", if full() { megabytes } else { "4" }]);
 }
 
 #[test]
-fn prometheus_reads_what_a_node_tells() {
+fn prometheus_client_parses_metrics() {
     run_checks("metrics_checks.py", &[]);
 }

@@ -12,7 +12,7 @@ use tidemark_tests::{Broker, Output, TOPICS, kafka_tools, python, run, script};
 const CONFIGS: &str = "kafka.admin.ConfigCommand";
 
 fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> Output {
-    let mut java = kafka_tools().expect("looked for before");
+    let mut java = kafka_tools().expect("checked earlier");
     java.args([class, "--bootstrap-server", &broker.address()]).args(arguments);
     run(&mut java, b"")
 }
@@ -24,7 +24,7 @@ fn configs(broker: &Broker, [kind, name]: [&str; 2], arguments: &[&str]) -> Stri
 }
 
 #[test]
-fn a_client_gets_what_kafka_configs_allows_it() {
+fn client_is_throttled_to_configured_quota() {
     let Some(python) = python() else { return };
     if kafka_tools().is_none() {
         return;
@@ -46,7 +46,7 @@ fn a_client_gets_what_kafka_configs_allows_it() {
 }
 
 #[test]
-fn whoever_has_changed_too_much_is_refused_until_later() {
+fn mutations_over_quota_are_rejected() {
     if kafka_tools().is_none() {
         return;
     }
@@ -58,7 +58,7 @@ fn whoever_has_changed_too_much_is_refused_until_later() {
     // The client ID that kafka-topics uses.
     let admin = ["clients", "adminclient-1"];
     configs(&broker, admin, &["--alter", "--add-config", "controller_mutation_rate=0.1"]);
-    create("overdrawn").expect("creating what is saved up for in part");
+    create("overdrawn").expect("creating a topic that overdraws the quota");
     let rejected = create("refused");
     assert!(!rejected.success && rejected.text().contains("quota"), "{rejected:?}");
     configs(&broker, admin, &["--alter", "--delete-config", "controller_mutation_rate"]);
@@ -66,7 +66,7 @@ fn whoever_has_changed_too_much_is_refused_until_later() {
 }
 
 #[test]
-fn an_address_opens_so_many_connections_and_no_more() {
+fn connection_creation_rate_is_enforced_per_ip() {
     if kafka_tools().is_none() {
         return;
     }

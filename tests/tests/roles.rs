@@ -21,11 +21,11 @@ impl Node {
     fn start(dir: &Path, name: &str, settings: &[String]) -> Node {
         let config = dir.join(format!("{name}.properties"));
         let data = format!("log.dirs={}", dir.join(name).display());
-        std::fs::write(&config, [settings, &[data]].concat().join("\n")).expect("a file of settings");
+        std::fs::write(&config, [settings, &[data]].concat().join("\n")).expect("writing the config file");
         let mut format = Command::new(binary());
         format.args(["format", "--cluster-id", "rlYhqgx0RAemLeR2ZYa7xg", "--config"]).arg(&config);
         run(&mut format, b"").expect("formatting");
-        let log = File::create(dir.join(format!("{name}.log"))).expect("a file for its log");
+        let log = File::create(dir.join(format!("{name}.log"))).expect("creating the log file");
         let child = Command::new(binary())
             .arg("--config")
             .arg(&config)
@@ -42,11 +42,11 @@ impl Node {
         assert!(sent.is_ok_and(|status| status.success()));
         let deadline = Instant::now() + Duration::from_secs(60);
         loop {
-            if let Some(status) = self.child.try_wait().expect("the child is ours") {
+            if let Some(status) = self.child.try_wait().expect("polling the child process") {
                 assert!(status.success(), "{status}");
                 return;
             }
-            assert!(Instant::now() < deadline, "it does not stop");
+            assert!(Instant::now() < deadline, "the node did not stop");
             std::thread::sleep(Duration::from_millis(10));
         }
     }
@@ -61,21 +61,21 @@ impl Drop for Node {
 
 /// Sends an HTTP GET request to a node and returns the response.
 fn http_get(port: u16, path: &str) -> String {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
-    stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a time above zero");
-    write!(stream, "GET {path} HTTP/1.1\r\n\r\n").expect("it reads");
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("connecting to the node");
+    stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a nonzero timeout");
+    write!(stream, "GET {path} HTTP/1.1\r\n\r\n").expect("sending the request");
     let mut response = String::new();
-    stream.read_to_string(&mut response).expect("it answers");
+    stream.read_to_string(&mut response).expect("reading the response");
     response
 }
 
 #[test]
-fn a_controller_and_a_broker_apart_serve_clients() {
+fn separate_controller_and_broker_serve_clients() {
     if std::env::var_os("TIDEMARK_PEER").is_some() || kcat("", &[]).is_none() {
         return;
     }
     let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));
-    let [controllers, clients] = bound.map(|it| it.local_addr().expect("it is bound").port());
+    let [controllers, clients] = bound.map(|it| it.local_addr().expect("the listener is bound").port());
     let dir = directory();
     let settings = |id: u16, role: &str, listener: &str, port: u16| {
         vec![
@@ -93,9 +93,9 @@ fn a_controller_and_a_broker_apart_serve_clients() {
     // kcat exits if its first connection is refused.
     wait_until("the broker listens", || TcpStream::connect(&address).is_ok());
     let write = ["-P", "-t", "apart", "-p", "0", "-X", "message.timeout.ms=30000"];
-    run(&mut kcat(&address, &write).expect("looked for before"), b"far\n").expect("kcat");
+    run(&mut kcat(&address, &write).expect("checked earlier"), b"far\n").expect("kcat");
     let read = ["-C", "-t", "apart", "-p", "0", "-e", "-q"];
-    let read = run(&mut kcat(&address, &read).expect("looked for before"), b"").expect("kcat");
+    let read = run(&mut kcat(&address, &read).expect("checked earlier"), b"").expect("kcat");
     assert_eq!(read.text(), "far\n");
     for port in [controllers, clients] {
         assert!(http_get(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
@@ -113,12 +113,12 @@ fn a_controller_and_a_broker_apart_serve_clients() {
 }
 
 #[test]
-fn a_broker_that_finds_no_controller_says_so() {
+fn broker_without_controller_logs_it_and_is_not_ready() {
     if std::env::var_os("TIDEMARK_PEER").is_some() {
         return;
     }
     let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));
-    let [controllers, clients] = bound.map(|it| it.local_addr().expect("it is bound").port());
+    let [controllers, clients] = bound.map(|it| it.local_addr().expect("the listener is bound").port());
     let dir = directory();
     let settings = [
         "node.id=2".to_owned(),
@@ -134,7 +134,7 @@ fn a_broker_that_finds_no_controller_says_so() {
         if log.contains("a majority of the controllers has to run") {
             break;
         }
-        assert!(Instant::now() < deadline, "it says nothing:\n{log}");
+        assert!(Instant::now() < deadline, "the broker did not log the missing controller:\n{log}");
         std::thread::sleep(Duration::from_millis(50));
     }
     // The broker is live, so a supervisor should not restart it, but it is not ready.

@@ -10,7 +10,7 @@ use tidemark_tests::{Broker, dump, files, kafka_tools, kcat, run, wait_until};
 const RECORDS: usize = 4000;
 
 #[test]
-fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
+fn dump_log_reads_segments_indexes_and_metadata_log() {
     if kafka_tools().is_none() || kcat("", &[]).is_none() {
         return;
     }
@@ -20,7 +20,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
     let lines: String = (0..RECORDS).map(|n| format!("k{n}:value {n} {}\n", "x".repeat(1000))).collect();
     for codec in ["none", "gzip", "zstd"] {
         let arguments = ["-P", "-t", "dumped", "-p", "0", "-K:", "-z", codec, "-X", "batch.num.messages=100"];
-        run(&mut kcat(&broker.address(), &arguments).expect("looked for"), lines.as_bytes())
+        run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), lines.as_bytes())
             .expect("producing");
     }
     // A clean shutdown truncates the indexes. While the broker runs, they may have preallocated space.
@@ -29,7 +29,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
     let partition = broker.data().join("dumped-0");
     let segments = files(&partition, ".log");
     assert!(segments.len() > 3, "{segments:?}");
-    let dumped = dump(&["--print-data-log", "--deep-iteration"], &segments).expect("looked for");
+    let dumped = dump(&["--print-data-log", "--deep-iteration"], &segments).expect("checked earlier");
     for codec in ["none", "gzip", "zstd"] {
         assert!(dumped.contains(&format!("compresscodec: {codec}")), "{codec}");
     }
@@ -45,7 +45,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
     // The tool verifies each index entry against the log.
     let indexes = [files(&partition, ".index"), files(&partition, ".timeindex")].concat();
     assert_eq!(indexes.len(), 2 * segments.len(), "{indexes:?}");
-    let dumped = dump(&[], &indexes).expect("looked for");
+    let dumped = dump(&[], &indexes).expect("checked earlier");
     assert!(dumped.lines().filter(|line| line.starts_with("offset: ")).count() > segments.len(), "{dumped}");
     assert!(
         dumped.lines().filter(|line| line.starts_with("timestamp: ")).count() >= segments.len(),
@@ -53,7 +53,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
     );
 
     let metadata = files(&broker.data().join("__cluster_metadata-0"), ".log");
-    let dumped = dump(&["--cluster-metadata-decoder"], &metadata).expect("looked for");
+    let dumped = dump(&["--cluster-metadata-decoder"], &metadata).expect("checked earlier");
     for record in ["FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD"] {
         assert!(dumped.contains(&format!("\"type\":\"{record}\"")), "{record}:\n{dumped}");
     }
@@ -62,7 +62,7 @@ fn kafkas_own_tool_reads_segments_indexes_and_the_metadata_log() {
 }
 
 #[test]
-fn kafkas_own_tool_reads_what_compaction_leaves() {
+fn dump_log_reads_compacted_segments() {
     if kafka_tools().is_none() || kcat("", &[]).is_none() {
         return;
     }
@@ -78,7 +78,7 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
         let line = |n| format!("k{n}:{codec} {}\n", noise(n));
         let lines: String = (0..RECORDS).map(line).collect();
         let arguments = ["-P", "-t", "kept", "-p", "0", "-K:", "-z", codec, "-X", "batch.num.messages=100"];
-        run(&mut kcat(&broker.address(), &arguments).expect("looked for"), lines.as_bytes())
+        run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), lines.as_bytes())
             .expect("producing");
     }
     let partition = broker.data().join("kept-0");
@@ -86,22 +86,23 @@ fn kafkas_own_tool_reads_what_compaction_leaves() {
     let stored = || files(&partition, ".log").into_iter().map(len).sum::<u64>();
     // The log starts at 9 MB. Compaction leaves a third of the records, plus those replaced only by records
     // in the active segment.
-    wait_until("most records are gone", || stored() < 5_000_000);
+    wait_until("compaction removes most records", || stored() < 5_000_000);
     broker.stop();
 
     let segments = files(&partition, ".log");
-    let dumped = dump(&["--print-data-log", "--deep-iteration"], &segments).expect("looked for");
+    let dumped = dump(&["--print-data-log", "--deep-iteration"], &segments).expect("checked earlier");
     let kept = dumped.lines().filter_map(|line| line.strip_prefix("| offset: "));
     let offsets: Vec<usize> = kept.map(|line| line.split(' ').next().unwrap().parse().unwrap()).collect();
     assert!(offsets.is_sorted() && offsets.len() < 3 * RECORDS, "{} records", offsets.len());
     assert!(offsets.ends_with(&(3 * RECORDS - 100..3 * RECORDS).collect::<Vec<_>>()));
     let indexes = [files(&partition, ".index"), files(&partition, ".timeindex")].concat();
-    dump(&[], &indexes).expect("looked for");
+    dump(&[], &indexes).expect("checked earlier");
 
     broker.restart();
     let arguments = ["-C", "-t", "kept", "-p", "0", "-o", "beginning", "-e", "-q", "-K:"];
-    let read =
-        run(&mut kcat(&broker.address(), &arguments).expect("looked for"), b"").expect("consuming").text();
+    let read = run(&mut kcat(&broker.address(), &arguments).expect("checked earlier"), b"")
+        .expect("consuming")
+        .text();
     let last: BTreeMap<&str, &str> = read.lines().filter_map(|line| line.split_once(':')).collect();
     assert_eq!(last.len(), RECORDS);
     assert!(last.values().all(|value| value.starts_with("zstd ")));
@@ -137,7 +138,7 @@ fn with_snapshots(keep_all: bool) -> Option<(Broker, PathBuf)> {
 fn assert_topics_after_restart(broker: &mut Broker) {
     broker.restart();
     let listed =
-        run(&mut kcat(&broker.address(), &["-L"]).expect("looked for"), b"").expect("listing").text();
+        run(&mut kcat(&broker.address(), &["-L"]).expect("checked earlier"), b"").expect("listing").text();
     for topic in 0..12 {
         assert!(listed.contains(&format!("\"topic-{topic}\"")), "{listed}");
     }
@@ -145,21 +146,21 @@ fn assert_topics_after_restart(broker: &mut Broker) {
 }
 
 #[test]
-fn kafkas_own_tool_reads_snapshots_and_a_start_needs_nothing_else() {
+fn dump_log_reads_snapshot_and_broker_restarts_from_it() {
     let Some((mut broker, directory)) = with_snapshots(false) else { return };
     let snapshots = files(&directory, ".checkpoint");
-    assert_eq!(snapshots.len(), 1, "the others are too many: {snapshots:?}");
-    let dumped = dump(&["--cluster-metadata-decoder"], &snapshots).expect("looked for");
+    assert_eq!(snapshots.len(), 1, "older snapshots must be deleted: {snapshots:?}");
+    let dumped = dump(&["--cluster-metadata-decoder"], &snapshots).expect("checked earlier");
     for record in ["FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD"] {
         assert!(dumped.contains(&format!("\"type\":\"{record}\"")), "{record}:\n{dumped}");
     }
     assert!(dumped.contains("SnapshotHeader") && dumped.contains("SnapshotFooter"), "{dumped}");
-    assert!(!directory.join("00000000000000000000.log").exists(), "the log is trimmed");
+    assert!(!directory.join("00000000000000000000.log").exists(), "the first segment must be deleted");
     assert_topics_after_restart(&mut broker);
 }
 
 #[test]
-fn an_older_snapshot_will_do_when_the_latest_is_damaged() {
+fn broker_falls_back_to_older_snapshot_when_latest_is_corrupt() {
     let Some((mut broker, directory)) = with_snapshots(true) else { return };
     let snapshots = files(&directory, ".checkpoint");
     assert!(snapshots.len() > 2, "{snapshots:?}");
@@ -167,7 +168,7 @@ fn an_older_snapshot_will_do_when_the_latest_is_damaged() {
     let mut bytes = std::fs::read(latest).expect("the latest snapshot");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
-    std::fs::write(latest, bytes).expect("damaging it");
+    std::fs::write(latest, bytes).expect("corrupting the snapshot");
     assert_topics_after_restart(&mut broker);
     // A partial snapshot, as left by a crash.
     let part = directory.join("00000000000000099999-0000000001.checkpoint.part");

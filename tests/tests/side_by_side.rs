@@ -192,14 +192,14 @@ fn normal(text: &str, address: &str, data: &str) -> String {
 }
 
 fn run_step(Step(_, class, arguments, input, _): &Step, address: &str, data: &str, files: &str) -> String {
-    let mut java = kafka_tools().expect("looked for before");
+    let mut java = kafka_tools().expect("checked earlier");
     java.arg(class);
     if *class != DUMP {
         java.args(["--bootstrap-server", address]);
     }
     if *class == CLUSTER || *class == QUORUM {
         // These tools need a specific order of subcommand and `--bootstrap-server`.
-        java = kafka_tools().expect("looked for before");
+        java = kafka_tools().expect("checked earlier");
         java.arg(class);
         let at = if *class == QUORUM { 0 } else { arguments.len() };
         java.args(["--bootstrap-server", address].iter().take(if at == 0 { 2 } else { 0 }));
@@ -215,11 +215,11 @@ fn run_step(Step(_, class, arguments, input, _): &Step, address: &str, data: &st
 
 #[test]
 #[ignore = "cargo xtask conformance"]
-fn tools_say_the_same_of_both() {
+fn tool_output_matches_kafka() {
     let Some(peer) = Peer::start() else { return };
     let ours = Broker::start(&[]);
     for (name, json) in FILES {
-        std::fs::write(ours.scratch().join(name), json).expect("a file beside the data");
+        std::fs::write(ours.scratch().join(name), json).expect("writing an input file");
     }
     let files = ours.scratch().display().to_string();
     let (ours_data, peers_data) = (ours.data().display().to_string(), peer.data().display().to_string());
@@ -243,6 +243,6 @@ fn tools_say_the_same_of_both() {
         };
         table += &format!("| `{name} {arguments}` | {comparison} |\n");
     }
-    std::fs::write(root().join("tests/conformance/TOOLS.md"), table).expect("the table");
-    assert_eq!(unexplained, 0, "differences that nobody has explained");
+    std::fs::write(root().join("tests/conformance/TOOLS.md"), table).expect("writing TOOLS.md");
+    assert_eq!(unexplained, 0, "unexplained differences");
 }

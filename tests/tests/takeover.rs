@@ -48,11 +48,7 @@ fn take_over(clean_shutdown: bool) -> Option<()> {
     let mut broker = peer.replace_with_tidemark(clean_shutdown);
     for (codec, stored) in CODECS.iter().zip(&stored) {
         assert_eq!(stored.lines().count(), RECORDS);
-        assert_eq!(
-            read(&address, codec).as_ref(),
-            Some(stored),
-            "{codec}, taken over in order: {clean_shutdown}"
-        );
+        assert_eq!(read(&address, codec).as_ref(), Some(stored), "{codec}, clean shutdown: {clean_shutdown}");
     }
     run_kcat(&address, &["-P", "-t", "gzip", "-K:"], &lines("more", 0..10))?;
     assert_eq!(read_as_group(&address, "gzip")?, (0..10).map(|n| format!("more-{n}")).collect::<Vec<_>>());
@@ -63,11 +59,11 @@ fn take_over(clean_shutdown: bool) -> Option<()> {
 }
 
 #[test]
-fn what_apache_kafka_has_stored_is_served_record_for_record() {
+fn serves_kafka_data_after_clean_shutdown() {
     let _ = take_over(true);
 }
 
 #[test]
-fn also_where_it_was_killed() {
+fn serves_kafka_data_after_kill() {
     let _ = take_over(false);
 }

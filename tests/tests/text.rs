@@ -50,7 +50,7 @@ fn a_latin1_file_with_a_provider_and_security_defaults_is_accepted() {
 }
 
 #[test]
-fn a_utf16_file_without_a_byte_order_mark_is_refused() {
+fn utf16_file_without_byte_order_mark_is_rejected() {
     let dir = directory();
     let file: Vec<u8> = "log.dirs=data\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(dir.path().join("server.properties"), file).unwrap();

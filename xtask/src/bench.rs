@@ -85,7 +85,7 @@ fn options(args: &[String]) -> Result<Options, String> {
         match word.as_str() {
             "--pairs" => {
                 let count = words.next().and_then(|count| count.parse().ok()).filter(|count| *count > 0);
-                options.pairs = Some(count.ok_or("--pairs wants a number")?);
+                options.pairs = Some(count.ok_or("--pairs requires a positive number")?);
             }
             "--quick" => (options.quick, options.pairs) = (10, Some(1)),
             "--no-peer" => options.peer = false,
@@ -104,10 +104,9 @@ fn options(args: &[String]) -> Result<Options, String> {
 fn usage(wrong: &str) -> String {
     let rows: Vec<&str> = ROWS.iter().map(|row| row.name).collect();
     format!(
-        "there is no row {wrong:?}\n\n\
-         usage: cargo xtask bench [ROW…] [--pairs N] [--no-peer] [--quick]\n       \
-         cargo xtask bench sync-many | inline-write\n\nrows: {}\n\
-         --quick: a tenth of the load, one pair, nothing written to BENCHMARKS.md",
+        "unknown row {wrong:?}\n\nusage: cargo xtask bench [ROW…] [--pairs N] [--no-peer] \
+         [--quick]\n       cargo xtask bench sync-many | inline-write\n\nrows: {}\n--quick: a tenth of \
+         the load, one pair, nothing written to BENCHMARKS.md",
         rows.join(" ")
     )
 }
@@ -118,7 +117,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     for package in ["tidemark", "tidemark-bench"] {
         let built = cargo::command(&["build", "--release", "--package", package]).status();
         if !built.map_err(|error| error.to_string())?.success() {
-            return Err(format!("{package} does not build"));
+            return Err(format!("cannot build {package}"));
         }
     }
     let release = cargo::target_dir().join("release");

@@ -11,7 +11,7 @@ const FLAG: &str = "--cfg madsim";
 /// The workspace root, which is the parent of this crate's directory.
 pub(crate) fn root() -> PathBuf {
     let here = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
-    Path::new(&here).parent().map(Path::to_path_buf).expect("xtask lives one folder below the root")
+    Path::new(&here).parent().map(Path::to_path_buf).expect("xtask is directly below the workspace root")
 }
 
 /// Cargo's output directory: `CARGO_TARGET_DIR` if set, otherwise `target` in the workspace root.

@@ -10,7 +10,7 @@ fn the_flag_is_appended_once() {
 }
 
 #[test]
-fn the_root_holds_the_workspace() {
+fn root_is_the_workspace_directory() {
     assert!(root().join("Cargo.toml").is_file());
     assert!(root().join("broker").is_dir());
 }

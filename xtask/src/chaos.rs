@@ -7,22 +7,17 @@ use crate::{Outcome, cargo, python, simulate};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const USAGE: &str = "\
-usage: cargo xtask chaos [OPTION VALUE]…
-
-Release binaries on hosts of their own, stock clients on another, faults drawn from a seed; then everything is healed and
-read, all replicas are compared byte for byte, and the simulator's checkers judge what the clients saw. Needs Linux and
-root: network namespaces, TUN devices, mounted disks.
-
-  --minutes M    how long there are faults (5)
-  --nodes N      3, 4 or 5 nodes, each of them broker and controller (3)
-  --seed S       what the faults are drawn from (the time)
-  --clients C,…  of librdkafka, java and franz-go (all)
-  --rate R       records a second of each producer; of each client there is one in each of two topics (100)
-  --full-disks F whether disks are filled, too: yes or no (yes)
-  --keep DIR     where reports are kept, and all files of runs that fail (target/chaos)
-  --built DIR    where tidemark-chaos, tidemark and tidemark-sim are already
-";
+const USAGE: &str = "usage: cargo xtask chaos [OPTION VALUE]…\n\nRuns release binaries and stock clients in separate \
+ network namespaces and injects seeded faults. It then heals the\ncluster, reads all records, compares \
+ the replicas byte for byte, and runs the simulator's checkers on the client\nhistory. Requires Linux \
+ and root, for network namespaces, TUN devices and loop mounts.\n\n  --minutes M    duration of fault \
+ injection (default 5)\n  --nodes N      3, 4 or 5 combined broker and controller nodes (default 3)\n  \
+ --seed S       seed for the fault schedule (default: the current time)\n  --clients C,…  any of \
+ librdkafka, java and franz-go (default: all)\n  --rate R       records per second per producer; each \
+ client runs one for each of two topics (default 100)\n  --full-disks F whether to inject full-disk \
+ faults: yes or no (default yes)\n  --keep DIR     directory for reports and for all files of failed \
+ runs (default target/chaos)\n  --built DIR    directory with prebuilt tidemark-chaos, tidemark and \
+ tidemark-sim\n";
 
 /// All clients.
 const CLIENTS: &[&str] = &["librdkafka", "java", "franz-go"];
@@ -62,7 +57,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         };
     }
     let status = command.arg("--sources").arg(&sources).status().map_err(|why| why.to_string())?;
-    if status.success() { Ok(()) } else { Err(format!("the run ended with {status}")) }
+    if status.success() { Ok(()) } else { Err(format!("the chaos run exited with {status}")) }
 }
 
 fn options(args: &[String]) -> Result<Options, String> {
@@ -77,17 +72,19 @@ fn options(args: &[String]) -> Result<Options, String> {
         match word.as_str() {
             "--minutes" => options.minutes = value.clone(),
             "--nodes" => options.nodes = value.clone(),
-            "--seed" => options.seed = Some(value.parse().map_err(|_| "--seed wants a number".to_string())?),
+            "--seed" => {
+                options.seed = Some(value.parse().map_err(|_| "--seed requires a number".to_string())?)
+            }
             "--clients" => options.clients = value.split(',').map(str::to_string).collect(),
             "--rate" => options.rate = value.clone(),
             "--full-disks" => options.full_disks = value.clone(),
             "--keep" => options.keep = Some(PathBuf::from(value)),
             "--built" => options.built = Some(PathBuf::from(value)),
-            unknown => return Err(format!("there is no option {unknown:?}\n\n{USAGE}")),
+            unknown => return Err(format!("unknown option {unknown:?}\n\n{USAGE}")),
         }
     }
     match options.clients.iter().find(|client| !CLIENTS.contains(&client.as_str())) {
-        Some(unknown) => Err(format!("there is no client {unknown:?}\n\n{USAGE}")),
+        Some(unknown) => Err(format!("unknown client {unknown:?}\n\n{USAGE}")),
         None => Ok(options),
     }
 }
@@ -114,7 +111,7 @@ fn build(package: &str) -> Result<PathBuf, String> {
     let built = cargo::command(&["build", "--locked", "--quiet", "--release", "--package", package]).status();
     match built.map_err(|why| why.to_string())?.success() {
         true => Ok(cargo::target_dir().join("release").join(package)),
-        false => Err(format!("{package} does not build")),
+        false => Err(format!("cannot build {package}")),
     }
 }
 
@@ -147,7 +144,7 @@ fn franz_go(sources: &Path) -> Result<PathBuf, String> {
     go.args(["build", "-o"]).arg(&program).arg(".").current_dir(sources.join("franz-go"));
     match go.status() {
         Ok(status) if status.success() => Ok(program),
-        Ok(status) => Err(format!("the client franz-go does not build: {status}")),
+        Ok(status) => Err(format!("cannot build the franz-go client: {status}")),
         Err(why) => Err(missing_tool("franz-go", &format!("Go ({why})"))),
     }
 }
@@ -158,7 +155,7 @@ fn works(program: &Path, arguments: &[&str]) -> bool {
 }
 
 fn missing_tool(client: &str, what: &str) -> String {
-    format!("the client {client} needs {what}; --clients can leave it out")
+    format!("the {client} client needs {what}; use --clients to exclude it")
 }
 
 #[cfg(test)]

@@ -7,21 +7,21 @@ fn parse(words: &str) -> Result<Options, String> {
 }
 
 #[test]
-fn what_is_not_said_has_a_default() {
-    let options = parse("").expect("nothing is fine");
+fn omitted_options_have_defaults() {
+    let options = parse("").expect("no option is required");
     assert_eq!((options.minutes.as_str(), options.nodes.as_str(), options.seed), ("5", "3", None));
     assert_eq!(options.clients, CLIENTS);
 }
 
 #[test]
-fn options_have_values() {
-    let options = parse("--seed 7 --clients java,librdkafka --keep kept").expect("they are right");
+fn option_values_are_parsed() {
+    let options = parse("--seed 7 --clients java,librdkafka --keep kept").expect("valid options");
     assert_eq!((options.seed, options.keep), (Some(7), Some(PathBuf::from("kept"))));
     assert_eq!(options.clients, ["java", "librdkafka"]);
 }
 
 #[test]
-fn what_is_unknown_is_named() {
+fn error_names_the_invalid_argument() {
     for (words, named) in [
         ("--seed x", "--seed"),
         ("--node 3", "\"--node\""),

@@ -72,7 +72,7 @@ const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-withou
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|arg| STAGES.iter().all(|stage| stage.name != arg.as_str())) {
         let names: Vec<&str> = STAGES.iter().map(|stage| stage.name).collect();
-        return Err(format!("there is no stage {unknown:?}; stages: {}", names.join(" ")));
+        return Err(format!("unknown stage {unknown:?}; stages: {}", names.join(" ")));
     }
     let wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
     let mut run = Run { tally: Tally::default(), simulates: wanted("simulate"), simulation: None };

@@ -58,7 +58,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if args.is_empty() && std::env::var_os("TIDEMARK_PEER").is_none() {
         write_table(&cargo::root().join(TABLE), &read(&lines))?;
     }
-    if passed { Ok(()) } else { Err("not every client keeps its claims".to_string()) }
+    if passed { Ok(()) } else { Err("some clients failed their checks".to_string()) }
 }
 
 /// Builds the release binary and returns its path.

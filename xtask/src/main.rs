@@ -32,27 +32,27 @@ struct Command {
 }
 
 const COMMANDS: &[Command] = &[
-    Command { name: "ci", help: "every check, the quick ones first; STAGE… runs only those", run: ci::run },
-    Command { name: "tidy", help: "the house rules: layers, headers, sizes, banned calls", run: tidy::run },
+    Command { name: "ci", help: "runs all checks, fastest first; STAGE… selects stages", run: ci::run },
     Command {
-        name: "simulate",
-        help: "the deterministic simulator: scenarios and seeds",
-        run: simulate::run,
+        name: "tidy",
+        help: "checks the source rules: crate layers, headers, file sizes, banned calls",
+        run: tidy::run,
     },
-    Command { name: "shrink", help: "makes a failing scenario small and keeps it", run: shrink::run },
+    Command { name: "simulate", help: "runs scenarios in the deterministic simulator", run: simulate::run },
+    Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },
     Command {
         name: "mutants",
-        help: "plants known bugs and counts seeds to their discovery",
+        help: "injects known bugs and counts the seeds needed to find each",
         run: mutants::run,
     },
     Command {
         name: "chaos",
-        help: "real processes, stock clients, faults drawn from a seed",
+        help: "runs real processes and stock clients under seeded faults",
         run: chaos::run,
     },
     Command {
         name: "conformance",
-        help: "stock clients in many languages, held to the same claims",
+        help: "runs the same checks with stock clients in many languages",
         run: conformance::run,
     },
     Command {
@@ -60,7 +60,11 @@ const COMMANDS: &[Command] = &[
         help: "sends the same requests to Apache Kafka and to Tidemark and compares the responses",
         run: differential::run,
     },
-    Command { name: "bench", help: "throughput and latency of the release binary", run: bench::run },
+    Command {
+        name: "bench",
+        help: "measures the throughput and latency of the release binary",
+        run: bench::run,
+    },
 ];
 
 fn main() -> ExitCode {
@@ -73,7 +77,7 @@ fn main() -> ExitCode {
         }
     };
     let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
-        eprintln!("xtask: there is no command {name:?}\n\n{}", usage());
+        eprintln!("xtask: unknown command {name:?}\n\n{}", usage());
         return ExitCode::from(2);
     };
     match (command.run)(rest) {

@@ -21,13 +21,10 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError, mpsc};
 use worktree::Worktree;
 
-const USAGE: &str = "\
-usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]
-
-  --missing  only those without a row in scenarios/mutants/LEDGER.md, or that have changed since it was written
-  --ledger   writes the row of each as soon as it is known
-  --jobs N   so many at a time (as many as there are cores)
-";
+const USAGE: &str = "usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]\n\n  --missing  run only mutants \
+ that have no row in scenarios/mutants/LEDGER.md or have changed since their row was written\n  \
+ --ledger   write each mutant's row as soon as its result is known\n  --jobs N   number of mutants to \
+ run in parallel (default: the number of cores)\n";
 
 /// The result of running a mutant.
 enum MutantResult {
@@ -119,10 +116,10 @@ fn options(args: &[String], cores: usize) -> Result<Options, String> {
             "--ledger" => options.ledger = true,
             "--jobs" => {
                 let jobs = words.next().and_then(|word| word.parse::<usize>().ok());
-                options.jobs = jobs.filter(|jobs| *jobs > 0).ok_or("--jobs wants a number")?;
+                options.jobs = jobs.filter(|jobs| *jobs > 0).ok_or("--jobs requires a positive number")?;
             }
             id if !id.starts_with('-') => options.ids.push(id.to_string()),
-            unknown => return Err(format!("{unknown} is not understood\n\n{USAGE}")),
+            unknown => return Err(format!("unknown option {unknown}\n\n{USAGE}")),
         }
     }
     Ok(options)
@@ -132,7 +129,7 @@ fn options(args: &[String], cores: usize) -> Result<Options, String> {
 fn wanted<'a>(mutants: &'a [Mutant], options: &Options, root: &Path) -> Result<Vec<&'a Mutant>, String> {
     if let Some(unknown) = options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
-        return Err(format!("there is no mutant {unknown}; there are: {}", ids.join(", ")));
+        return Err(format!("unknown mutant {unknown}; mutants: {}", ids.join(", ")));
     }
     let tried = if options.missing { ledger::tried(root)? } else { Vec::new() };
     let is_wanted = |mutant: &&Mutant| {

@@ -7,7 +7,7 @@ fn parse(words: &str) -> Result<Options, String> {
 }
 
 #[test]
-fn all_cores_are_used_unless_told_otherwise() {
+fn jobs_defaults_to_core_count() {
     let all = Options { ids: Vec::new(), missing: false, ledger: false, jobs: 8 };
     assert_eq!(parse(""), Ok(all));
     let ids = vec!["a".to_string(), "b".to_string()];
@@ -18,7 +18,7 @@ fn all_cores_are_used_unless_told_otherwise() {
 }
 
 #[test]
-fn what_is_not_understood_is_refused() {
+fn invalid_options_are_rejected() {
     for words in ["--jobs", "--jobs 0", "--jobs many", "--leger"] {
         assert!(parse(words).is_err(), "{words}");
     }

@@ -29,7 +29,7 @@ pub(crate) fn with_clients() -> Result<PathBuf, String> {
 fn step(command: &mut Command) -> Result<(), String> {
     match command.status() {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("the Python clients can't be installed: {command:?} {status}")),
-        Err(why) => Err(format!("the Python clients can't be installed: {command:?}: {why}")),
+        Ok(status) => Err(format!("cannot install the Python clients: {command:?} {status}")),
+        Err(why) => Err(format!("cannot install the Python clients: {command:?}: {why}")),
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         .args(&args)
         .status()
         .map_err(|error| format!("{}: {error}", binary.display()))?;
-    if status.success() { Ok(()) } else { Err(format!("the simulator ended with {status}")) }
+    if status.success() { Ok(()) } else { Err(format!("the simulator exited with {status}")) }
 }
 
 /// Converts the arguments for the simulator, which takes a scenario name or a file name.

@@ -8,7 +8,7 @@ fn forwarded(words: &str) -> Result<String, String> {
 }
 
 #[test]
-fn a_scenario_is_named_with_a_seed_or_is_a_file() {
+fn requires_scenario_with_seed_or_file() {
     assert_eq!(forwarded("slow_disk --seed 7 --minutes 1"), Ok("slow_disk --seed 7 --minutes 1".into()));
     assert_eq!(forwarded("--file a.json --attempts 9"), Ok("a.json --attempts 9".into()));
     assert_eq!(forwarded("a.json"), Ok("a.json".into()));

@@ -21,7 +21,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         None => "sim".to_string(),
     };
     if args.is_empty() {
-        return Err("which scenario? NAME or all; see scenarios/*.toml".to_string());
+        return Err("missing scenario: give a NAME from scenarios/*.toml, or all".to_string());
     }
     call(&build(&cargo::root(), &cargo::target_dir(), &profile, cargo::cores())?, args)
 }
@@ -29,7 +29,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 /// Runs the simulator with the arguments of `cargo xtask simulate`.
 pub(crate) fn call(binary: &Path, args: Vec<String>) -> Outcome {
     let status = command(binary, args).status().map_err(|error| format!("{}: {error}", binary.display()))?;
-    if status.success() { Ok(()) } else { Err(format!("the simulator ended with {status}")) }
+    if status.success() { Ok(()) } else { Err(format!("the simulator exited with {status}")) }
 }
 
 /// The simulator command for these arguments.
@@ -55,7 +55,7 @@ pub(crate) fn build(root: &Path, target_dir: &Path, profile: &str, cores: usize)
         .output()
         .map_err(|error| format!("cargo: {error}"))?;
     if !output.status.success() {
-        return Err(format!("the simulator does not build:\n{}", String::from_utf8_lossy(&output.stderr)));
+        return Err(format!("cannot build the simulator:\n{}", String::from_utf8_lossy(&output.stderr)));
     }
     let folder = if profile == "dev" { "debug" } else { profile };
     Ok(target_dir.join(folder).join("tidemark-sim"))

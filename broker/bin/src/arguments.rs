@@ -127,7 +127,7 @@ impl Arguments {
             // The output may already be closed.
             let _ = error.print();
             if let Some(file) = file_as_command(&error) {
-                eprintln!("\n{file} is a file: settings are read by --config {file}");
+                eprintln!("\n{file} is a file: to read settings from it, use --config {file}");
             }
             if let Some(hint) = hint {
                 eprintln!("\n{hint}");
@@ -141,16 +141,17 @@ impl Arguments {
 fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
     let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg) else { return None };
     match option.as_str() {
-        "--topic" => Some("a topic's name stands by itself, as in: tidemark consume tide"),
+        "--topic" => Some("pass the topic name without --topic, for example: tidemark consume orders"),
         "--list" | "--create" | "--describe" | "--delete" => {
-            Some("what to do is a word, as in: tidemark topics create tide")
+            Some("pass the action as a subcommand, for example: tidemark topics create orders")
         }
         "--property" | "--formatter-property" | "--reader-property" => {
-            Some("keys are read and written by --key-separator and --print-key")
+            Some("use --key-separator and --print-key to produce and print keys")
         }
-        "--standalone" | "--no-initial-controllers" | "--initial-controllers" => {
-            Some("controller.quorum.voters names the controllers; a node without it is a cluster by itself")
-        }
+        "--standalone" | "--no-initial-controllers" | "--initial-controllers" => Some(
+            "list the controllers in controller.quorum.voters, or omit that setting for a single-node \
+             cluster",
+        ),
         _ => None,
     }
 }

@@ -20,7 +20,7 @@ fn command(typed: &str) -> Option<Vec<&str>> {
 }
 
 #[test]
-fn what_people_are_told_to_type_is_understood() {
+fn documented_commands_parse() {
     let read = |name: &str| {
         let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
         std::fs::read_to_string(path).expect(name)
@@ -47,10 +47,10 @@ fn what_people_are_told_to_type_is_understood() {
 }
 
 #[test]
-fn options_of_kafkas_tools_are_told_with_what_is_there_in_their_place() {
+fn kafka_tool_options_get_a_hint_with_the_equivalent() {
     for (typed, expected) in [
-        ("consume --topic tide --from-beginning", "tidemark consume tide"),
-        ("topics --create --topic tide", "tidemark topics create tide"),
+        ("consume --topic tide --from-beginning", "tidemark consume orders"),
+        ("topics --create --topic tide", "tidemark topics create orders"),
         ("consume tide --property print.key=true", "--print-key"),
         ("format --standalone -t id", "controller.quorum.voters"),
     ] {
@@ -63,7 +63,7 @@ fn options_of_kafkas_tools_are_told_with_what_is_there_in_their_place() {
 }
 
 #[test]
-fn other_names_of_kafkas_tools_mean_the_same() {
+fn kafka_tool_option_aliases_are_accepted() {
     let read = |typed: &str| Arguments::try_parse_from(typed.split(' ')).expect(typed);
     let set = read("tidemark --override num.partitions=4 --set log.dirs=data").set;
     let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());

@@ -30,7 +30,7 @@ fn each_line_is_utf8_or_latin1() {
 }
 
 #[test]
-fn a_wide_encoding_without_a_byte_order_mark_is_refused_by_name() {
+fn wide_encoding_without_byte_order_mark_is_rejected_by_name() {
     for Wide { name, .. } in WIDE {
         let error = decode(&encoded(name, TEXT)).unwrap_err();
         assert!(error.starts_with(&format!("the file is {name} without")), "{error}");
@@ -38,7 +38,7 @@ fn a_wide_encoding_without_a_byte_order_mark_is_refused_by_name() {
 }
 
 #[test]
-fn truncated_and_mixed_files_are_refused() {
+fn truncated_and_mixed_files_are_rejected() {
     assert!(decode(b"\xff\xfea\0b").unwrap_err().ends_with("not valid UTF-16LE"));
     let mixed = [encoded("UTF-8", TEXT), encoded("UTF-16LE", "node.id=2")].concat();
     assert!(decode(&mixed).unwrap_err().starts_with("line 3 contains a NUL byte"));

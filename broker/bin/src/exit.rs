@@ -76,16 +76,20 @@ impl fmt::Display for Exit {
             | Exit::Node(why)
             | Exit::Client(why) => f.write_str(why),
             Exit::Directory { path, why } => write!(f, "data directory {}: {why}", path.display()),
-            Exit::Unhealthy => f.write_str("something is wrong with the cluster"),
+            Exit::Unhealthy => f.write_str("the cluster is unhealthy"),
             Exit::ShutdownInterrupted => {
-                f.write_str("a second signal cut the stop short: the next start recovers")
+                f.write_str("a second signal interrupted the shutdown: the next start runs log recovery")
             }
-            Exit::Fatal(OfflineReason::SyncFailed) => f.write_str("a sync failed: the next start recovers"),
-            Exit::Fatal(OfflineReason::WriteFailed) => f.write_str("a write failed: the next start recovers"),
-            Exit::Fatal(OfflineReason::Unreadable) => f.write_str("a log can't be read: see to the disk"),
-            Exit::Fatal(OfflineReason::Damaged) => f.write_str("a log is damaged, and of no use as it is"),
+            Exit::Fatal(OfflineReason::SyncFailed) => {
+                f.write_str("an fsync failed: check the disk; the next start runs log recovery")
+            }
+            Exit::Fatal(OfflineReason::WriteFailed) => {
+                f.write_str("a write failed: check the disk; the next start runs log recovery")
+            }
+            Exit::Fatal(OfflineReason::Unreadable) => f.write_str("a log cannot be read: check the disk"),
+            Exit::Fatal(OfflineReason::Damaged) => f.write_str("a log is corrupt and cannot be used"),
             Exit::Fatal(OfflineReason::MetadataFailed) => {
-                f.write_str("the cluster's metadata can't be followed")
+                f.write_str("the cluster metadata cannot be read or applied")
             }
             Exit::Fatal(OfflineReason::Displaced) => {
                 f.write_str("another process is registered under this node.id")
@@ -97,12 +101,14 @@ impl fmt::Display for Exit {
 /// The remedy to append to a bind error.
 fn bind_error_hint(why: ErrorKind) -> &'static str {
     match why {
-        ErrorKind::AddrInUse => "; if it is another broker: end that, or choose another address by listeners",
-        ErrorKind::AddrNotAvailable => {
-            "; this machine does not have that address: listeners says where to listen, advertised.listeners \
-             where clients find it"
+        ErrorKind::AddrInUse => {
+            "; if another broker uses the address, stop it, or set listeners to a different address"
         }
-        ErrorKind::PermissionDenied => "; ports below 1024 need a privilege",
+        ErrorKind::AddrNotAvailable => {
+            "; this machine does not have that address: set listeners to a local address, and \
+             advertised.listeners to the address that clients connect to"
+        }
+        ErrorKind::PermissionDenied => "; ports below 1024 require root or CAP_NET_BIND_SERVICE",
         _ => "",
     }
 }

@@ -11,7 +11,7 @@ fn bind_error_message(why: ErrorKind) -> String {
 }
 
 #[test]
-fn an_address_that_can_not_be_had_is_told_with_what_to_do() {
+fn bind_error_names_the_address_and_a_remedy() {
     assert!(bind_error_message(ErrorKind::AddrInUse).contains("192.0.2.1:9092"));
     assert!(bind_error_message(ErrorKind::AddrInUse).contains("another broker"));
     assert!(bind_error_message(ErrorKind::AddrNotAvailable).contains("advertised.listeners"));

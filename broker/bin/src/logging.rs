@@ -51,12 +51,14 @@ fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
 
 impl Loggers for Logging {
     fn level(&self, name: &str) -> LogLevel {
-        self.0.with_current(|levels| level(levels, name)).expect("a process logs until it ends")
+        self.0
+            .with_current(|levels| level(levels, name))
+            .expect("the subscriber lives as long as the process")
     }
 
     fn set(&self, wanted: &[(&str, Option<LogLevel>)]) {
         let set = self.0.modify(|levels| *levels = changed(levels, wanted));
-        set.expect("a process logs until it ends");
+        set.expect("the subscriber lives as long as the process");
     }
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_filter_begins_with_info() {
+fn filter_defaults_to_info() {
     let parsed = |wanted| levels(wanted).to_string();
     assert_eq!(parsed(""), "info");
     assert_eq!(parsed("debug"), "debug");
@@ -16,7 +16,7 @@ fn a_filter_begins_with_info() {
 }
 
 #[test]
-fn what_changes_nothing_is_known() {
+fn ineffective_directives_are_detected() {
     for wanted in ["", "OFF", "warn, tidemark_server::shard=trace", "tidemark_server", "tidemark=5"] {
         assert_eq!(ineffective_directives(wanted), [""; 0], "{wanted}");
     }
@@ -25,7 +25,7 @@ fn what_changes_nothing_is_known() {
 }
 
 #[test]
-fn a_logger_has_the_level_of_the_longest_name_that_it_begins_with() {
+fn logger_has_the_level_of_its_longest_matching_prefix() {
     let shard = "tidemark_server::shard";
     let before = levels("tidemark_server=warn");
     assert_eq!(["", shard].map(|name| level(&before, name)), [LogLevel::Info, LogLevel::Warn]);
@@ -33,7 +33,11 @@ fn a_logger_has_the_level_of_the_longest_name_that_it_begins_with() {
     let loggers = ["", "tidemark_server::metadata", "tidemark_server::shard::open"];
     assert_eq!(loggers.map(|name| level(&more, name)), [LogLevel::Fatal, LogLevel::Warn, LogLevel::Trace]);
     let less = changed(&more, &[(shard, None), ("tidemark_server", None), ("", None)]);
-    assert_eq!(loggers.map(|name| level(&less, name)), [LogLevel::Fatal; 3], "the root always has one");
+    assert_eq!(
+        loggers.map(|name| level(&less, name)),
+        [LogLevel::Fatal; 3],
+        "the root logger always has a level"
+    );
     assert_eq!(less.to_string(), "off");
 }
 

@@ -41,7 +41,8 @@ fn main() -> ExitCode {
     // Under `tidemark local`, the parent process has already warned.
     if !ineffective.is_empty() && !arguments.supervised {
         warn!(
-            "TIDEMARK_LOG has no effect with {ineffective}: levels are off, error, warn, info, debug and trace"
+            "ignoring unknown targets or levels in TIDEMARK_LOG: {ineffective}; the levels are off, \
+             error, warn, info, debug and trace"
         );
     }
     match run(&arguments, logging) {
@@ -73,7 +74,9 @@ fn abort_on_panic() {
 
 fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
     if arguments.settings_from_env && !matches!(arguments.command, None | Some(Command::Format(_))) {
-        return Err(Exit::Usage("--settings-from-env applies to a node and to `tidemark format`".to_owned()));
+        return Err(Exit::Usage(
+            "--settings-from-env applies only to a node and to `tidemark format`".to_owned(),
+        ));
     }
     match &arguments.command {
         None => broker(settings::read(arguments)?, arguments.supervised, logging),
@@ -108,7 +111,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
     let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
     let broker = tokio::select! { biased;
         () = signals.next() => {
-            warn!("stopped before the start was done: the next one recovers");
+            warn!("stopped before startup finished: the next start runs log recovery");
             return Ok(());
         }
         started = Broker::start(rt, settings, descriptors_max()) => started.map_err(|error| Exit::start(&error, &data_dir))?,
@@ -131,7 +134,9 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
             Ok(())
         }
         Stopped::Unclean => {
-            warn!("stopped; the clean-shutdown file could not be written, so the next start recovers");
+            warn!(
+                "stopped; the clean-shutdown file could not be written, so the next start runs log recovery"
+            );
             Ok(())
         }
         Stopped::Fenced(why) => Err(Exit::Fatal(why)),

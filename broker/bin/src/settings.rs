@@ -83,8 +83,8 @@ fn load(
 
 fn check_directory(settings: &BrokerSettings, references: &References) -> Result<(), Exit> {
     if settings.log_dirs.len() > 1 || settings.metadata_log_dir != settings.log_dirs[0] {
-        let why = "log.dirs may name one directory, and metadata.log.dir no other one: several disks have to \
-                   be one volume (LVM, RAID), or have a node each";
+        let why = "log.dirs must name exactly one directory, and metadata.log.dir must not name another: combine \
+         several disks into one volume (LVM, RAID), or run one node per disk";
         return Err(Exit::Usage(why.to_owned()));
     }
     // A node that did not resolve the reference has stored its data under the literal name.
@@ -119,7 +119,7 @@ impl Loaded {
         };
         let given: Vec<String> = self.settings.given.iter().map(shown).collect();
         let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };
-        format!("tidemark {} starts with {given}", env!("CARGO_PKG_VERSION"))
+        format!("starting tidemark {} with {given}", env!("CARGO_PKG_VERSION"))
     }
 }
 
@@ -127,7 +127,7 @@ impl Loaded {
 pub fn pairs(file: Option<&Path>) -> Result<Vec<(String, String)>, Exit> {
     let Some(path) = file else { return Ok(Vec::new()) };
     file::pairs(path)
-        .map_err(|why| Exit::Usage(format!("the settings in {} can't be read: {why}", path.display())))
+        .map_err(|why| Exit::Usage(format!("cannot read the settings in {}: {why}", path.display())))
 }
 
 /// Advertises the machine's hostname for a listener without a host, as Kafka does. Like Kafka, the settings
@@ -140,7 +140,8 @@ fn advertise(settings: &mut BrokerSettings) {
     let Ok(name) = std::fs::read_to_string("/proc/sys/kernel/hostname") else { return };
     let name = name.trim();
     info!(
-        "clients are told to connect to {name}: set advertised.listeners if that is not where they find it"
+        "advertising the hostname {name} to clients: set advertised.listeners if they cannot reach the \
+         broker by that name"
     );
     settings.advertised_listeners = settings.listeners.clone();
     for listener in settings.advertised_listeners.iter_mut().filter(|l| l.endpoint.host.is_empty()) {

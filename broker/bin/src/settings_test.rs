@@ -22,7 +22,7 @@ fn loaded(
 }
 
 #[test]
-fn settings_that_change_nothing_are_named_together() {
+fn ignored_settings_are_grouped_by_reason() {
     let pairs = [
         ("num.io.threads", "8"),
         ("num.network.threads", "3"),
@@ -31,7 +31,7 @@ fn settings_that_change_nothing_are_named_together() {
         ("retention.ms", "1000"),
         ("zookeeper.connect", "localhost:2181"),
     ];
-    let (_, notices) = BrokerSettings::from_pairs(pairs).expect("they are taken");
+    let (_, notices) = BrokerSettings::from_pairs(pairs).expect("the settings are accepted");
     let lines = [
         "settings of topics, which are ignored (in brackets the node's): retention.ms (log.retention.ms)",
         "settings that Kafka no longer has, and that are ignored: zookeeper.connect",
@@ -42,7 +42,7 @@ fn settings_that_change_nothing_are_named_together() {
 }
 
 #[test]
-fn a_misspelt_name_is_told_with_the_one_that_was_meant() {
+fn misspelt_name_gets_a_suggestion() {
     for (misspelt, name) in [
         ("node.di", Some("node.id")),
         ("listener", Some("listeners")),
@@ -59,16 +59,16 @@ fn a_misspelt_name_is_told_with_the_one_that_was_meant() {
 }
 
 #[test]
-fn a_start_tells_its_version_and_what_was_set() {
+fn startup_message_has_version_and_explicit_settings() {
     let message = |set: &[(&str, &str)]| loaded("", false, &[], set).unwrap().startup_message();
     let version = env!("CARGO_PKG_VERSION");
-    assert_eq!(message(&[]), format!("tidemark {version} starts with default settings"));
+    assert_eq!(message(&[]), format!("starting tidemark {version} with default settings"));
     let set = [("num.partitions", "4"), ("log.dirs", "data")];
-    assert_eq!(message(&set), format!("tidemark {version} starts with log.dirs=data, num.partitions=4"));
+    assert_eq!(message(&set), format!("starting tidemark {version} with log.dirs=data, num.partitions=4"));
 }
 
 #[test]
-fn several_disks_are_refused_with_what_to_do() {
+fn multiple_log_dirs_are_rejected_with_a_remedy() {
     let several = vec![("log.dirs".to_owned(), "one,two".to_owned())];
     match for_local_node(None, several) {
         Err(Exit::Usage(why)) => assert!(why.contains("one volume"), "{why}"),

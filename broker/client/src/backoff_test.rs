@@ -10,13 +10,13 @@ fn bounds_ms(failures: u32) -> (u128, u128) {
 }
 
 #[test]
-fn waits_double_up_to_the_most() {
+fn backoff_doubles_up_to_maximum() {
     let bounds: Vec<(u128, u128)> = (1..=6).map(bounds_ms).collect();
     assert_eq!(bounds, [(80, 120), (160, 240), (320, 480), (640, 960), (800, 1200), (800, 1200)]);
 }
 
 #[test]
-fn absurd_arguments_are_waits_too() {
+fn extreme_arguments_do_not_overflow() {
     let never = Backoff { first: Duration::MAX, most: Duration::MAX };
     assert!(never.after(u32::MAX, u64::MAX) > Duration::from_secs(1_000_000));
     assert_eq!(Backoff { first: Duration::ZERO, ..never }.after(7, 3), Duration::ZERO);

@@ -5,7 +5,7 @@ use super::*;
 const PEERS: [Peer; 3] = [Peer::Seed(0), Peer::Node(1), Peer::Node(2)];
 
 #[test]
-fn everybody_is_asked_once_before_anybody_twice() {
+fn every_broker_is_tried_before_any_is_retried() {
     let mut rotation = BrokerRotation::default();
     // The bootstrap server is an alias of one of the brokers.
     for aliases in [&PEERS[..2], &PEERS[2..]] {
@@ -20,7 +20,7 @@ fn everybody_is_asked_once_before_anybody_twice() {
 
 /// Otherwise a dead broker would prevent retries to all other brokers.
 #[test]
-fn nobody_waits_for_who_can_not_be_reached() {
+fn rotation_restarts_without_unreachable_brokers() {
     let mut rotation = BrokerRotation::default();
     rotation.mark_tried([PEERS[0], PEERS[1]]);
     rotation.restart_if_exhausted(PEERS.into_iter());

@@ -128,7 +128,7 @@ pub struct Cluster<R: Runtime, T> {
 impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     /// Creates a cluster view without connecting to any broker.
     pub fn new(runtime: R, config: ClusterConfig) -> Cluster<R, T> {
-        assert!(!config.bootstrap.is_empty(), "a cluster to begin with");
+        assert!(!config.bootstrap.is_empty(), "the bootstrap list must not be empty");
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         Cluster {
             metadata: Metadata::new(config.freshness()),
@@ -165,7 +165,7 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
 
     /// Waits for the next event. This method is cancel-safe.
     pub async fn event(&mut self) -> Event<R, T> {
-        self.events.recv().await.expect("this side has a sender too")
+        self.events.recv().await.expect("the cluster holds a sender, so the channel stays open")
     }
 
     /// Processes an event. Returns the converted response if the event completes one of the owner's requests.

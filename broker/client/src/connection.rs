@@ -51,7 +51,7 @@ struct Expected {
 }
 
 /// An in-flight request. Dropping it does not cancel the request.
-#[must_use = "an answer that nobody waits for"]
+#[must_use = "the response is discarded unless it is awaited"]
 pub struct Pending<R: Runtime, Q: Request> {
     runtime: R,
     version: i16,
@@ -285,7 +285,7 @@ async fn read_frame(from: &mut (impl AsyncRead + Send + Unpin), prealloc: usize)
 /// Returns the deadline for the first of `addresses` connection attempts, dividing the remaining time
 /// equally.
 pub fn attempt_deadline(now: Instant, deadline: Instant, addresses: usize) -> Instant {
-    assert!(addresses > 0, "one to try");
+    assert!(addresses > 0, "there must be at least one address");
     now + (deadline - now) / u32::try_from(addresses).unwrap_or(u32::MAX)
 }
 

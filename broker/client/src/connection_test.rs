@@ -49,7 +49,7 @@ fn outcomes(ids: &[i32], bytes: Vec<u8>) -> Vec<Result<Bytes, Ending>> {
 }
 
 #[test]
-fn answers_go_to_their_calls_and_the_rest_hears_of_the_end() {
+fn responses_reach_their_callers_and_pending_calls_fail_on_close() {
     let body = vec![7; 100];
     let bytes = [response(0, &body), response(1, &[])].concat();
     let outcomes = outcomes(&[0, 1, 2], bytes);
@@ -59,35 +59,35 @@ fn answers_go_to_their_calls_and_the_rest_hears_of_the_end() {
 }
 
 #[test]
-fn an_answer_out_of_turn_ends_the_connection() {
+fn out_of_order_response_closes_connection() {
     let ending = Ending::Order { due: 0, came: 1 };
     assert_eq!(outcomes(&[0, 1], [response(1, &[]), response(0, &[])].concat()), [Err(ending), Err(ending)]);
 }
 
 #[test]
-fn an_absurd_length_ends_the_connection() {
+fn invalid_frame_length_closes_connection() {
     assert_eq!(outcomes(&[0], vec![0xff; 8]), [Err(Ending::Length(-1))]);
     assert_eq!(outcomes(&[0], vec![0x7f, 0xff, 0xff, 0xff, 0]), [Err(Ending::Length(i32::MAX))]);
     assert_eq!(outcomes(&[0], vec![0, 0, 0, 3, 0, 0, 0]), [Err(Ending::Length(3))]);
 }
 
 #[test]
-fn long_answers_come_whole() {
+fn large_responses_are_read_completely() {
     let bodies = [vec![1; 3 * PREALLOC_MIN], vec![2; PREALLOC_MAX + 1], vec![3; 2 * PREALLOC_MIN]];
     let bytes = (0..).zip(&bodies).flat_map(|(id, body)| response(id, body)).collect();
     let outcomes = outcomes(&[0, 1, 2], bytes);
     for (outcome, body) in outcomes.iter().zip(&bodies) {
-        assert!(outcome.as_ref().unwrap()[4..] == body[..], "an answer of {} bytes", body.len());
+        assert!(outcome.as_ref().unwrap()[4..] == body[..], "response of {} bytes", body.len());
     }
 }
 
 #[test]
-fn half_an_answer_is_none() {
+fn truncated_response_fails_the_call() {
     assert_eq!(outcomes(&[0], response(0, &[1, 2, 3])[..9].to_vec()), [Err(Ending::There)]);
 }
 
 #[test]
-fn frames_leave_whole_and_in_order_through_a_narrow_pipe() {
+fn frames_are_written_in_order_despite_short_writes() {
     run(async {
         let (local, mut remote) = duplex(3);
         let (outbox, outgoing) = mpsc::channel(4);

@@ -73,7 +73,7 @@ impl fmt::Display for Endpoint {
 
 impl fmt::Display for EndpointError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} is no HOST:PORT", self.0)
+        write!(f, "invalid endpoint {:?}: expected HOST:PORT", self.0)
     }
 }
 

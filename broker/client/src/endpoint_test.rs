@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn hosts_have_ports_and_lists_have_hosts() {
+fn parses_valid_endpoints_and_rejects_invalid_ones() {
     let shown = |text: &str| text.parse::<Endpoint>().map(|endpoint| endpoint.to_string());
     assert_eq!(shown("localhost"), Ok("localhost:9092".into()));
     assert_eq!(shown("10.0.0.1:9093"), Ok("10.0.0.1:9093".into()));
@@ -18,7 +18,7 @@ fn hosts_have_ports_and_lists_have_hosts() {
 }
 
 #[test]
-fn a_broker_without_a_port_is_nowhere() {
+fn response_with_invalid_host_or_port_gives_no_endpoint() {
     assert_eq!(Endpoint::from_response("a", 9092), "a:9092".parse().ok());
     for (host, port) in [("", 1), ("a", 0), ("a", -1), ("a", 65_536)] {
         assert_eq!(Endpoint::from_response(host, port), None);

@@ -62,14 +62,14 @@ impl fmt::Display for ConnectError {
 impl fmt::Display for CallError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CallError::Encode(why) => write!(f, "the request can't be written: {why}"),
+            CallError::Encode(why) => write!(f, "cannot encode the request: {why}"),
             CallError::Unspoken => {
-                f.write_str("the broker does not offer the request at a version known here")
+                f.write_str("the broker supports no version of the request that this client supports")
             }
-            CallError::Busy => f.write_str("too many requests are under way"),
+            CallError::Busy => f.write_str("too many requests in flight"),
             CallError::Closed(ending) => ending.fmt(f),
-            CallError::TimedOut => f.write_str("no answer in time"),
-            CallError::Answer(why) => write!(f, "the answer can't be read: {why}"),
+            CallError::TimedOut => f.write_str("request timed out"),
+            CallError::Answer(why) => write!(f, "cannot decode the response: {why}"),
         }
     }
 }
@@ -77,11 +77,11 @@ impl fmt::Display for CallError {
 impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Ending::Here => f.write_str("closed here"),
+            Ending::Here => f.write_str("closed by the client"),
             Ending::There => f.write_str("closed by the broker"),
             Ending::Failed(kind) => write!(f, "connection lost: {kind}"),
-            Ending::Length(length) => write!(f, "an answer of {length} bytes"),
-            Ending::Order { due, came } => write!(f, "answer {came} where {due} was due"),
+            Ending::Length(length) => write!(f, "invalid response length of {length} bytes"),
+            Ending::Order { due, came } => write!(f, "received correlation ID {came}, expected {due}"),
         }
     }
 }

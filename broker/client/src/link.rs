@@ -92,7 +92,7 @@ impl<R: Runtime> Link<R> {
                 Ok(_) | Err(_) => {}
             }
         }
-        unreachable!("version 0 ends it")
+        unreachable!("the attempt with version 0 always returns")
     }
 
     /// Whether the connection is still open, as far as this side knows.
@@ -145,14 +145,17 @@ fn supported_versions(response: &ApiVersionsResponse) -> BTreeMap<i16, (i16, i16
 impl fmt::Display for LinkError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            LinkError::Name(why) => write!(f, "the name has no address: {why}"),
+            LinkError::Name(why) => write!(f, "cannot resolve the host name: {why}"),
             LinkError::Connect(why) => why.fmt(f),
             // A broker that has not yet joined its cluster accepts connections but delays its responses.
-            LinkError::Hello(CallError::TimedOut) => {
-                f.write_str("connected, but no answer in time: if it still starts, its page /ready says why")
+            LinkError::Hello(CallError::TimedOut) => f.write_str(
+                "connected, but the request timed out: if the broker is still starting, see its /ready \
+                 page",
+            ),
+            LinkError::Hello(why) => {
+                write!(f, "connected, but ApiVersions failed ({why}): is it a Kafka listener?")
             }
-            LinkError::Hello(why) => write!(f, "connected, but {why}: is it a Kafka listener?"),
-            LinkError::Refused(code) => write!(f, "it refuses to say what it offers: {code:?}"),
+            LinkError::Refused(code) => write!(f, "the broker rejected the ApiVersions request: {code:?}"),
         }
     }
 }

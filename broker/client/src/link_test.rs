@@ -31,22 +31,30 @@ fn unresponsive() -> Option<MockHost> {
 }
 
 #[test]
-fn each_address_is_tried_until_one_answers() {
+fn each_address_is_tried_until_one_responds() {
     let (opened, tried, took) = open([good(), None, None]);
     assert_eq!((opened, tried, took), (Ok(()), vec![ADDRESSES[0].to_string()], Duration::ZERO));
     let (opened, tried, took) = open([None, good(), None]);
-    assert_eq!((opened, tried.len(), took), (Ok(()), 2, Duration::ZERO), "refused at once");
+    assert_eq!(
+        (opened, tried.len(), took),
+        (Ok(()), 2, Duration::ZERO),
+        "a refused connection fails immediately"
+    );
     let (opened, tried, took) = open([unresponsive(), None, good()]);
-    assert_eq!((opened, tried.len(), took), (Ok(()), 3, DEADLINE / 3), "it leaves time to the others");
+    assert_eq!(
+        (opened, tried.len(), took),
+        (Ok(()), 3, DEADLINE / 3),
+        "an unresponsive address leaves time for the others"
+    );
 }
 
 #[test]
-fn whoever_is_silent_may_still_start() {
+fn api_versions_timeout_points_to_ready_page() {
     assert!(LinkError::Hello(CallError::TimedOut).to_string().contains("/ready"));
 }
 
 #[test]
-fn the_last_address_says_why_there_is_none() {
+fn error_comes_from_last_address() {
     let (opened, tried, took) = open([unresponsive(), unresponsive(), unresponsive()]);
     assert_eq!((opened, tried.len(), took), (Err(LinkError::Hello(CallError::TimedOut)), 3, DEADLINE));
     let (opened, tried, _) = open([unresponsive(), None, None]);

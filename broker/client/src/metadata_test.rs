@@ -56,7 +56,7 @@ fn leader(metadata: &Metadata, partition: i32) -> (i32, i32) {
 }
 
 #[test]
-fn an_older_epoch_never_replaces_a_newer_one() {
+fn older_epoch_never_replaces_newer_one() {
     let mut metadata = tracking_topic();
     metadata.update(&response(1, &[(1, 5), (2, 3)]), at(0), 0);
     metadata.update(&response(1, &[(3, 4), (3, 4)]), at(1), 0);
@@ -70,7 +70,7 @@ fn an_older_epoch_never_replaces_a_newer_one() {
 }
 
 #[test]
-fn a_topic_that_was_created_anew_begins_with_its_own_epochs() {
+fn recreated_topic_resets_leader_epochs() {
     let mut metadata = tracking_topic();
     metadata.update(&response(1, &[(1, 5), (1, 5)]), at(0), 0);
     metadata.update(&response(2, &[(2, 0)]), at(1), 0);
@@ -81,7 +81,7 @@ fn a_topic_that_was_created_anew_begins_with_its_own_epochs() {
 }
 
 #[test]
-fn a_hint_counts_when_it_is_news() {
+fn leader_hint_applies_only_with_newer_epoch() {
     let mut metadata = tracking_topic();
     metadata.update(&response(1, &[(1, 5)]), at(0), 0);
     for (node, epoch) in [(2, 5), (2, 4), (-1, 6), (9, 6)] {
@@ -99,7 +99,7 @@ fn a_hint_counts_when_it_is_news() {
 }
 
 #[test]
-fn what_a_broker_does_not_know_is_asked_again_and_what_it_refuses_is_not() {
+fn only_retriable_topic_errors_trigger_refresh() {
     let mut metadata = tracking_topic();
     metadata.update(&response(1, &[(1, 5)]), at(0), 200);
     assert_eq!(metadata.due(), at(60_000));
@@ -113,7 +113,7 @@ fn what_a_broker_does_not_know_is_asked_again_and_what_it_refuses_is_not() {
 }
 
 #[test]
-fn questions_follow_each_other_at_a_distance() {
+fn refreshes_follow_backoff_and_max_age() {
     let mut metadata = tracking_topic();
     assert_eq!(metadata.due(), at(0));
     metadata.request_sent(at(10));
@@ -139,7 +139,7 @@ fn questions_follow_each_other_at_a_distance() {
 }
 
 #[test]
-fn there_are_so_many_topics_and_no_more() {
+fn tracked_topics_are_limited() {
     let mut metadata = Metadata::new(freshness());
     assert!((0..TOPICS_MAX).all(|n| metadata.want(&format!("t{n}"))));
     assert!(!metadata.want("one too many") && metadata.want("t7"));

@@ -41,12 +41,13 @@ pub(crate) fn run<T>(
     hosts: Vec<(&str, MockHost)>,
     test: impl AsyncFnOnce(MockRuntime) -> T,
 ) -> T {
-    let ip = |text: &&str| text.parse().expect("an address");
+    let ip = |text: &&str| text.parse().expect("valid IP address");
     let names = names.iter().map(|(name, ips)| (name.to_string(), ips.iter().map(ip).collect()));
     let names = names.collect();
-    let hosts = hosts.into_iter().map(|(at, host)| (at.parse().expect("an address"), host)).collect();
+    let hosts =
+        hosts.into_iter().map(|(at, host)| (at.parse().expect("valid socket address"), host)).collect();
     let executor = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    executor.expect("a runtime").block_on(async move {
+    executor.expect("the tokio runtime builds").block_on(async move {
         let (started, tried, random_counter) =
             (tokio::time::Instant::now(), Mutex::default(), Mutex::default());
         test(MockRuntime(Arc::new(Inner { names, hosts, started, tried, random_counter }))).await
@@ -55,7 +56,9 @@ pub(crate) fn run<T>(
 
 /// Encodes the response to a request.
 pub(crate) fn respond<R: Response>(request: &RequestHeader, response: &R) -> Option<Vec<Bytes>> {
-    Some(Frame::response(request.correlation_id, request.api_version, response).expect("it can be written"))
+    Some(
+        Frame::response(request.correlation_id, request.api_version, response).expect("the response encodes"),
+    )
 }
 
 /// Encodes an ApiVersions response that lists exactly one version of each of `apis`.
@@ -74,7 +77,7 @@ pub(crate) fn api_versions(request: &RequestHeader, apis: &[(ApiKey, i16)]) -> O
 impl MockRuntime {
     /// The addresses of all connection attempts, in order.
     pub(crate) fn tried(&self) -> Vec<SocketAddr> {
-        self.0.tried.lock().expect("nobody panicked").clone()
+        self.0.tried.lock().expect("mutex is not poisoned").clone()
     }
 
     /// Serves one connection.
@@ -83,7 +86,7 @@ impl MockRuntime {
             let length = stream.read_u32().await?;
             let mut frame = vec![0; length as usize];
             stream.read_exact(&mut frame).await?;
-            let (header, _) = RequestHeader::decode(frame.into()).expect("a request");
+            let (header, _) = RequestHeader::decode(frame.into()).expect("valid request header");
             for piece in (self.0.hosts[&at])(&header).unwrap_or_default() {
                 stream.write_all(&piece).await?;
             }
@@ -127,17 +130,17 @@ impl Runtime for MockRuntime {
     }
 
     fn draw(&self) -> u64 {
-        let mut random_counter = self.0.random_counter.lock().expect("nobody panicked");
+        let mut random_counter = self.0.random_counter.lock().expect("mutex is not poisoned");
         *random_counter += 1;
         *random_counter
     }
 
     async fn listen(&self, _: SocketAddr) -> io::Result<Unsupported> {
-        unimplemented!("nobody listens here")
+        unimplemented!("clients do not listen")
     }
 
     async fn connect(&self, at: SocketAddr) -> io::Result<Pipe> {
-        self.0.tried.lock().expect("nobody panicked").push(at);
+        self.0.tried.lock().expect("mutex is not poisoned").push(at);
         if !self.0.hosts.contains_key(&at) {
             return Err(io::ErrorKind::ConnectionRefused.into());
         }

@@ -27,7 +27,7 @@ fn observed(
         Some(ApiKey::DescribeQuorum) => {
             quorum.as_ref().and_then(|quorum| mock_runtime::respond(request, quorum))
         }
-        other => panic!("nobody offers {other:?}"),
+        other => panic!("unexpected request: {other:?}"),
     });
     mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
@@ -38,7 +38,7 @@ fn observed(
 }
 
 #[test]
-fn controllers_that_are_behind_are_told() {
+fn lagging_controllers_are_reported() {
     let voter = |(replica_id, last_caught_up_timestamp)| ReplicaState {
         replica_id,
         last_caught_up_timestamp,
@@ -57,18 +57,18 @@ fn controllers_that_are_behind_are_told() {
 }
 
 #[test]
-fn a_cluster_without_a_controller_is_told_of_soon() {
+fn missing_controller_is_reported_after_short_timeout() {
     let observed = observed(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], None);
     assert_eq!(observed, (None, vec![], QUORUM_TIMEOUT));
 }
 
 #[test]
-fn whoever_has_no_quorum_tells_the_controller_with_the_brokers() {
+fn controller_comes_from_metadata_without_describe_quorum() {
     assert_eq!(observed(&[(ApiKey::Metadata, 7)], None), (Some(7), vec![], Duration::ZERO));
 }
 
 #[test]
-fn partitions_with_too_few_replicas_in_sync_are_known() {
+fn partitions_under_min_isr_are_detected() {
     let partition = |(partition_index, isr_nodes)| MetadataResponsePartition {
         partition_index,
         leader_id: 1,
@@ -100,7 +100,7 @@ fn partitions_with_too_few_replicas_in_sync_are_known() {
         }
         Some(ApiKey::Metadata) => mock_runtime::respond(request, &metadata),
         Some(ApiKey::DescribeConfigs) => mock_runtime::respond(request, &configs),
-        other => panic!("nobody offers {other:?}"),
+        other => panic!("unexpected request: {other:?}"),
     });
     let status = mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");

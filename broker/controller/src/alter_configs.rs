@@ -333,7 +333,7 @@ fn with_partition_changes(
     }
     let mut after = image.clone();
     for (record, at) in configs.iter().zip(0..) {
-        after.replay(image.end().plus(at), record).expect("what is decided can be replayed");
+        after.replay(image.end().plus(at), record).expect("generated records can be replayed");
     }
     let leader = |change: &PartitionChangeRecord| {
         let key =

@@ -59,7 +59,7 @@ fn partition(fixture: &Fixture) -> &Partition {
 }
 
 #[test]
-fn values_are_set_and_taken_away_and_members_come_and_go() {
+fn set_delete_append_and_subtract_update_overrides() {
     let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let mut step = |operation, name, value| {
         assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[config(name, operation, value)]), "");
@@ -77,7 +77,7 @@ fn values_are_set_and_taken_away_and_members_come_and_go() {
 }
 
 #[test]
-fn what_is_not_named_stays_or_goes_with_the_kind_of_request() {
+fn only_alter_configs_deletes_omitted_configs() {
     for (replaces, expected) in [(false, 2), (true, 1)] {
         let mut fixture = fixture_with(&[1], "retention.ms", "1000");
         let outcomes = alter(&mut fixture, vec![resource(TOPIC, "t", &[set("segment.ms", "7")])], replaces);
@@ -87,7 +87,7 @@ fn what_is_not_named_stays_or_goes_with_the_kind_of_request() {
 }
 
 #[test]
-fn only_differences_are_written_and_nothing_where_it_is_only_asked_for() {
+fn unchanged_values_and_validate_only_write_no_records() {
     let fixture = fixture_with(&[1], "retention.ms", "1000");
     let resources = vec![resource(TOPIC, "t", &[set("retention.ms", "1000"), set("segment.ms", "7")])];
     let mut request = AlterConfigs { resources, replaces: false, validate_only: false };
@@ -99,7 +99,7 @@ fn only_differences_are_written_and_nothing_where_it_is_only_asked_for() {
 
 /// The messages match Kafka 4.3, except for unknown config names.
 #[test]
-fn refusals_say_what_was_wrong() {
+fn invalid_changes_return_kafka_error_messages() {
     let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let two = [set("retention.ms", "1"), set("retention.ms", "2")];
     let cases: &[(i8, &str, &[AlteredConfig], &str)] = &[
@@ -181,7 +181,7 @@ fn refusals_say_what_was_wrong() {
 }
 
 #[test]
-fn each_thing_is_decided_by_itself_and_none_twice() {
+fn resources_are_independent_and_duplicates_are_rejected() {
     let mut fixture = fixture_with(&[1], "retention.ms", "1000");
     let twice = resource(TOPIC, "t", &[set("retention.ms", "1")]);
     let all = resource(BROKER, "", &[set("log.retention.ms", "2")]);
@@ -198,7 +198,7 @@ fn each_thing_is_decided_by_itself_and_none_twice() {
 
 /// A config that other software wrote to the log does not block later changes.
 #[test]
-fn what_a_broker_has_been_told_before_is_not_judged_again() {
+fn existing_broker_configs_are_not_validated_again() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let record = ConfigRecord {
         resource_type: BROKER,
@@ -213,7 +213,7 @@ fn what_a_broker_has_been_told_before_is_not_judged_again() {
 }
 
 #[test]
-fn who_is_eligible_stays_so_only_while_its_leader_does_not_commit_alone() {
+fn lowering_min_isr_clears_elr_before_config_record() {
     let mut fixture = fixture_with(&[1, 2, 3], "min.insync.replicas", "3");
     [2, 3].into_iter().for_each(|id| fixture.fence(id));
     assert_eq!((partition(&fixture).isr.len(), partition(&fixture).elr.len()), (1, 2));
@@ -226,25 +226,25 @@ fn who_is_eligible_stays_so_only_while_its_leader_does_not_commit_alone() {
     let first = &decision.records[0];
     assert!(
         matches!(first, MetadataRecord::PartitionChange(_)),
-        "nobody is eligible before it is allowed: {first:?}"
+        "the ELR is cleared before the config changes: {first:?}"
     );
     fixture.append(decision);
     assert_eq!((partition(&fixture).isr.len(), partition(&fixture).elr.len()), (1, 0));
 }
 
 #[test]
-fn nobody_has_committed_anything_where_nobody_leads() {
+fn lowering_min_isr_keeps_elr_of_leaderless_partition() {
     let mut fixture = fixture_with(&[1, 2], "min.insync.replicas", "2");
     [1, 2].into_iter().for_each(|id| fixture.fence(id));
     assert_eq!((partition(&fixture).leader, partition(&fixture).elr.len()), (None, 2));
     let all = [set("min.insync.replicas", "1")];
     assert_eq!(alter_one(&mut fixture, BROKER, "", &all), "");
     assert_eq!(alter_one(&mut fixture, TOPIC, "t", &[config("min.insync.replicas", 1, None)]), "");
-    assert_eq!(partition(&fixture).elr.len(), 2, "either may lead when it is back");
+    assert_eq!(partition(&fixture).elr.len(), 2, "either broker may lead when it returns");
 }
 
 #[test]
-fn a_leader_is_elected_as_soon_as_anybody_may_lead() {
+fn enabling_unclean_election_elects_leader_immediately() {
     let mut fixture = fixture_with(&[1, 2], "min.insync.replicas", "1");
     fixture.fence(2);
     fixture.fence(1);
@@ -255,7 +255,7 @@ fn a_leader_is_elected_as_soon_as_anybody_may_lead() {
 }
 
 #[test]
-fn the_defaults_of_topics_do_not_come_to_contradict_each_other() {
+fn conflicting_topic_defaults_are_rejected() {
     for broker in ["", "1"] {
         let mut fixture = Fixture::with_brokers(&[1]);
         let mut lag = |bound: &str, ms| {

@@ -24,7 +24,7 @@ fn describe_quotas(image: &ClusterImage) -> Vec<String> {
 }
 
 #[test]
-fn quotas_come_and_go_and_outlive_a_snapshot() {
+fn quotas_are_set_removed_and_kept_in_snapshots() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let (rate, percentage) = ("producer_byte_rate", "request_percentage");
     let set =
@@ -32,7 +32,7 @@ fn quotas_come_and_go_and_outlive_a_snapshot() {
     assert_eq!(alter(&mut fixture, vec![set.clone()]), [""]);
     let before = fixture.end;
     assert_eq!(alter(&mut fixture, vec![set]), [""]);
-    assert_eq!(fixture.end, before, "nothing has changed");
+    assert_eq!(fixture.end, before, "unchanged quotas write no records");
     let mut restored = ClusterImage::new(fixture::cluster_id());
     for (record, at) in fixture.image().records().zip(0..) {
         restored.replay(model::Offset(at), &record).unwrap();
@@ -45,7 +45,7 @@ fn quotas_come_and_go_and_outlive_a_snapshot() {
 }
 
 #[test]
-fn what_means_nothing_is_refused_and_the_rest_is_done() {
+fn invalid_entries_are_rejected_and_valid_ones_applied() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let good = ("producer_byte_rate", Some(1.0));
     let entries = vec![

@@ -108,7 +108,7 @@ impl Controller {
     /// Replays one committed batch, starting at `base`, on a standby. After an error the node cannot follow
     /// the log any further, and the images reflect the last valid record.
     pub fn follow(&mut self, base: Offset, records: &[MetadataRecord]) -> Result<(), ReplayError> {
-        assert!(self.active.is_none(), "an active controller knows what it appended");
+        assert!(self.active.is_none(), "only a standby follows the log");
         let replayed = replay_all(&mut self.committed, base, records);
         self.speculative = self.committed.clone();
         self.assert_invariants();
@@ -117,7 +117,7 @@ impl Controller {
 
     /// Skips committed offsets that hold no metadata records, such as control batches.
     pub fn follow_to(&mut self, end: Offset) {
-        assert!(self.active.is_none(), "an active controller is told by committed_to");
+        assert!(self.active.is_none(), "the active controller uses committed_to");
         if end > self.committed.end() {
             self.committed.skip_to(end);
             self.speculative = self.committed.clone();
@@ -127,7 +127,7 @@ impl Controller {
 
     /// Replaces all state with an image loaded from a snapshot.
     pub fn load(&mut self, image: ClusterImage) {
-        assert!(self.active.is_none(), "an active controller loads no snapshot");
+        assert!(self.active.is_none(), "only a standby loads a snapshot");
         self.committed = image.clone();
         self.speculative = image;
         self.assert_invariants();
@@ -136,8 +136,8 @@ impl Controller {
     /// Activates the controller in `epoch`. The node must have replayed all earlier records, and must append
     /// the returned records before any others. Every unfenced broker gets a new session.
     pub fn became_leader(&mut self, now: Instant, epoch: LeaderEpoch) -> Decision<()> {
-        assert!(self.active.is_none_or(|before| before < epoch), "an epoch is won once");
-        assert!(self.pending.is_empty(), "a standby has nothing pending");
+        assert!(self.active.is_none_or(|before| before < epoch), "the leader epoch must increase");
+        assert!(self.pending.is_empty(), "a standby has no pending batches");
         self.active = Some(epoch);
         self.sessions.end();
         self.sessions.begin(now, &self.speculative);
@@ -152,7 +152,7 @@ impl Controller {
         assert!(self.active.is_some(), "only the active controller appends");
         let mut image = self.speculative.clone();
         replay_all(&mut image, base, records)?;
-        assert!(image.end() > self.speculative.end(), "a batch has records");
+        assert!(image.end() > self.speculative.end(), "a batch is not empty");
         for (at, record) in (0..).zip(records) {
             self.sessions.appended(base.plus(at), record);
         }
@@ -166,7 +166,7 @@ impl Controller {
     pub fn committed_to(&mut self, high_watermark: Offset) -> bool {
         let mut changed = false;
         while self.pending.front().is_some_and(|(end, _)| *end <= high_watermark) {
-            let (_, image) = self.pending.pop_front().expect("just looked at");
+            let (_, image) = self.pending.pop_front().expect("the queue is not empty");
             self.committed = image;
             changed = true;
         }
@@ -354,7 +354,7 @@ impl Controller {
         }
         if let Some((id, epoch)) = self.sessions.expire(now, &self.speculative) {
             let fence = registration::fence(&self.speculative, id, epoch, &self.settings);
-            let Decision { records, .. } = fence.expect("the session is of the registered epoch");
+            let Decision { records, .. } = fence.expect("the session has the registered broker epoch");
             return Some(Decision::prefixes(records, TimedAction::Fenced(id, epoch)));
         }
         let records = self.balance.round(now, &self.speculative, &self.settings)?;
@@ -390,16 +390,16 @@ impl Controller {
     }
 
     fn assert_invariants(&self) {
-        assert!(self.committed.end() <= self.speculative.end(), "nothing is committed that was not appended");
+        assert!(self.committed.end() <= self.speculative.end(), "committed records were appended");
         let end = |batch: Option<&(Offset, ClusterImage)>| batch.map(|(end, _)| *end);
         let (first, last) = (end(self.pending.front()), end(self.pending.back()));
-        assert!(first.is_none_or(|end| end > self.committed.end()), "what is pending is not committed");
+        assert!(first.is_none_or(|end| end > self.committed.end()), "pending batches are uncommitted");
         let last = last.unwrap_or(self.committed.end());
-        assert_eq!(last, self.speculative.end(), "the speculative image is that of the last batch");
-        assert!(self.active.is_some() || self.pending.is_empty(), "a standby has nothing pending");
+        assert_eq!(last, self.speculative.end(), "the speculative image ends at the last batch");
+        assert!(self.active.is_some() || self.pending.is_empty(), "a standby has no pending batches");
         match self.active {
             Some(_) => self.sessions.assert_invariants(&self.speculative),
-            None => assert_eq!(self.next_deadline(), None, "a standby watches nobody"),
+            None => assert_eq!(self.next_deadline(), None, "a standby has no timers"),
         }
     }
 }

@@ -134,13 +134,13 @@ fn apply(fixture: &mut Fixture, step: &Step) {
         Step::Resign => {
             let committed = fixture.controller.committed().clone();
             fixture.resign();
-            assert_eq!(fixture.image(), &committed, "speculative reverted is committed");
+            assert_eq!(fixture.image(), &committed, "resigning reverts to the committed image");
         }
         Step::Register { id, lossless } => {
             let restarts = *lossless && registered(fixture, id);
             let epoch = if restarts { fixture.restart(*id) } else { fixture.register(*id) };
             let eligible = fixture.image().partitions_eligible_on(BrokerId(*id)).count();
-            assert!(restarts || eligible == 0, "who may have lost records is not eligible");
+            assert!(restarts || eligible == 0, "a broker that may have lost records is in no ELR");
             let broker = fixture.image().broker(BrokerId(*id)).unwrap();
             assert!(broker.fenced && broker.epoch == epoch);
             assert_eq!(led_by(fixture, *id), 0, "a new incarnation leads nothing");
@@ -152,7 +152,7 @@ fn apply(fixture: &mut Fixture, step: &Step) {
         }
         Step::ShutDown(id) if registered(fixture, id) => {
             fixture.shut_down(*id);
-            assert_eq!(led_by(fixture, *id), 0, "a broker on its way down leads nothing");
+            assert_eq!(led_by(fixture, *id), 0, "a broker in controlled shutdown leads nothing");
         }
         Step::Heartbeat { id, applied, want_fence, want_shutdown } if registered(fixture, id) => {
             let end = fixture.controller.committed().end().0;
@@ -217,7 +217,7 @@ fn apply(fixture: &mut Fixture, step: &Step) {
                     let topic = fixture.image().topic_named(NAMES[*name]).unwrap();
                     assert_eq!(topic.partitions.len() as i32, *count);
                 }
-                Err(_) => assert_eq!(fixture.image(), &before, "a refusal changes nothing"),
+                Err(_) => assert_eq!(fixture.image(), &before, "a rejected request changes nothing"),
             }
         }
         Step::Elect { unclean } => {
@@ -240,7 +240,7 @@ fn apply(fixture: &mut Fixture, step: &Step) {
         }
         Step::Recover => {
             fixture.recover();
-            assert_eq!(fixture.controller.recoveries(), [], "what was due has a leader");
+            assert_eq!(fixture.controller.recoveries(), [], "every due recovery elected a leader");
         }
         Step::Alter { name, mask, stale } => alter(fixture, NAMES[*name], *mask, *stale),
         Step::Lose { name, id } if registered(fixture, id) => lose(fixture, NAMES[*name], *id),
@@ -250,7 +250,7 @@ fn apply(fixture: &mut Fixture, step: &Step) {
             let decision = fixture.controller.unregister_broker(BrokerId(*id)).unwrap();
             fixture.append(decision);
             assert!(!registered(fixture, id));
-            assert_eq!(led_by(fixture, *id), 0, "an unknown broker leads nothing");
+            assert_eq!(led_by(fixture, *id), 0, "an unregistered broker leads nothing");
         }
         Step::ProducerIds(id) if registered(fixture, id) => {
             let next = fixture.image().next_producer_id();
@@ -280,7 +280,10 @@ fn check_heartbeat(fixture: &Fixture, id: i32, reply: HeartbeatReply) {
     assert!(!reply.should_shut_down || broker.fenced);
     assert!(broker.fenced || fixture.controller.in_session(fixture.now, BrokerId(id)));
     assert!(broker.is_active() || led_by(fixture, id) == 0);
-    assert!(broker.fenced || fixture.controller.next_deadline().is_some(), "who is available is watched");
+    assert!(
+        broker.fenced || fixture.controller.next_deadline().is_some(),
+        "an unfenced broker has a session deadline"
+    );
 }
 
 /// The leader of a topic's first partition requests an ISR of itself and the replicas in `mask`.
@@ -329,7 +332,7 @@ fn lose(fixture: &mut Fixture, name: &str, id: i32) {
     let request = LoseReplicas { broker, epoch, partitions: [key].into() };
     let decision = fixture.controller.lose_replicas(&request).unwrap();
     if fixture.append(decision).remove(0).1.is_err() {
-        return assert_eq!(fixture.image(), &before, "a refusal changes nothing");
+        return assert_eq!(fixture.image(), &before, "a rejected request changes nothing");
     }
     let (before, after) = (before.partition(key).unwrap(), fixture.image().partition(key).unwrap());
     assert!(!after.isr.contains(&broker) && !after.elr.contains(&broker), "{after:?}");
@@ -346,7 +349,7 @@ fn reassign(fixture: &mut Fixture, name: &str, brokers: &Option<Vec<i32>>) {
     let before = fixture.image().clone();
     let decision = fixture.controller.reassign_partitions(&request).unwrap();
     if fixture.append(decision).remove(0).1.remove(0).1.is_err() {
-        return assert_eq!(fixture.image(), &before, "a refusal changes nothing");
+        return assert_eq!(fixture.image(), &before, "a rejected request changes nothing");
     }
     let partition = fixture.image().topic_named(name).unwrap().partition(PartitionIndex(0)).unwrap();
     match brokers {
@@ -404,7 +407,7 @@ fn configure(fixture: &mut Fixture, name: Option<usize>, min_isr: u8, unclean: b
 fn create(fixture: &mut Fixture, topic: crate::NewTopic) {
     let before = fixture.image().clone();
     let Ok(outcomes) = fixture.create(vec![topic.clone()]) else {
-        panic!("an active controller answers");
+        panic!("the active controller accepts the request");
     };
     match &outcomes[0].1 {
         Ok(created) => {
@@ -413,7 +416,7 @@ fn create(fixture: &mut Fixture, topic: crate::NewTopic) {
             assert_eq!(made.replication_factor() as i16, created.replication_factor);
             assert!(made.partitions.values().all(|partition| partition.leader.is_some()));
         }
-        Err(_) => assert_eq!(fixture.image(), &before, "a refusal changes nothing"),
+        Err(_) => assert_eq!(fixture.image(), &before, "a rejected request changes nothing"),
     }
 }
 
@@ -435,7 +438,7 @@ fn check_changes(older: &ClusterImage, newer: &ClusterImage) {
     let changes: Changes = newer.changes_since(older);
     let mut built = partitions(older);
     for PartitionChange { key, before, after, .. } in &changes.partitions {
-        assert_ne!(before, after, "only what changed is listed");
+        assert_ne!(before, after, "only changed partitions are listed");
         assert_eq!(built.remove(key), before.as_deref().cloned());
         built.extend(after.as_deref().map(|after| (*key, after.clone())));
     }
@@ -477,7 +480,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 250, ..ProptestConfig::default() })]
 
     #[test]
-    fn images_are_what_the_log_says(broker_count in 0..4i32, steps in prop::collection::vec(step(), 1..100)) {
+    fn images_match_log(broker_count in 0..4i32, steps in prop::collection::vec(step(), 1..100)) {
         let mut fixture = Fixture::standby();
         fixture.lead();
         for id in 1..=broker_count {

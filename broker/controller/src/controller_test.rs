@@ -31,7 +31,7 @@ fn eligible(fixture: &Fixture, name: &str) -> Vec<i32> {
 }
 
 #[test]
-fn the_first_leader_writes_the_bootstrap_records_in_a_transaction() {
+fn first_leader_writes_bootstrap_records_in_transaction() {
     let fixture = Fixture::new();
     let records: Vec<_> = fixture.log.iter().map(|(_, record)| record.clone()).collect();
     let begin = BeginTransactionRecord { name: Some("Bootstrap records".to_owned()) };
@@ -64,7 +64,7 @@ fn the_first_leader_writes_the_bootstrap_records_in_a_transaction() {
 }
 
 #[test]
-fn a_later_leader_writes_nothing_and_one_after_a_crash_aborts() {
+fn later_leader_writes_nothing_unless_transaction_is_open() {
     let mut fixture = Fixture::new();
     fixture.resign();
     fixture.end = fixture.end.plus(1);
@@ -75,7 +75,7 @@ fn a_later_leader_writes_nothing_and_one_after_a_crash_aborts() {
     let begin = MetadataRecord::BeginTransaction(BeginTransactionRecord { name: None });
     let level = FeatureLevelRecord { name: "metadata.version".to_owned(), feature_level: 30 };
     fixture.controller.follow(Offset(1), &[begin.clone(), level.into()]).unwrap();
-    assert!(!fixture.controller.committed().is_bootstrapped(), "a transaction is not seen before its end");
+    assert!(!fixture.controller.committed().is_bootstrapped(), "an open transaction is not visible");
     let records = fixture.controller.became_leader(Instant(0), LeaderEpoch(2)).records;
     let abort = AbortTransactionRecord { reason: Some("Controller failover".to_owned()) };
     assert_eq!(records[0], MetadataRecord::AbortTransaction(abort));
@@ -89,7 +89,7 @@ fn a_later_leader_writes_nothing_and_one_after_a_crash_aborts() {
 }
 
 #[test]
-fn a_transaction_is_seen_at_its_end_and_an_aborted_one_never() {
+fn transaction_is_visible_only_after_its_end() {
     let topic = |name: &str, id| {
         let record = records::metadata::TopicRecord {
             name: name.to_owned(),
@@ -111,7 +111,7 @@ fn a_transaction_is_seen_at_its_end_and_an_aborted_one_never() {
     replay(&mut image, AbortTransactionRecord { reason: None }.into());
     let mut skipped = before.clone();
     skipped.skip_to(image.end());
-    assert_eq!(image, skipped, "nothing is left of what was aborted but its offsets");
+    assert_eq!(image, skipped, "an aborted transaction only advances the offset");
     replay(&mut image, begin.clone());
     replay(&mut image, topic("b", 2));
     replay(&mut image, EndTransactionRecord {}.into());
@@ -121,7 +121,7 @@ fn a_transaction_is_seen_at_its_end_and_an_aborted_one_never() {
 }
 
 #[test]
-fn decisions_are_for_the_active_controller_only() {
+fn standby_rejects_requests_with_not_controller() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let topic = fixture.topic("orders");
     fixture.resign();
@@ -133,7 +133,7 @@ fn decisions_are_for_the_active_controller_only() {
 }
 
 #[test]
-fn committed_trails_speculative_batch_by_batch() {
+fn committed_image_advances_batch_by_batch() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let committed = fixture.controller.committed().clone();
     replicated(&mut fixture, "first", 1);
@@ -146,16 +146,13 @@ fn committed_trails_speculative_batch_by_batch() {
     assert!(fixture.controller.committed().topic_named("first").is_some());
     assert!(fixture.controller.committed().topic_named("second").is_none());
     fixture.resign();
-    assert!(
-        fixture.image().topic_named("second").is_none(),
-        "a resignation takes back what is not committed"
-    );
+    assert!(fixture.image().topic_named("second").is_none(), "resigning discards uncommitted records");
     assert_eq!(fixture.image(), fixture.controller.committed());
     assert_eq!(fixture.image(), &fixture.replayed());
 }
 
 #[test]
-fn a_restarted_broker_is_led_again_in_a_new_epoch() {
+fn restarted_broker_leads_again_in_new_epoch() {
     let mut fixture = Fixture::with_brokers(&[1]);
     replicated(&mut fixture, "orders", 1);
     assert_eq!(state(&fixture, "orders"), (Some(1), 0, 0, vec![1]));
@@ -164,7 +161,7 @@ fn a_restarted_broker_is_led_again_in_a_new_epoch() {
     assert!(second > first, "a new incarnation has a new epoch");
     assert!(fixture.image().broker(BrokerId(1)).unwrap().fenced);
     assert_eq!(state(&fixture, "orders"), (None, 1, 1, vec![]));
-    assert_eq!(eligible(&fixture, "orders"), [1], "it has everything");
+    assert_eq!(eligible(&fixture, "orders"), [1], "broker 1 has all committed records");
     let stale = fixture.controller.fence_dead_broker(BrokerId(1), first).unwrap_err();
     let expected = format!("StaleBrokerEpoch: Expected broker epoch {second}, but got broker epoch {first}");
     assert_eq!(stale.to_string(), expected);
@@ -172,11 +169,11 @@ fn a_restarted_broker_is_led_again_in_a_new_epoch() {
     assert_eq!(state(&fixture, "orders"), (Some(1), 2, 2, vec![1]));
     let records = fixture.log.len();
     fixture.unfence(1);
-    assert_eq!(fixture.log.len(), records, "nothing changes for one that is available");
+    assert_eq!(fixture.log.len(), records, "unfencing an unfenced broker writes nothing");
 }
 
 #[test]
-fn a_broker_that_may_have_lost_records_is_no_longer_eligible() {
+fn unclean_restart_removes_broker_from_elr() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     replicated(&mut fixture, "orders", 2);
     replicated(&mut fixture, "alone", 1);
@@ -190,11 +187,15 @@ fn a_broker_that_may_have_lost_records_is_no_longer_eligible() {
     fixture.register(1);
     assert_eq!(summary(&fixture, "orders"), (None, vec![], vec![]));
     fixture.unfence(2);
-    assert_eq!(summary(&fixture, "orders"), (None, vec![], vec![]), "nobody knows what 2 lacks");
+    assert_eq!(summary(&fixture, "orders"), (None, vec![], vec![]), "broker 2 may lack committed records");
     fixture.unfence(1);
-    assert_eq!(summary(&fixture, "orders"), (None, vec![], vec![]), "2 may have what 1 has lost");
+    assert_eq!(
+        summary(&fixture, "orders"),
+        (None, vec![], vec![]),
+        "broker 2 may have records that broker 1 lost"
+    );
     fixture.recover();
-    assert_eq!(summary(&fixture, "orders"), (Some(1), vec![1], vec![]), "1 has led last");
+    assert_eq!(summary(&fixture, "orders"), (Some(1), vec![1], vec![]), "broker 1 is the last known leader");
     let partition = fixture.image().topic_named("orders").unwrap().partition(PartitionIndex(0)).unwrap();
     assert_eq!(partition.recovery, LeaderRecovery::Recovering);
     assert_eq!(partition.last_known_elr, []);
@@ -204,7 +205,7 @@ fn a_broker_that_may_have_lost_records_is_no_longer_eligible() {
 }
 
 #[test]
-fn a_log_without_eligible_leader_replicas_goes_on_without_them() {
+fn last_isr_member_stays_in_isr_without_elr_feature() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let level = FeatureLevelRecord { name: features::ELIGIBLE_LEADER_REPLICAS.to_owned(), feature_level: 0 };
     fixture.append(Decision::atomic(vec![level.into()], ()));
@@ -216,7 +217,7 @@ fn a_log_without_eligible_leader_replicas_goes_on_without_them() {
 }
 
 #[test]
-fn a_log_that_had_features_for_clients_is_read_and_nobody_registers_while_it_has() {
+fn unsupported_client_feature_is_replayed_but_blocks_registration() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let level = |name: &str, feature_level| FeatureLevelRecord { name: name.to_owned(), feature_level };
     for name in features::CLIENT_FEATURES {
@@ -229,11 +230,11 @@ fn a_log_that_had_features_for_clients_is_read_and_nobody_registers_while_it_has
     fixture.register(2);
     let mut standby = Fixture::standby();
     let unknown = standby.controller.follow(Offset(0), &[level("some.version", 1).into()]);
-    assert!(unknown.is_err(), "it may say how records are to be read");
+    assert!(unknown.is_err(), "an unknown feature may change the record format");
 }
 
 #[test]
-fn a_replica_whose_directory_is_gone_does_not_lead() {
+fn replica_in_missing_directory_is_not_elected() {
     let mut fixture = Fixture::with_brokers(&[1]);
     replicated(&mut fixture, "orders", 1);
     let mut request = fixture.registration(1);
@@ -247,7 +248,7 @@ fn a_replica_whose_directory_is_gone_does_not_lead() {
 }
 
 #[test]
-fn a_replica_that_was_filled_anew_in_another_directory_leads() {
+fn replica_rebuilt_in_new_directory_can_lead() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     replicated(&mut fixture, "orders", 2);
     let mut request = fixture.registration(1);
@@ -274,32 +275,40 @@ fn a_replica_that_was_filled_anew_in_another_directory_leads() {
     let decision = fixture.controller.alter_partitions(&alter).unwrap();
     fixture.append(decision);
     fixture.fence(2);
-    assert_eq!(state(&fixture, "orders"), (Some(1), 2, 4, vec![1]), "filled anew, it has everything");
+    assert_eq!(
+        state(&fixture, "orders"),
+        (Some(1), 2, 4, vec![1]),
+        "the rebuilt replica has all committed records"
+    );
 }
 
 #[test]
-fn the_last_leader_stays_where_its_records_were() {
+fn last_leader_with_replaced_disk_is_not_elected() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     replicated(&mut fixture, "orders", 2);
     fixture.fence(2);
     fixture.replace_disk(1);
-    assert_eq!(state(&fixture, "orders"), (None, 1, 2, vec![]), "an empty disk has nothing to lead with");
+    assert_eq!(state(&fixture, "orders"), (None, 1, 2, vec![]), "a replica on an empty disk cannot lead");
     fixture.unfence(2);
     assert_eq!(state(&fixture, "orders"), (None, 1, 2, vec![]));
 }
 
 #[test]
-fn leaders_move_within_the_isr() {
+fn leaders_are_elected_from_isr() {
     let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
     replicated(&mut fixture, "orders", 3);
     fixture.fence(1);
     assert_eq!(state(&fixture, "orders"), (Some(2), 1, 1, vec![2, 3]));
     fixture.fence(3);
-    assert_eq!(state(&fixture, "orders"), (Some(2), 1, 2, vec![2]), "an ISR that shrinks is no new epoch");
+    assert_eq!(
+        state(&fixture, "orders"),
+        (Some(2), 1, 2, vec![2]),
+        "shrinking the ISR keeps the leader epoch"
+    );
     fixture.shut_down(2);
     assert_eq!(state(&fixture, "orders"), (None, 2, 3, vec![]));
     fixture.unfence(1);
-    assert_eq!(state(&fixture, "orders"), (None, 2, 3, vec![]), "1 may lack records");
+    assert_eq!(state(&fixture, "orders"), (None, 2, 3, vec![]), "broker 1 may lack records");
     let epoch = fixture.restart(2);
     fixture.unfence(2);
     assert_eq!(fixture.epoch_of(2), epoch);
@@ -307,7 +316,7 @@ fn leaders_move_within_the_isr() {
 }
 
 #[test]
-fn a_fence_cut_short_by_a_resignation_is_finished_by_the_next_leader() {
+fn partial_fence_is_completed_by_next_controller() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     for name in ["a", "b", "c"] {
         replicated(&mut fixture, name, 2);
@@ -331,7 +340,7 @@ fn a_fence_cut_short_by_a_resignation_is_finished_by_the_next_leader() {
 }
 
 #[test]
-fn a_return_cut_short_by_a_resignation_is_finished_by_the_next_heartbeat() {
+fn partial_unfence_is_completed_by_next_heartbeat() {
     let mut fixture = Fixture::with_brokers(&[1]);
     for name in ["a", "b", "c"] {
         replicated(&mut fixture, name, 1);
@@ -351,7 +360,7 @@ fn a_return_cut_short_by_a_resignation_is_finished_by_the_next_heartbeat() {
 }
 
 #[test]
-fn an_unclean_election_needs_permission() {
+fn unclean_election_happens_if_topic_enables_it() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     let mut topic = fixture.topic("careless");
     (topic.partitions, topic.replication_factor) = (1, 2);
@@ -367,7 +376,7 @@ fn an_unclean_election_needs_permission() {
 }
 
 #[test]
-fn registrations_are_checked() {
+fn invalid_registrations_are_rejected() {
     let fixture = Fixture::with_brokers(&[1, 2]);
     let rejected = |change: &dyn Fn(&mut BrokerRegistration), in_session| {
         let mut request = registration(1, Uuid::from_random_bits(1, 1));
@@ -380,7 +389,8 @@ fn registrations_are_checked() {
         "InconsistentClusterId: Expected cluster ID tide, but got cluster ID ebb"
     );
     assert!(rejected(&|_| {}, true).starts_with("DuplicateBrokerRegistration: Another broker is registered"));
-    let over_limit = "InvalidRegistration: No node has such an id, or so many endpoints or features.";
+    let over_limit =
+        "InvalidRegistration: The node ID is negative, or there are too many endpoints or features.";
     assert_eq!(rejected(&|request| request.id = BrokerId(-1), false), over_limit);
     assert_eq!(
         rejected(&|request| request.endpoints = vec![request.endpoints[0].clone(); 33], false),
@@ -418,7 +428,7 @@ fn registrations_are_checked() {
 }
 
 #[test]
-fn the_same_incarnation_amends_its_registration() {
+fn same_incarnation_updates_its_registration() {
     let mut fixture = Fixture::with_brokers(&[1]);
     replicated(&mut fixture, "orders", 1);
     let known = fixture.image().broker(BrokerId(1)).unwrap().clone();
@@ -433,7 +443,7 @@ fn the_same_incarnation_amends_its_registration() {
 }
 
 #[test]
-fn without_endpoints_only_an_epoch_is_asked_for() {
+fn registration_without_endpoints_only_returns_epoch() {
     let fixture = Fixture::with_brokers(&[1]);
     let known = fixture.image().broker(BrokerId(1)).unwrap().clone();
     let look_up = |incarnation| {
@@ -448,7 +458,7 @@ fn without_endpoints_only_an_epoch_is_asked_for() {
 }
 
 #[test]
-fn a_registration_that_comes_late_displaces_nobody() {
+fn delayed_registration_does_not_replace_newer_incarnation() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let mut late = fixture.registration(1);
     late.previous_epoch = Some(fixture.epoch_of(1));
@@ -458,12 +468,12 @@ fn a_registration_that_comes_late_displaces_nobody() {
     late.directories = vec![crate::fixture::directory(7)];
     assert!(
         fixture.controller.register_broker(&late, fixture.end, false).is_ok(),
-        "with another directory it has left"
+        "with other directories it is not a delayed request"
     );
 }
 
 #[test]
-fn a_controller_registers_once() {
+fn identical_controller_registration_writes_nothing() {
     let mut fixture = Fixture::new();
     let endpoint = NodeEndpoint {
         name: "CONTROLLER".to_owned(),
@@ -488,7 +498,7 @@ fn a_controller_registers_once() {
 }
 
 #[test]
-fn a_broker_that_is_unregistered_leads_nothing_and_comes_back_as_a_stranger() {
+fn unregistered_broker_loses_leadership_and_gets_new_epoch() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     replicated(&mut fixture, "orders", 2);
     let old_epoch = fixture.epoch_of(1);
@@ -505,7 +515,7 @@ fn a_broker_that_is_unregistered_leads_nothing_and_comes_back_as_a_stranger() {
 }
 
 #[test]
-fn producer_ids_are_given_in_blocks_to_brokers_of_the_present() {
+fn producer_ids_are_allocated_in_blocks_for_current_broker_epoch() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     let mut next = |id| {
         let epoch = fixture.epoch_of(id);
@@ -525,7 +535,7 @@ fn producer_ids_are_given_in_blocks_to_brokers_of_the_present() {
 }
 
 #[test]
-fn changes_tell_a_broker_what_to_do() {
+fn changes_list_effects_on_each_broker() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     replicated(&mut fixture, "kept", 2);
     replicated(&mut fixture, "untouched", 1);
@@ -562,7 +572,7 @@ fn changes_tell_a_broker_what_to_do() {
 }
 
 #[test]
-fn records_that_do_not_fit_are_errors_and_change_nothing() {
+fn invalid_records_fail_replay_and_leave_image_unchanged() {
     let fixture = Fixture::with_brokers(&[1]);
     let end = fixture.end;
     let rejected = |record: MetadataRecord| {
@@ -583,14 +593,17 @@ fn records_that_do_not_fit_are_errors_and_change_nothing() {
         directories: vec![unknown_id; 2],
         ..Default::default()
     };
-    let expected = format!("partition {unknown_id}-0 has not one directory for each replica");
+    let expected = format!("partition {unknown_id}-0 does not have one directory per replica");
     assert_eq!(rejected(partition.into()), expected);
     let level = FeatureLevelRecord { name: "metadata.version".to_owned(), feature_level: 31 };
     assert_eq!(
         rejected(level.into()),
         "feature metadata.version is finalized at level 31, which is not supported"
     );
-    assert_eq!(rejected(EndTransactionRecord {}.into()), "a metadata transaction begins or ends out of turn");
+    assert_eq!(
+        rejected(EndTransactionRecord {}.into()),
+        "a metadata transaction is nested or ends without a begin record"
+    );
     let acl = records::metadata::AccessControlEntryRecord::default();
     assert_eq!(rejected(acl.into()), "AccessControlEntryRecord is not supported");
 }

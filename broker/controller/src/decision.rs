@@ -64,7 +64,7 @@ impl<T> Decision<T> {
     /// The batches to append consecutively, with nothing in between. An atomic decision is one batch, and
     /// others are split every `records_max` records. A decision without records has no batches.
     pub fn batches(&self, records_max: usize) -> impl Iterator<Item = &[MetadataRecord]> {
-        assert!(records_max > 0, "a batch has room for a record");
+        assert!(records_max > 0, "a batch must hold at least one record");
         let size = match self.atomicity {
             Atomicity::Whole => self.records.len().max(1),
             Atomicity::Prefixes => records_max.min(RECORDS_MAX),

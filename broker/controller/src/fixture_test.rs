@@ -84,7 +84,7 @@ impl Fixture {
     pub fn append<T>(&mut self, decision: Decision<T>) -> T {
         let bytes = decision.records.iter().map(|record| record.encode().unwrap());
         let records: Vec<_> = bytes.map(|bytes| MetadataRecord::decode(bytes).unwrap()).collect();
-        assert_eq!(records, decision.records, "what was decided survives its encoding");
+        assert_eq!(records, decision.records, "records survive encoding and decoding");
         for batch in decision.batches(self.batch_max) {
             self.controller.appended(self.end, batch).unwrap();
             self.image().assert_invariants();

@@ -84,7 +84,8 @@ pub(crate) fn update_features(
         records.push(FeatureLevelRecord { name: name.clone(), feature_level: *level }.into());
     }
     if records.len() > RECORDS_MAX {
-        let message = "Too many partitions wait for brokers that are away: ask again when they are back.";
+        let message =
+            "Too many partitions are waiting for offline brokers. Retry when those brokers are back.";
         return Err(ApiError::new(Reason::PolicyViolation, message));
     }
     Ok(match request.validate_only {

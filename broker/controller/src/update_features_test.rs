@@ -65,7 +65,7 @@ fn config(resource: &str, value: Option<&str>) -> MetadataRecord {
 
 /// The messages are those of Kafka 4.3.
 #[test]
-fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
+fn invalid_update_fails_whole_request() {
     let mut fixture = fixture();
     let (up, down) = (Direction::Up, Direction::Down);
     let unknown_direction = FeatureUpdate { name: ELR.to_owned(), level: 1, direction: None };
@@ -96,7 +96,7 @@ fn a_level_that_cannot_be_is_refused_and_the_others_with_it() {
 }
 
 #[test]
-fn a_level_is_finalized_that_every_node_supports() {
+fn level_must_be_supported_by_every_node() {
     let mut fixture = fixture();
     disable_elr(&mut fixture);
     let mut request = fixture.registration(3);
@@ -112,7 +112,7 @@ fn a_level_is_finalized_that_every_node_supports() {
 }
 
 #[test]
-fn nothing_is_written_for_what_is_so_already_or_only_asked_for() {
+fn unchanged_levels_and_validate_only_write_no_records() {
     let fixture = fixture();
     let mut request = UpdateFeatures {
         updates: vec![update(ELR, 1, Direction::Up), update("metadata.version", 30, Direction::Down)],
@@ -126,20 +126,24 @@ fn nothing_is_written_for_what_is_so_already_or_only_asked_for() {
 }
 
 #[test]
-fn whoever_was_eligible_may_lead_when_that_is_known_no_more() {
+fn disabling_elr_moves_its_members_to_isr() {
     let mut fixture = fixture();
     [1, 2].into_iter().for_each(|id| fixture.fence(id));
     assert_eq!(state(&fixture), (None, vec![], vec![1, 2]));
     disable_elr(&mut fixture);
     assert_eq!(state(&fixture), (None, vec![1, 2], vec![]));
     fixture.unfence(2);
-    assert_eq!(state(&fixture), (Some(2), vec![1, 2], vec![]), "2 finds out itself that 1 does not follow");
+    assert_eq!(
+        state(&fixture),
+        (Some(2), vec![1, 2], vec![]),
+        "the new leader removes broker 1 from the ISR itself"
+    );
     enable_elr(&mut fixture);
-    assert_eq!(state(&fixture), (Some(2), vec![2], vec![]), "nobody who is away is in sync");
+    assert_eq!(state(&fixture), (Some(2), vec![2], vec![]), "offline brokers leave the ISR");
 }
 
 #[test]
-fn whoever_was_in_sync_last_is_eligible_when_that_becomes_known() {
+fn enabling_elr_moves_last_isr_member_to_elr() {
     let mut fixture = fixture();
     disable_elr(&mut fixture);
     [1, 2].into_iter().for_each(|id| fixture.fence(id));
@@ -154,7 +158,7 @@ fn whoever_was_in_sync_last_is_eligible_when_that_becomes_known() {
 
 /// The last leader may have lost records, but no other replica is eligible.
 #[test]
-fn whoever_led_last_leads_again_though_he_comes_back_without_a_word() {
+fn last_leader_is_elected_after_unclean_restart() {
     for enabled_first in [false, true] {
         let mut fixture = fixture();
         disable_elr(&mut fixture);
@@ -179,7 +183,7 @@ fn whoever_led_last_leads_again_though_he_comes_back_without_a_word() {
 }
 
 #[test]
-fn brokers_do_not_differ_in_what_eligibility_depends_on() {
+fn enabling_elr_makes_min_isr_cluster_wide() {
     let mut fixture = fixture();
     disable_elr(&mut fixture);
     let configs = vec![config("", None), config("1", Some("3")), config("2", Some("2"))];

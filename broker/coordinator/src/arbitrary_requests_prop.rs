@@ -197,7 +197,7 @@ fn malformed_generation() -> impl Strategy<Value = GroupMetadataValue> {
 
 proptest! {
     #[test]
-    fn strangers_do_no_harm(
+    fn arbitrary_requests_cause_no_panic_and_all_get_responses(
         log in prop::option::of(malformed_generation()),
         size_max in prop_oneof![Just(2), Just(100)],
         steps in prop::collection::vec(step(), 1..200),

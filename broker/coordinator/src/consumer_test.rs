@@ -85,7 +85,7 @@ impl Consumer {
                     (self.id, self.phase) = (rejected.member, Phase::Unjoined);
                 }
                 Some(GroupResponse::Joined(Err(rejected))) => self.on_error(rejected.refusal),
-                Some(other) => panic!("{other:?} to a JoinGroup"),
+                Some(other) => panic!("unexpected response to JoinGroup: {other:?}"),
                 None => self.wait(fixture, token, since),
             },
             Phase::Syncing(token, since) => match fixture.take_response(token) {
@@ -97,7 +97,7 @@ impl Consumer {
                     return true;
                 }
                 Some(GroupResponse::Synced(Err(error))) => self.on_error(error),
-                Some(other) => panic!("{other:?} to a SyncGroup"),
+                Some(other) => panic!("unexpected response to SyncGroup: {other:?}"),
                 None => self.wait(fixture, token, since),
             },
             Phase::Consuming => {
@@ -105,7 +105,7 @@ impl Consumer {
                 match fixture.take_response(token) {
                     Some(GroupResponse::Alive(Ok(()))) => {}
                     Some(GroupResponse::Alive(Err(error))) => self.on_error(error),
-                    other => panic!("{other:?} to a Heartbeat"),
+                    other => panic!("unexpected response to Heartbeat: {other:?}"),
                 }
             }
             Phase::Fenced => {}
@@ -130,7 +130,7 @@ impl Consumer {
                 (self.id, self.generation, self.owned) = (String::new(), -1, BTreeSet::new());
             }
             GroupError::FencedInstanceId => (self.phase, self.owned) = (Phase::Fenced, BTreeSet::new()),
-            other => panic!("a consumer is refused for {other:?}"),
+            other => panic!("unexpected error for a consumer: {other:?}"),
         }
     }
 

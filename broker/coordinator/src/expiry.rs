@@ -64,7 +64,7 @@ impl ExpiryScan {
         let pause = if self.after.is_some() { PAUSE } else { context.settings.expiry_check_every };
         self.next = Some(context.now + pause);
         for id in deleted {
-            context.memory.release(groups.remove(&id).expect("seen above"));
+            context.memory.release(groups.remove(&id).expect("the group was just scanned"));
         }
     }
 }

@@ -23,7 +23,7 @@ fn retained_partitions(fixture: &mut Fixture, group: &str) -> Vec<i32> {
 }
 
 #[test]
-fn an_offset_of_a_group_without_members_is_kept_for_a_day() {
+fn offset_of_group_without_members_expires_a_day_after_commit() {
     let mut fixture = fixture();
     fixture.send_and_commit(GroupRequest::Commit(commit(member("g", "", -1), 0, 5)));
     fixture.advance(12 * HOUR);
@@ -33,11 +33,11 @@ fn an_offset_of_a_group_without_members_is_kept_for_a_day() {
     fixture.advance(2 * HOUR);
     assert_eq!(retained_partitions(&mut fixture, "g"), [1]);
     fixture.advance(12 * HOUR);
-    assert_eq!(fixture.state("g"), ("Dead", 0), "the group goes with its last offset");
+    assert_eq!(fixture.state("g"), ("Dead", 0), "the group is deleted with its last offset");
 }
 
 #[test]
-fn an_offset_of_a_group_that_had_members_is_kept_for_a_day_after_the_last_one_has_left() {
+fn offset_expires_a_day_after_last_member_leaves() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![long_session_join()]);
     fixture.send_and_commit(GroupRequest::Commit(commit(member("g", &ids[0], 1), 0, 5)));
@@ -58,7 +58,7 @@ fn an_offset_of_a_group_that_had_members_is_kept_for_a_day_after_the_last_one_ha
 }
 
 #[test]
-fn an_offset_that_is_committed_after_the_last_member_has_left_is_kept_for_a_day() {
+fn offset_committed_to_empty_group_gets_full_retention() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![long_session_join()]);
     fixture.send_and_commit(GroupRequest::Commit(commit(member("g", &ids[0], 1), 0, 5)));
@@ -75,7 +75,7 @@ fn an_offset_that_is_committed_after_the_last_member_has_left_is_kept_for_a_day(
 }
 
 #[test]
-fn an_offset_of_a_topic_that_members_no_longer_read_is_kept_for_a_day() {
+fn offset_of_unsubscribed_topic_expires_after_a_day() {
     let mut fixture = fixture();
     let mut both = commit(member("g", "", -1), 0, 5);
     both.offsets.extend(commit(member("g", "", -1), 1, 5).offsets);
@@ -86,7 +86,7 @@ fn an_offset_of_a_topic_that_members_no_longer_read_is_kept_for_a_day() {
         fixture.advance(HOUR / 3);
         assert_eq!(fixture.heartbeat(member("g", &ids[0], 1)), Ok(()));
     }
-    assert_eq!(retained_partitions(&mut fixture, "g"), [0], "it reads t, not u");
+    assert_eq!(retained_partitions(&mut fixture, "g"), [0], "the member subscribes to t, not u");
     // During a rebalance, the subscriptions are unknown.
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));
     assert_eq!(fixture.joined(token).generation, 2);
@@ -94,7 +94,7 @@ fn an_offset_of_a_topic_that_members_no_longer_read_is_kept_for_a_day() {
 }
 
 #[test]
-fn a_clock_that_is_set_wrong_for_a_while_costs_nobody_his_offsets() {
+fn temporary_wall_clock_jump_expires_no_offsets() {
     let settings = Settings { expiry_check_every: HOUR / 6, ..Settings::default() };
     let mut fixture = Fixture::new(settings);
     fixture.send_and_commit(GroupRequest::Commit(commit(member("g", "", -1), 0, 5)));
@@ -105,11 +105,11 @@ fn a_clock_that_is_set_wrong_for_a_while_costs_nobody_his_offsets() {
     }
     fixture.ahead_ms = 30 * 24 * 3_600_000;
     fixture.advance(2 * HOUR);
-    assert_eq!(fixture.state("g"), ("Dead", 0), "by now that is the time");
+    assert_eq!(fixture.state("g"), ("Dead", 0), "the jump has lasted, so the new time is accepted");
 }
 
 #[test]
-fn a_client_of_old_says_how_long_its_offsets_are_kept() {
+fn client_retention_time_overrides_broker_retention() {
     let mut fixture = fixture();
     let keep = |hours: i64, partition| Commit {
         retention_ms: Some(hours * 3_600_000),
@@ -130,7 +130,7 @@ fn a_client_of_old_says_how_long_its_offsets_are_kept() {
 }
 
 #[test]
-fn all_groups_are_looked_at_some_at_a_time() {
+fn expiry_scan_covers_all_groups_in_chunks() {
     let mut fixture = fixture();
     for at in 0..250 {
         fixture.send_and_commit(GroupRequest::Commit(commit(member(&format!("g{at}"), "", -1), 0, 5)));
@@ -140,7 +140,7 @@ fn all_groups_are_looked_at_some_at_a_time() {
         fixture.advance(Duration::from_millis(10));
         fixture.groups.persisted().count()
     });
-    assert_eq!(remaining.find(|remaining| *remaining < 250), Some(150), "the first hundred");
+    assert_eq!(remaining.find(|remaining| *remaining < 250), Some(150), "the first step scans 100 groups");
     fixture.advance(Duration::from_secs(1));
     assert_eq!(fixture.groups.persisted().count(), 0);
 }

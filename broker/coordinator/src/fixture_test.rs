@@ -83,7 +83,7 @@ impl Fixture {
     /// Sends a request, commits the log, and expects a response.
     pub(crate) fn call(&mut self, request: GroupRequest) -> GroupResponse {
         let token = self.send_and_commit(request);
-        self.take_response(token).expect("an answer at once")
+        self.take_response(token).expect("an immediate response")
     }
 
     /// Takes the response to an earlier request, if it has arrived.
@@ -134,7 +134,8 @@ impl Fixture {
         self.advance(Duration::from_secs(9));
         let joined: Vec<Joined> = tokens.into_iter().map(|token| self.joined(token)).collect();
         let mut ids: Vec<String> = joined.iter().map(|joined| joined.member.clone()).collect();
-        let leads = ids.iter().position(|id| *id == joined[0].leader).expect("one of them leads");
+        let leads =
+            ids.iter().position(|id| *id == joined[0].leader).expect("the leader is one of the members");
         ids.swap(0, leads);
         let indexes: Vec<String> = (0..ids.len()).map(|index| index.to_string()).collect();
         let assignments: Vec<(&String, &str)> = ids.iter().zip(indexes.iter().map(String::as_str)).collect();
@@ -248,8 +249,8 @@ impl Fixture {
     fn read(&self, kept: usize, known: usize) -> Groups {
         let mut groups = Groups::new(self.settings.clone());
         for (at, record) in self.log[..kept].iter().enumerate() {
-            let (key, value) = record.encode().expect("what is decided can be written");
-            let record = GroupRecord::decode(key, value).expect("what is written can be read");
+            let (key, value) = record.encode().expect("a generated record can be encoded");
+            let record = GroupRecord::decode(key, value).expect("an encoded record can be decoded");
             if at < known { groups.replay(&record) } else { groups.replay_uncommitted(&record) }
         }
         groups
@@ -264,7 +265,7 @@ impl Fixture {
             self.log.push(record);
         }
         for outgoing in effects.answers {
-            assert!(self.waiting.remove(&outgoing.token), "{:?} is answered once", outgoing.token);
+            assert!(self.waiting.remove(&outgoing.token), "{:?} gets one response", outgoing.token);
             if let GroupResponse::Joined(Ok(joined)) = &outgoing.answer {
                 self.latest_generation = self.latest_generation.max(joined.generation);
             }

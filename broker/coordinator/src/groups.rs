@@ -45,7 +45,7 @@ impl Groups {
     /// Applies a record from the log during loading. Records generated later are applied as they are
     /// generated.
     pub fn replay(&mut self, record: &GroupRecord) {
-        assert_eq!(self.expiry_scan.next, None, "the log is replayed before anybody asks");
+        assert_eq!(self.expiry_scan.next, None, "replay happens only before the groups are loaded");
         let Some(id) = group_of(record) else { return };
         let group = self.by_id.entry(id.to_owned()).or_insert_with(|| Group::new(id));
         group.persisted.replay(record);
@@ -88,7 +88,7 @@ impl Groups {
         random_uuid: Uuid,
     ) -> Effects {
         let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
-        assert!(expiry_scan.next.is_some(), "nobody asks before the groups are loaded");
+        assert!(expiry_scan.next.is_some(), "requests arrive only after the groups are loaded");
         let mut context =
             StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         let changed = match &request {
@@ -111,7 +111,7 @@ impl Groups {
         let mut context =
             StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         while let Some(key) = context.timers.pop_due(now) {
-            let group = by_id.get_mut(&key.group).expect("a group that is gone has no alarms");
+            let group = by_id.get_mut(&key.group).expect("a deleted group has no timers");
             group.on_timer(key, &mut context);
             context.memory.recount(group);
             group.assert_invariants();

@@ -168,7 +168,11 @@ impl Harness {
             }
             Step::TopicDeleted => {
                 self.send(GroupRequest::TopicsDeleted(self.fixture.groups.topics()));
-                assert_eq!(self.fixture.groups.topics(), Topics::new(), "nothing is left of what is gone");
+                assert_eq!(
+                    self.fixture.groups.topics(),
+                    Topics::new(),
+                    "no offsets of deleted topics remain"
+                );
             }
         }
     }
@@ -193,7 +197,7 @@ impl Harness {
         let token = self.send(GroupRequest::Commit(commit));
         assert!(
             !stale || self.fixture.log.len() == before,
-            "who is in an earlier generation commits nothing"
+            "a member of an earlier generation cannot commit"
         );
         self.commits.push((token, self.next_offset));
     }
@@ -211,7 +215,10 @@ impl Harness {
             value.generation == consumer.generation
                 && member.is_some_and(|member| member.assignment == assigned)
         };
-        assert!(self.fixture.log[..self.fixture.committed].iter().any(has_it), "what is told is committed");
+        assert!(
+            self.fixture.log[..self.fixture.committed].iter().any(has_it),
+            "an assignment is sent only after it is committed"
+        );
     }
 
     /// Checks the invariants that hold after every step.
@@ -225,7 +232,7 @@ impl Harness {
                 Some(GroupResponse::Committed(results)) if results == [Ok(())] => {
                     let has_it = |record: &GroupRecord| matches!(record, GroupRecord::Offset(_, Some(value)) if value.offset == offset);
                     let committed = &self.fixture.log[..self.fixture.committed];
-                    assert!(committed.iter().any(has_it), "what is acknowledged is committed");
+                    assert!(committed.iter().any(has_it), "an acknowledged offset is committed");
                 }
                 None if self.fixture.is_pending(token) => self.commits.push((token, offset)),
                 _ => {}
@@ -248,7 +255,11 @@ impl Harness {
                 let name = member.group_instance_id.as_ref().unwrap_or(&member.member_id);
                 for partition in &member.assignment {
                     let owner = owners.entry((value.generation, *partition)).or_insert(name);
-                    assert_eq!(*owner, name, "one has {partition} in generation {}", value.generation);
+                    assert_eq!(
+                        *owner, name,
+                        "partition {partition} has one owner in generation {}",
+                        value.generation
+                    );
                 }
             }
         }
@@ -269,17 +280,17 @@ impl Harness {
         let Some(first) = running.first() else { return };
         for consumer in &running {
             assert_eq!(consumer.phase, Phase::Consuming, "{consumer:?}");
-            assert_eq!(consumer.generation, first.generation, "all are in the same generation");
+            assert_eq!(consumer.generation, first.generation, "all consumers are in the same generation");
         }
         let mut read: Vec<u8> = running.iter().flat_map(|consumer| consumer.owned.iter().copied()).collect();
         read.sort_unstable();
-        assert_eq!(read, (0..PARTITIONS).collect::<Vec<u8>>(), "everything is read, once");
+        assert_eq!(read, (0..PARTITIONS).collect::<Vec<u8>>(), "every partition is assigned exactly once");
     }
 }
 
 proptest! {
     #[test]
-    fn groups_stay_what_they_promise(
+    fn group_invariants_hold_under_faults(
         steps in prop::collection::vec(step(), 1..150),
         cooperative: bool,
         settled: bool,

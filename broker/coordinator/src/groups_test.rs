@@ -25,19 +25,19 @@ impl Groups {
             timers += all.filter(|alarm| alarm.is_set()).count();
             for (id, member) in group.members.iter() {
                 let waits = group.members.is_joining(id) || member.syncing.is_some();
-                assert!(member.session.is_set() || waits, "{id} is watched, or waits");
+                assert!(member.session.is_set() || waits, "{id} has a session timer or a delayed request");
             }
         }
-        assert_eq!(timers, self.timers.len(), "every alarm that is set is listed, and no other");
+        assert_eq!(timers, self.timers.len(), "the queue holds exactly the timers that are set");
     }
 }
 
 #[test]
-fn two_members_share_what_they_read() {
+fn two_members_join_sync_heartbeat_and_commit() {
     let mut fixture = Fixture::new(Settings::default());
     let (a, b) = (fixture.pending_id("g"), fixture.pending_id("g"));
     let tokens = [&a, &b].map(|id| fixture.send_and_commit(GroupRequest::Join(join("g", id))));
-    assert_eq!(fixture.take_response(tokens[0]), None, "others may come");
+    assert_eq!(fixture.take_response(tokens[0]), None, "the initial delay has not expired");
     // The second member extends the initial delay.
     fixture.advance(Duration::from_secs(6));
     let joined = tokens.map(|token| fixture.joined(token));
@@ -48,7 +48,7 @@ fn two_members_share_what_they_read() {
     }
     let follower = if leader == a { &b } else { &a };
     let delayed = fixture.send_and_commit(GroupRequest::Sync(sync(member("g", follower, 1), &[])));
-    assert_eq!(fixture.take_response(delayed), None, "nobody knows yet");
+    assert_eq!(fixture.take_response(delayed), None, "the leader has not sent the assignments");
     let leader_sync =
         fixture.send_and_commit(GroupRequest::Sync(sync(member("g", &leader, 1), &[(&a, "0"), (&b, "1")])));
     for (token, id) in [(leader_sync, &leader), (delayed, follower)] {

@@ -53,7 +53,9 @@ impl Fixture {
     /// The only member of a new group, before its SyncGroup.
     fn leader(&mut self, group: &str, bytes: usize) -> Member {
         assert!(!self.is_rejected(join(group, "app", bytes)));
-        let Some(GroupResponse::Joined(Ok(joined))) = self.advance(3).pop() else { panic!("not joined") };
+        let Some(GroupResponse::Joined(Ok(joined))) = self.advance(3).pop() else {
+            panic!("no JoinGroup response")
+        };
         Member { group: group.into(), member: joined.member, instance: None, generation: joined.generation }
     }
 
@@ -61,7 +63,7 @@ impl Fixture {
         let assignments = vec![(member.member.clone(), Bytes::from(vec![0; bytes]))];
         let sync = Sync { who: member.clone(), protocol_type: None, protocol: None, assignments };
         let Some(GroupResponse::Synced(synced)) = self.send(GroupRequest::Sync(sync)) else {
-            panic!("not answered")
+            panic!("no SyncGroup response")
         };
         synced.map(drop)
     }

@@ -27,7 +27,7 @@ fn offset(fixture: &mut Fixture, group: &str, id: TopicId, partition: i32) -> Op
 }
 
 #[test]
-fn whoever_assigns_partitions_itself_commits_while_nobody_is_in_the_group() {
+fn standalone_commit_is_accepted_only_for_an_empty_group() {
     let mut fixture = Fixture::new(Settings::default());
     for group in ["g", ""] {
         assert_eq!(committed(&mut fixture, commit(member(group, "", -1), 0, 5)), Ok(()));
@@ -45,11 +45,13 @@ fn fetch_immediately(fixture: &mut Fixture, group: &str) -> Vec<(i32, i64)> {
     let response = fixture.take_response(token);
     let Some(GroupResponse::Offsets(Ok(offsets))) = response else { panic!("{response:?}") };
     let partitions = offsets.into_iter().flat_map(|(_, partitions)| partitions);
-    partitions.map(|(at, expected)| (at.0, expected.expect("all that there is").offset.0)).collect()
+    partitions
+        .map(|(at, expected)| (at.0, expected.expect("only partitions with an offset are listed").offset.0))
+        .collect()
 }
 
 #[test]
-fn a_member_commits_in_its_own_generation_only() {
+fn member_commits_only_in_its_own_generation() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     let commits = |fixture: &mut Fixture, id: &str, generation| {
@@ -61,17 +63,25 @@ fn a_member_commits_in_its_own_generation_only() {
     let elsewhere = commit(member("h", &ids[1], 1), 0, 5);
     assert_eq!(committed(&mut fixture, elsewhere), Err(GroupError::GroupIdNotFound));
     let leader = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));
-    assert_eq!(commits(&mut fixture, &ids[1], 1), Ok(()), "before it gives anything up");
+    assert_eq!(
+        commits(&mut fixture, &ids[1], 1),
+        Ok(()),
+        "a member commits before it revokes its partitions"
+    );
     let follower = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[1])));
     assert_eq!([leader, follower].map(|token| fixture.joined(token).generation), [2, 2]);
     assert_eq!(commits(&mut fixture, &ids[1], 1), Err(GroupError::IllegalGeneration));
-    assert_eq!(commits(&mut fixture, &ids[1], 2), Err(GroupError::RebalanceInProgress), "it has nothing yet");
+    assert_eq!(
+        commits(&mut fixture, &ids[1], 2),
+        Err(GroupError::RebalanceInProgress),
+        "the member has no assignment yet"
+    );
     assert_eq!(fixture.sync_assignment(sync(member("g", &ids[0], 2), &[])), Ok(String::new()));
     assert_eq!(commits(&mut fixture, &ids[1], 2), Ok(()));
 }
 
 #[test]
-fn a_commit_is_as_good_as_a_heartbeat() {
+fn commit_renews_the_session() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", "")]);
     for at in 0..5 {
@@ -81,7 +91,7 @@ fn a_commit_is_as_good_as_a_heartbeat() {
 }
 
 #[test]
-fn what_was_committed_last_is_told_when_the_log_has_it() {
+fn stable_fetch_waits_until_the_log_commits() {
     let mut fixture = Fixture::new(Settings::default());
     let commit = fixture.send(GroupRequest::Commit(commit(member("g", "", -1), 0, 5)));
     let all = FetchOffsets { group: "g".into(), member: None, topics: None, stable: true };
@@ -101,7 +111,7 @@ fn what_was_committed_last_is_told_when_the_log_has_it() {
 
 /// Monitoring tools, and clients before version 7, do not request stable offsets.
 #[test]
-fn who_does_not_insist_on_the_latest_offsets_is_told_at_once_what_is_committed() {
+fn unstable_fetch_returns_replicated_offsets_immediately() {
     let mut fixture = Fixture::new(Settings::default());
     assert!(fetch_immediately(&mut fixture, "g").is_empty(), "there is no such group");
     for offset in [5, 6] {
@@ -113,20 +123,20 @@ fn who_does_not_insist_on_the_latest_offsets_is_told_at_once_what_is_committed()
     fixture.commit(2);
     assert_eq!(fetch_immediately(&mut fixture, "g"), [(0, 6)]);
     fixture.send(GroupRequest::Delete("g".into()));
-    assert_eq!(fetch_immediately(&mut fixture, "g"), [(0, 6)], "the group may come back");
+    assert_eq!(fetch_immediately(&mut fixture, "g"), [(0, 6)], "the deletion is not committed yet");
     fixture.commit(fixture.log.len());
     assert!(fetch_immediately(&mut fixture, "g").is_empty());
 }
 
 /// A new leader's high watermark lags behind what the previous leader acknowledged.
 #[test]
-fn whoever_takes_over_tells_neither_what_is_over_nor_what_may_be_lost() {
+fn new_coordinator_returns_neither_stale_nor_uncommitted_offsets() {
     let mut fixture = Fixture::new(Settings::default());
     for (group, offset) in [("g", 5), ("h", 7), ("g", 6)] {
         assert_eq!(committed(&mut fixture, commit(member(group, "", -1), 0, offset)), Ok(()));
     }
     fixture.take_over(3, 2);
-    assert_eq!(fetch_immediately(&mut fixture, "h"), [(0, 7)], "nothing has become of that since");
+    assert_eq!(fetch_immediately(&mut fixture, "h"), [(0, 7)], "this group has no uncommitted change");
     let fetch = |stable| FetchOffsets { group: "g".into(), member: None, topics: None, stable };
     let fetches = [false, true].map(|stable| fixture.send(GroupRequest::Fetch(fetch(stable))));
     assert_eq!(fetches.map(|token| fixture.take_response(token)), [None, None]);
@@ -148,7 +158,7 @@ fn a_commit_that_stores_nothing_creates_no_group() {
 }
 
 #[test]
-fn each_offset_is_judged_by_itself() {
+fn each_offset_of_a_commit_is_validated_separately() {
     let mut fixture = Fixture::new(Settings::default());
     let mut both = commit(member("g", "", -1), 0, 5);
     both.offsets.extend(commit(member("g", "", -1), 1, 6).offsets);
@@ -163,7 +173,7 @@ fn topics(entries: &[(&str, TopicId)]) -> Topics {
 }
 
 #[test]
-fn nobody_is_told_an_offset_of_another_topic_of_the_same_name() {
+fn fetch_omits_offsets_of_another_topic_with_the_same_name() {
     let mut fixture = Fixture::new(Settings::default());
     assert_eq!(committed(&mut fixture, commit(member("g", "", -1), 0, 5)), Ok(()));
     let (later, unknown) = (TopicId(Uuid([8; 16])), TopicId(Uuid::ZERO));
@@ -178,7 +188,7 @@ fn nobody_is_told_an_offset_of_another_topic_of_the_same_name() {
 
 /// The record version with an expiry timestamp has no topic ID.
 #[test]
-fn what_was_committed_without_an_id_stays_where_only_an_earlier_topic_is_known_to_be_gone() {
+fn offset_without_topic_id_survives_deletion_of_an_earlier_topic() {
     let mut fixture = Fixture::new(Settings::default());
     let unknown = TopicId(Uuid::ZERO);
     let keeps = Commit { retention_ms: Some(3_600_000), ..commit(member("g", "", -1), 0, 5) };
@@ -192,7 +202,7 @@ fn what_was_committed_without_an_id_stays_where_only_an_earlier_topic_is_known_t
 }
 
 #[test]
-fn offsets_of_topics_that_members_read_are_not_deleted() {
+fn offsets_of_subscribed_topics_cannot_be_deleted() {
     let mut fixture = Fixture::new(Settings::default());
     let delete = |fixture: &mut Fixture, group: &str, topic: &str| {
         let partitions = vec![(topic.to_owned(), PartitionIndex(0)), (topic.to_owned(), PartitionIndex(1))];
@@ -206,7 +216,7 @@ fn offsets_of_topics_that_members_read_are_not_deleted() {
     fixture.stable("g", vec![reads("t"), reads("u")]);
     let read = Ok(vec![Err(GroupError::GroupSubscribedToTopic); 2]);
     assert_eq!([delete(&mut fixture, "g", "t"), delete(&mut fixture, "g", "u")], [read.clone(), read]);
-    assert_eq!(delete(&mut fixture, "g", "v"), Ok(vec![Ok(()); 2]), "there is nothing, which is fine");
+    assert_eq!(delete(&mut fixture, "g", "v"), Ok(vec![Ok(()); 2]), "deleting a missing offset succeeds");
     assert_eq!(delete(&mut fixture, "h", "v"), Err(GroupError::GroupIdNotFound));
     let connect = Join { protocol_type: "connect".into(), ..join("c", "") };
     let ids = fixture.stable_of("c", "connect", vec![connect]);
@@ -215,7 +225,7 @@ fn offsets_of_topics_that_members_read_are_not_deleted() {
 
 /// Without the limit, a request of 100 KB could write 158 MB.
 #[test]
-fn a_commit_whose_records_would_be_too_long_is_refused_whole() {
+fn commit_with_oversized_records_is_rejected_whole() {
     let mut fixture = Fixture::new(Settings::default());
     let group = "g".repeat(32_767);
     let repeated = |times| {

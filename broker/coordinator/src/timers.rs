@@ -71,7 +71,7 @@ impl Timers {
     pub(crate) fn clear(&mut self, timer: &mut GroupTimer, group: &str, member: &str) {
         if let Some(schedule) = timer.set.take() {
             let was_queued = self.queue.remove(&(schedule.queued_at, TimerKey::new(group, member)));
-            assert!(was_queued, "an alarm of {group:?} {member:?} that is set is listed");
+            assert!(was_queued, "the timer of {group:?} {member:?} is set, so it is queued");
         }
     }
 
@@ -89,7 +89,7 @@ impl Timers {
 
     /// Whether the timer of a dequeued entry fires now. If not, it is queued again.
     pub(crate) fn fires(&mut self, timer: &mut GroupTimer, key: TimerKey, now: Instant) -> bool {
-        let due = timer.set.take().expect("only alarms that are set are listed").due;
+        let due = timer.set.take().expect("only timers that are set are queued").due;
         if due > now {
             self.enqueue(timer, key, due);
         } else if now < self.grace_until {

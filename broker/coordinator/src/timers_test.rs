@@ -21,11 +21,11 @@ fn at(second: u64) -> Instant {
 }
 
 #[test]
-fn an_alarm_that_is_put_off_rings_later() {
+fn postponed_timer_fires_at_the_later_time() {
     let (mut timers, mut timer) = (Timers::default(), GroupTimer::default());
     for due in [10, 11, 12] {
         timers.set(&mut timer, "g", "m", at(due));
-        assert_eq!(timers.next(), Some(at(10)), "it is not moved each time");
+        assert_eq!(timers.next(), Some(at(10)), "postponing does not move the queue entry");
     }
     assert_eq!(fire(&mut timers, &mut timer, 9), None);
     assert_eq!(fire(&mut timers, &mut timer, 10), Some(false));
@@ -36,7 +36,7 @@ fn an_alarm_that_is_put_off_rings_later() {
 }
 
 #[test]
-fn an_alarm_that_is_brought_forward_leaves_nothing_behind() {
+fn timer_moved_earlier_leaves_no_stale_entry() {
     let (mut timers, mut timer) = (Timers::default(), GroupTimer::default());
     timers.set(&mut timer, "g", "", at(10));
     timers.set(&mut timer, "g", "", at(5));
@@ -47,21 +47,25 @@ fn an_alarm_that_is_brought_forward_leaves_nothing_behind() {
 }
 
 #[test]
-fn an_alarm_that_rings_far_too_late_rings_again_first() {
+fn overdue_timer_fires_only_after_a_grace_period() {
     let (mut timers, mut timer) = (Timers::default(), GroupTimer::default());
     timers.set(&mut timer, "g", "m", at(10));
-    assert_eq!(fire(&mut timers, &mut timer, 15), Some(false), "nobody could have put it off");
+    assert_eq!(
+        fire(&mut timers, &mut timer, 15),
+        Some(false),
+        "no heartbeat could be handled during the stall"
+    );
     assert_eq!(fire(&mut timers, &mut timer, 16), Some(true));
 }
 
 #[test]
-fn an_alarm_that_is_due_when_another_one_is_far_too_late_rings_again_first_too() {
+fn grace_period_also_covers_timers_that_are_just_due() {
     let (mut timers, mut first, mut second) =
         (Timers::default(), GroupTimer::default(), GroupTimer::default());
     timers.set(&mut first, "g", "a", at(10));
     timers.set(&mut second, "g", "b", at(15));
     assert_eq!(fire(&mut timers, &mut first, 15), Some(false));
-    assert_eq!(fire(&mut timers, &mut second, 15), Some(false), "the broker was held up until now");
+    assert_eq!(fire(&mut timers, &mut second, 15), Some(false), "the stall has only just ended");
     assert_eq!(fire(&mut timers, &mut first, 16), Some(true));
     assert_eq!(fire(&mut timers, &mut second, 16), Some(true));
 }

@@ -73,7 +73,7 @@ impl Uncommitted {
     /// Marks the oldest `records` uncommitted records as committed.
     pub(crate) fn commit(&mut self, records: usize) {
         self.committed += records;
-        assert!(self.committed <= self.appended, "what is committed was decided");
+        assert!(self.committed <= self.appended, "only appended records are committed");
         while self.changes.front().is_some_and(|change| change.appended <= self.committed) {
             self.changes.pop_front();
         }

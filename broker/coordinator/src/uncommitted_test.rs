@@ -24,7 +24,7 @@ fn before(uncommitted: &Uncommitted) -> Option<Vec<(i32, Option<i64>)>> {
 }
 
 #[test]
-fn what_there_was_before_the_oldest_change_counts() {
+fn value_before_the_oldest_uncommitted_change_is_reported() {
     let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     for (partition, offset) in [(0, Some(5)), (1, Some(6)), (0, Some(7)), (0, None)] {
         change(&mut uncommitted, &mut persisted, partition, offset);
@@ -40,7 +40,7 @@ fn what_there_was_before_the_oldest_change_counts() {
 }
 
 #[test]
-fn what_there_was_before_is_no_answer_where_others_have_changed_it() {
+fn previous_value_is_unknown_while_an_inherited_change_is_uncommitted() {
     let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     let key = |group: &str| OffsetCommitKey { group: group.into(), topic: "t".into(), partition: 0 };
     for group in ["g", "h"] {
@@ -50,14 +50,14 @@ fn what_there_was_before_is_no_answer_where_others_have_changed_it() {
     assert_eq!((before(&uncommitted), uncommitted.before("h")), (None, None));
     assert_eq!(uncommitted.before("i"), Some(PreviousOffsets::new()), "another group");
     uncommitted.commit(1);
-    assert_eq!(before(&uncommitted), Some(vec![(0, None)]), "the last one was decided here");
+    assert_eq!(before(&uncommitted), Some(vec![(0, None)]), "the remaining change is not inherited");
     assert_eq!(uncommitted.before("h"), None);
     uncommitted.commit(1);
     assert_eq!(uncommitted.before("h"), Some(PreviousOffsets::new()));
 }
 
 #[test]
-fn only_so_many_changes_are_remembered() {
+fn tracked_changes_are_bounded() {
     let (mut uncommitted, mut persisted) = (Uncommitted::default(), PersistedGroup::default());
     for offset in 0..=CHANGES_MAX as i64 {
         change(&mut uncommitted, &mut persisted, 0, Some(offset));
@@ -65,7 +65,7 @@ fn only_so_many_changes_are_remembered() {
     assert_eq!((before(&uncommitted), uncommitted.changes.len()), (None, CHANGES_MAX));
     uncommitted.commit(CHANGES_MAX);
     change(&mut uncommitted, &mut persisted, 0, Some(-7));
-    assert_eq!(before(&uncommitted), None, "the one that was not remembered may be lost");
+    assert_eq!(before(&uncommitted), None, "the untracked change is still uncommitted");
     uncommitted.commit(1);
     assert_eq!(before(&uncommitted), Some(vec![(0, Some(CHANGES_MAX as i64))]));
 }

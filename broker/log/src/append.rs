@@ -60,7 +60,7 @@ impl fmt::Display for AppendError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             AppendError::NoSpace(error) | AppendError::Io(error) => error.fmt(f),
-            AppendError::Fenced(error) => write!(f, "the log is fenced: {error}"),
+            AppendError::Fenced(error) => write!(f, "the log is offline after an earlier failure: {error}"),
         }
     }
 }
@@ -232,7 +232,7 @@ impl<D: Disk> Log<D> {
     }
 
     pub(crate) async fn roll_at(&mut self, base: Offset) -> Result<(), DiskError> {
-        assert!(base >= self.end.0, "rolled back to {base}");
+        assert!(base >= self.end.0, "cannot roll to {base}, which is below the log end");
         self.truncate_partial_write().await?;
         self.seal(Some(base)).await?;
         if self.active.sync_unreliable {
@@ -335,20 +335,24 @@ impl AppendSummary {
         for AppendBatch { header, head, rest } in batches {
             assert!(
                 header.base_offset >= summary.next,
-                "batch at {} behind {}",
+                "batch at offset {} is below the next offset {}",
                 header.base_offset,
                 summary.next
             );
-            assert_eq!(header.total_len(), head.len() + rest.len(), "header of another batch");
+            assert_eq!(
+                header.total_len(),
+                head.len() + rest.len(),
+                "the header's length does not match the batch"
+            );
             summary.last = header.last_offset();
             summary.next = header.next_offset();
             summary.bytes += header.total_len() as u64;
             summary.highest = summary.highest.max(header.max_timestamp);
         }
-        assert!(summary.bytes <= i32::MAX as u64, "an append of {} bytes", summary.bytes);
+        assert!(summary.bytes <= i32::MAX as u64, "append of {} bytes is too large", summary.bytes);
         assert!(
             summary.next.0 - summary.first.0 <= SPAN_MAX,
-            "an append from {} to {}",
+            "append from offset {} to {} spans too many offsets",
             summary.first,
             summary.last
         );

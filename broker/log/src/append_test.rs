@@ -27,7 +27,7 @@ fn sync(disk: &MemoryDisk, log: &mut Log<MemoryDisk>) {
 
 /// Compaction leaves such gaps when a few keys are overwritten many times, and a follower replicates them.
 #[test]
-fn a_segment_may_begin_far_behind_the_one_before() {
+fn segment_can_start_after_a_large_offset_gap() {
     for far in [(1 << 30) + 1, 1 << 40] {
         let disk = MemoryDisk::default();
         let mut log = open(&disk);
@@ -47,7 +47,7 @@ fn a_segment_may_begin_far_behind_the_one_before() {
 /// The segment that was rolled for the failed batch must not block lower offsets, at whichever byte the disk
 /// filled up.
 #[test]
-fn a_far_batch_without_space_keeps_no_nearer_one_out() {
+fn failed_append_after_a_gap_does_not_block_lower_offsets() {
     for room in 0..300 {
         let disk = MemoryDisk::default();
         let mut log = open(&disk);
@@ -64,6 +64,6 @@ fn a_far_batch_without_space_keeps_no_nearer_one_out() {
         sync(&disk, &mut log);
         drop(log);
         disk.power_loss(0);
-        assert_eq!(open(&disk).end(), LogEnd(Offset(2)), "with {room} bytes left");
+        assert_eq!(open(&disk).end(), LogEnd(Offset(2)), "with {room} bytes free");
     }
 }

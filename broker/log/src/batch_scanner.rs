@@ -40,10 +40,14 @@ impl fmt::Display for InvalidBatch {
         match self {
             InvalidBatch::Batch(error) => error.fmt(f),
             InvalidBatch::Offset { found, expected } => {
-                write!(f, "base offset {found} where {expected} is the least")
+                write!(f, "base offset {found} is below the expected minimum {expected}")
             }
-            InvalidBatch::Epoch { found, after } => write!(f, "leader epoch {found} after {after}"),
-            InvalidBatch::TooFar => f.write_str("too far from the segment's base"),
+            InvalidBatch::Epoch { found, after } => {
+                write!(f, "leader epoch {found} is below the previous epoch {after}")
+            }
+            InvalidBatch::TooFar => {
+                f.write_str("the batch's offset or position is too large for the segment's indexes")
+            }
         }
     }
 }

@@ -129,7 +129,7 @@ pub(crate) async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<
     };
     let len = file.len().await?;
     if len > FILE_BYTES_MAX {
-        return Err(malformed(path, format!("{len} bytes are too many")));
+        return Err(malformed(path, format!("the file is too large: {len} bytes")));
     }
     Ok(Some(file.read_at(0, len as usize).await?))
 }
@@ -162,7 +162,7 @@ pub(crate) fn decode_lines<T>(text: &str, entry: impl Fn(&[&str]) -> Option<T>) 
     let mut lines = text.lines();
     let Some(version) = lines.next() else { return Ok(Vec::new()) };
     if version != VERSION {
-        return Err(format!("version {version:?} is unknown"));
+        return Err(format!("unknown version {version:?}"));
     }
     let Some(count) = lines.next() else { return Ok(Vec::new()) };
     let mut entries = Vec::new();
@@ -171,7 +171,7 @@ pub(crate) fn decode_lines<T>(text: &str, entry: impl Fn(&[&str]) -> Option<T>) 
         entries.push(entry(&fields).ok_or_else(|| format!("malformed line {line:?}"))?);
     }
     if count.parse() != Ok(entries.len()) {
-        return Err(format!("{} entries where {count:?} were announced", entries.len()));
+        return Err(format!("found {} entries, but the header declares {count:?}", entries.len()));
     }
     Ok(entries)
 }

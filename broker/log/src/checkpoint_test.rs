@@ -11,7 +11,7 @@ fn offsets(entries: &[(&str, i32, i64)]) -> OffsetCheckpoint {
 }
 
 #[test]
-fn the_file_is_kafkas() {
+fn checkpoint_matches_kafka_format() {
     let disk = MemoryDisk::default();
     let written = offsets(&[("a.b-c", 0, 17), ("a.b-c", 11, 0), ("z", 3, 1 << 40)]);
     finish(write_offsets(&disk, "x", &written)).unwrap();
@@ -20,7 +20,7 @@ fn the_file_is_kafkas() {
 }
 
 #[test]
-fn what_is_not_a_checkpoint_is_refused() {
+fn malformed_checkpoint_is_rejected() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(read_offsets(&disk, Path::new("x"))), Ok(offsets(&[])));
     disk.put("x", b"");
@@ -41,7 +41,7 @@ fn what_is_not_a_checkpoint_is_refused() {
 }
 
 #[test]
-fn a_crash_anywhere_leaves_the_old_content_or_the_new() {
+fn crash_during_replace_leaves_old_or_new_content() {
     for operations in 0..8 {
         for seed in 0..50 {
             let disk = MemoryDisk::default();
@@ -49,10 +49,10 @@ fn a_crash_anywhere_leaves_the_old_content_or_the_new() {
             disk.stop_after(Some(operations));
             let done = run(replace(&disk, Path::new(""), "x", Bytes::from_static(b"new content"))).is_some();
             disk.power_loss(seed);
-            let left = disk.content("x").expect("never neither");
+            let left = disk.content("x").expect("the file exists");
             assert!(
                 left == b"new content" || (left == b"old" && !done),
-                "{left:?} after {operations}, {seed}"
+                "{left:?} after {operations} operations, seed {seed}"
             );
         }
     }
@@ -60,11 +60,12 @@ fn a_crash_anywhere_leaves_the_old_content_or_the_new() {
 
 /// The broker rewrites the recovery points every minute, even if the previous attempt failed.
 #[test]
-fn what_is_written_after_a_failed_sync_is_durable() {
+fn replace_after_failed_fsync_is_durable() {
     let disk = MemoryDisk::default();
     disk.fail_syncs(1);
     finish(replace(&disk, Path::new(""), "x", Bytes::from_static(b"lost"))).expect_err("the sync fails");
-    finish(replace(&disk, Path::new(""), "x", Bytes::from_static(b"kept"))).expect("nothing fails any more");
+    finish(replace(&disk, Path::new(""), "x", Bytes::from_static(b"kept")))
+        .expect("the second replace succeeds");
     disk.power_loss(0);
     assert_eq!(disk.content("x").unwrap(), b"kept");
 }

@@ -53,7 +53,7 @@ impl<F> Compaction<F> {
 
     /// Records a truncation to `end`, which cancels a running cleaning.
     pub(crate) fn truncated(&mut self, end: Offset) {
-        assert!(self.swapping.is_none(), "cut while a swap is under way");
+        assert!(self.swapping.is_none(), "truncated during a swap");
         self.cleaning = None;
         self.clean_to = self.clean_to.min(end);
     }
@@ -84,7 +84,7 @@ pub enum CleanerError {
 impl fmt::Display for CleanerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CleanerError::Over => f.write_str("the log has changed meanwhile"),
+            CleanerError::Over => f.write_str("the log changed during the cleaning"),
             CleanerError::Full(error) | CleanerError::Failed(error) => error.fmt(f),
             CleanerError::Unreadable(error) => error.fmt(f),
         }

@@ -21,14 +21,14 @@ proptest! {
 
     /// The interrupted write has three batches.
     #[test]
-    fn a_write_that_was_cut_short_is_no_damage(before in 0..8i64, recovery_point in 0..8i64, cut in any::<Index>()) {
+    fn partial_write_after_kill_is_truncated(before in 0..8i64, recovery_point in 0..8i64, cut in any::<Index>()) {
         let (disk, len) = (MemoryDisk::default(), batch(0).head.len());
         let mut log = open(&disk, point(0));
         append(&mut log, before as usize);
         finish(log.append(&[batch(before), batch(before + 1), batch(before + 2)])).expect("appends");
         let last = segment(log.active_base().0);
         drop(log);
-        let content = disk.content(&last).expect("written to");
+        let content = disk.content(&last).expect("the segment exists");
         let written = cut.index(3 * len + 1);
         disk.put(&last, &content[..content.len() - 3 * len + written]);
         let log = open(&disk, killed(recovery_point.min(before)));
@@ -38,7 +38,7 @@ proptest! {
 
     /// The base offset and the leader epoch are excluded, because the checksum does not cover them.
     #[test]
-    fn whatever_else_has_changed_is_damage(
+    fn any_changed_byte_after_kill_is_corruption(
         victim in 0..6i64,
         following in 0..4i64,
         recovery_point in 0..6i64,
@@ -55,7 +55,7 @@ proptest! {
 
         let covered: Vec<usize> = (8..12).chain(16..len).collect();
         let path = segment(victim / FULL * FULL);
-        let mut content = disk.content(&path).expect("written to");
+        let mut content = disk.content(&path).expect("the segment exists");
         content[(victim % FULL) as usize * len + at.get(&covered)] ^= flipped;
         disk.put(&path, &content);
         let found = end(&disk, killed(recovery_point.min(victim)));

@@ -32,7 +32,7 @@ fn disk_with_log(batches: usize) -> MemoryDisk {
 }
 
 #[test]
-fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
+fn corrupt_log_is_rejected_until_restored_or_marker_is_removed() {
     let (disk, len) = (disk_with_log(5), batch(0).head.len());
     let whole = disk.content(SEGMENT).expect("three batches");
     let mut corrupted = whole.clone();
@@ -44,7 +44,7 @@ fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
         let there = matches!(result, Err(OpenError::Changed { position, .. }) if position == len as u64);
         assert!(there, "{result:?}");
         disk.power_loss(0);
-        assert!(disk.content(SEGMENT).as_ref() == Some(&corrupted), "it was touched");
+        assert!(disk.content(SEGMENT).as_ref() == Some(&corrupted), "the segment was modified");
     }
     disk.put(SEGMENT, &whole);
     let log = open(&disk, point(0));
@@ -55,13 +55,13 @@ fn a_damaged_log_is_refused_until_it_is_whole_or_somebody_decides() {
     assert_eq!(disk.content("t-0/damaged"), None);
 
     disk.put(SEGMENT, &corrupted);
-    end(&disk, killed(0)).expect_err("damaged again");
+    end(&disk, killed(0)).expect_err("corrupt again");
     disk.delete("t-0/damaged");
-    assert_eq!(end(&disk, point(0)), Ok(LogEnd(Offset(1))), "what lies before it is kept");
+    assert_eq!(end(&disk, point(0)), Ok(LogEnd(Offset(1))), "the batch before the corruption is kept");
 }
 
 #[test]
-fn a_segment_that_is_gone_is_damage_after_a_kill() {
+fn missing_segment_after_kill_is_corruption() {
     let found = |recovery| {
         let disk = disk_with_log(9);
         disk.delete("t-0/00000000000000000003.log");
@@ -80,7 +80,7 @@ fn is_partial(bytes: &[u8]) -> bool {
 }
 
 #[test]
-fn a_batch_that_says_it_is_longer_is_known_by_its_checksum() {
+fn corrupt_length_field_is_detected_by_checksum() {
     let mut builder = BatchBuilder::new(Offset(1), LeaderEpoch(0));
     builder.push(Timestamp(1), None, Some(&vec![7; SCAN_LEN + 100]));
     // The second batch ends beyond the first read.
@@ -89,7 +89,7 @@ fn a_batch_that_says_it_is_longer_is_known_by_its_checksum() {
         let mut longer = whole.to_vec();
         longer[8] = 1;
         for behind in [0, 5, 40, 100, next.len()] {
-            assert!(!is_partial(&[&longer[..], &next[..behind]].concat()), "{behind} bytes behind it");
+            assert!(!is_partial(&[&longer[..], &next[..behind]].concat()), "{behind} bytes follow the batch");
         }
         for there in [0, 5, 40, HEADER_LEN, 100, whole.len() - 1] {
             assert!(is_partial(&whole[..there]), "the first {there} bytes");
@@ -98,7 +98,7 @@ fn a_batch_that_says_it_is_longer_is_known_by_its_checksum() {
 }
 
 #[test]
-fn only_batches_have_to_be_readable() {
+fn only_unreadable_segments_fail_open() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     append(&mut log, 5);
@@ -111,14 +111,14 @@ fn only_batches_have_to_be_readable() {
     drop(log);
 
     disk.make_unreadable(SEGMENT);
-    let Err(OpenError::Disk(error)) = end(&disk, killed(0)) else { panic!("read all the same") };
+    let Err(OpenError::Disk(error)) = end(&disk, killed(0)) else { panic!("expected a disk error") };
     assert_eq!(error.kind, DiskErrorKind::Unreadable);
-    assert_eq!(disk.content("t-0/damaged"), None, "the disk may give it back");
+    assert_eq!(disk.content("t-0/damaged"), None, "a read error may be transient");
 }
 
 /// A corrupt log may stay on disk for a long time.
 #[test]
-fn a_damaged_log_is_not_kept_twice() {
+fn failed_recovery_of_corrupt_log_leaves_no_temporary_copy() {
     let disk = disk_with_log(9);
     let last = "t-0/00000000000000000006.log";
     let mut corrupted = disk.content(last).expect("three batches");

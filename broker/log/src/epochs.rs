@@ -34,7 +34,10 @@ impl LeaderEpochCache {
     /// Records that `epoch` starts at `start`, and removes entries with an equal or higher epoch or start
     /// offset. Returns whether anything changed.
     pub(crate) fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
-        assert!(epoch >= LeaderEpoch(0) && start >= Offset::ZERO, "epoch {epoch} from {start}");
+        assert!(
+            epoch >= LeaderEpoch(0) && start >= Offset::ZERO,
+            "invalid epoch {epoch} or start offset {start}"
+        );
         if self.entries.last().is_some_and(|last| last.epoch == epoch && last.start <= start) {
             return false;
         }

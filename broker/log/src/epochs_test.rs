@@ -21,20 +21,20 @@ fn end(epochs: &LeaderEpochCache, epoch: i32) -> Option<(i32, i64)> {
 }
 
 #[test]
-fn an_epoch_ends_where_the_next_begins() {
+fn epoch_ends_at_start_of_next_epoch() {
     let epochs = epochs(&[(2, 10), (4, 20), (7, 50)]);
     assert_eq!(end(&epochs, 2), Some((2, 20)));
-    assert_eq!(end(&epochs, 3), Some((2, 20)), "a gap: the largest epoch below");
+    assert_eq!(end(&epochs, 3), Some((2, 20)), "a missing epoch yields the largest epoch below it");
     assert_eq!(end(&epochs, 4), Some((4, 50)));
-    assert_eq!(end(&epochs, 7), Some((7, 100)), "the latest ends with the log");
-    assert_eq!(end(&epochs, 8), None, "unknown: higher than any");
-    assert_eq!(end(&epochs, 1), Some((1, 10)), "older than any: where the log begins");
+    assert_eq!(end(&epochs, 7), Some((7, 100)), "the latest epoch ends at the log end");
+    assert_eq!(end(&epochs, 8), None, "an epoch above the latest is unknown");
+    assert_eq!(end(&epochs, 1), Some((1, 10)), "an epoch below the oldest ends at the log start");
     assert_eq!(end(&epochs, -1), None);
     assert_eq!(end(&LeaderEpochCache::default(), 0), None);
 }
 
 #[test]
-fn an_epoch_that_has_only_begun_has_no_records() {
+fn records_up_to_skips_epoch_without_records() {
     let epochs = epochs(&[(2, 10), (4, 20), (7, 50)]);
     let up_to = |epoch, log_end| {
         epochs.records_up_to(LeaderEpoch(epoch), Offset(log_end)).map(|end| (end.epoch.0, end.end.0))
@@ -46,14 +46,14 @@ fn an_epoch_that_has_only_begun_has_no_records() {
 }
 
 #[test]
-fn epoch_zero_counts() {
+fn epoch_zero_is_valid() {
     let epochs = epochs(&[(0, 0)]);
     assert_eq!(epochs.latest(), Some(LeaderEpoch(0)));
     assert_eq!(end(&epochs, 0), Some((0, 100)));
 }
 
 #[test]
-fn an_assignment_removes_what_contradicts_it() {
+fn assign_removes_conflicting_entries() {
     let mut known = epochs(&[(1, 0), (2, 10), (3, 20)]);
     assert!(!known.assign(LeaderEpoch(3), Offset(25)), "the epoch has begun already");
     assert!(known.assign(LeaderEpoch(4), Offset(20)), "nothing was written in epoch 3");
@@ -63,17 +63,17 @@ fn an_assignment_removes_what_contradicts_it() {
 }
 
 #[test]
-fn truncation_forgets_epochs_that_begin_at_the_new_end() {
+fn truncate_from_end_removes_epochs_starting_at_new_end() {
     let mut known = epochs(&[(1, 0), (2, 10), (3, 20)]);
     assert!(!known.truncate_from_end(Offset(21)));
-    assert!(known.truncate_from_end(Offset(20)), "epoch 3 begins at the end: nothing of it is left");
+    assert!(known.truncate_from_end(Offset(20)), "epoch 3 starts at the new end and has no records left");
     assert_eq!(entries(&known), [(1, 0), (2, 10)]);
     assert!(known.truncate_from_end(Offset(0)));
     assert_eq!(known.latest(), None);
 }
 
 #[test]
-fn deletion_moves_the_oldest_epoch_up() {
+fn truncate_from_start_advances_oldest_epoch() {
     let mut known = epochs(&[(1, 0), (2, 10), (3, 20)]);
     assert!(!known.truncate_from_start(Offset(0)));
     assert!(known.truncate_from_start(Offset(15)));
@@ -85,7 +85,7 @@ fn deletion_moves_the_oldest_epoch_up() {
 }
 
 #[test]
-fn the_file_is_kafkas() {
+fn checkpoint_matches_kafka_format() {
     assert_eq!(&epochs(&[(0, 0), (5, 42)]).encode()[..], b"0\n2\n0 0\n5 42\n");
     assert_eq!(LeaderEpochCache::decode("0\n2\n0 0\n5 42\n"), Ok(epochs(&[(0, 0), (5, 42)])));
     for bad in ["1\n0\n", "0\n2\n0 0\n", "0\n1\n-1 0\n", "0\n1\n0 x\n", "0\nx\n", "0\n1\n0 0 0\n"] {
@@ -94,7 +94,7 @@ fn the_file_is_kafkas() {
 }
 
 #[test]
-fn a_missing_or_damaged_file_is_no_cache() {
+fn missing_or_corrupt_checkpoint_loads_as_none() {
     let disk = MemoryDisk::default();
     let dir = Path::new("t-0");
     assert_eq!(finish(load(&disk, dir)), Ok(None));

@@ -42,7 +42,7 @@ fn time_index(entries: &[(i64, i32)]) -> Vec<u8> {
 }
 
 #[test]
-fn the_files_are_what_kafka_would_have_written() {
+fn log_files_match_kafka_byte_for_byte() {
     let disk = MemoryDisk::default();
     assert_eq!(write(&disk), Offset(18));
     let file = |name: &str| disk.content(PathBuf::from("golden-0").join(name)).expect(name);

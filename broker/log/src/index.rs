@@ -46,7 +46,11 @@ impl<E: IndexEntry> Index<E> {
 
     /// An index whose file starts with `persisted` entries, of which `last` is the last.
     pub(crate) fn on_file(base: Offset, persisted: u32, last: Option<E>) -> Index<E> {
-        assert_eq!(persisted == 0, last.is_none(), "{persisted} entries without a last one, or the reverse");
+        assert_eq!(
+            persisted == 0,
+            last.is_none(),
+            "the last entry does not match the entry count {persisted}"
+        );
         Index { base, persisted, tail: Vec::new(), last }
     }
 

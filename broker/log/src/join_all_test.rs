@@ -22,7 +22,7 @@ async fn waits(times: u32, seen: &RefCell<Vec<u32>>) -> u32 {
 }
 
 #[test]
-fn each_gets_on_while_others_wait_and_outcomes_are_in_order() {
+fn futures_run_concurrently_and_outputs_keep_their_order() {
     let seen = RefCell::default();
     let mut all = std::pin::pin!(join_all([2, 0, 1].map(|times| waits(times, &seen))));
     let mut cx = Context::from_waker(Waker::noop());

@@ -20,19 +20,19 @@ fn disk_with_log(config: &LogConfig, records: usize) -> MemoryDisk {
 }
 
 #[test]
-fn a_hole_that_a_cleaner_has_left_ends_no_log() {
+fn gap_left_by_kafka_cleaner_does_not_truncate_log() {
     let disk = disk_with_log(&config(), 6);
     let segment = disk.content(SEGMENT).expect("three batches");
     disk.put(SEGMENT, &segment[..segment.len() / 3 * 2]);
     let cleaned = Recovery { clean_to: Offset(3), ..point(0) };
     assert_eq!(open(&disk, cleaned).end(), LogEnd(Offset(6)));
-    assert_eq!(open(&disk, point(0)).end(), LogEnd(Offset(2)), "what nobody has cleaned is missing");
+    assert_eq!(open(&disk, point(0)).end(), LogEnd(Offset(2)), "a gap above the cleaner offset is lost data");
 }
 
 /// Before Apache Kafka 4.0, a follower wrote one index entry per append, with its last offset and the
 /// position of its first batch.
 #[test]
-fn an_index_may_name_the_last_of_several_batches() {
+fn index_entry_may_cover_several_batches() {
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
     let disk = disk_with_log(&config, 9);
     let batch = disk.content(SEGMENT).expect("nine batches").len() / 9;
@@ -42,10 +42,10 @@ fn an_index_may_name_the_last_of_several_batches() {
     let stale = disk_with_log(&config, 9);
     stale.put(INDEX, [entry(3, 2), entry(9, 5)].as_flattened().as_flattened());
     let opened = finish(Log::open(stale, PathBuf::from("t-0"), config.clone(), recovery)).expect("opens");
-    assert!(!opened.1.clean, "an index that names what is not there is another log's");
+    assert!(!opened.1.clean, "an index entry beyond the log end forces recovery");
     let (log, found) =
         finish(Log::open(disk.clone(), PathBuf::from("t-0"), config, recovery)).expect("opens");
-    assert!(found.clean, "its indexes are believed");
+    assert!(found.clean, "the indexes are trusted");
     for from in 0..9 {
         let bytes = finish(log.slice(Offset(from), log.end().0, 1, true).read()).expect("reads");
         assert_eq!(bytes[..8], from.to_be_bytes());

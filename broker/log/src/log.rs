@@ -149,7 +149,7 @@ impl<D: Disk> Log<D> {
     pub fn set_config(&mut self, config: LogConfig) {
         assert_eq!(
             config.producers, self.config.producers,
-            "a log begins to know its producers when it is opened"
+            "LogConfig::producers cannot change while the log is open"
         );
         self.config = config;
     }
@@ -186,7 +186,7 @@ impl<D: Disk> Log<D> {
             let done = ticket.run(&self.disk).await?;
             self.finish_sync(done);
         }
-        assert_eq!(self.durability.end().0, self.end.0, "closed without being durable");
+        assert_eq!(self.durability.end().0, self.end.0, "the closed log is not fully durable");
         Ok(self.recovery_point())
     }
 
@@ -199,10 +199,15 @@ impl<D: Disk> Log<D> {
 
     pub(crate) fn assert_invariants(&self) {
         assert!(self.start <= self.end.0, "start {} beyond end {}", self.start, self.end);
-        assert!(self.durability.end().0 <= self.end.0, "durable {} of {}", self.durability.end(), self.end);
+        assert!(
+            self.durability.end().0 <= self.end.0,
+            "durable end {} beyond end {}",
+            self.durability.end(),
+            self.end
+        );
         // A segment after a gap is created before its first batch is appended.
         let begun = self.active.base <= self.end.0 || self.active.size == 0;
-        assert!(begun, "active {} beyond end {}", self.active.base, self.end);
+        assert!(begun, "active segment base {} beyond end {}", self.active.base, self.end);
         let last = self.sealed.last().map(|segment| segment.base);
         assert!(last.is_none_or(|last| last < self.active.base), "segments out of order");
     }

@@ -25,7 +25,7 @@ use std::sync::Arc;
 const SEGMENTS_PER_REMOVAL_MAX: usize = 16;
 
 /// The pending deletion of a log's oldest segments.
-#[must_use = "the log waits for its removal to come back"]
+#[must_use = "the log stays blocked until the removal is run and finished"]
 pub struct Removal<D: Disk> {
     disk: D,
     /// The base offsets of the segments to delete.
@@ -34,7 +34,7 @@ pub struct Removal<D: Disk> {
 }
 
 /// Proof that a removal has run.
-#[must_use = "hand it to Log::finish_removal"]
+#[must_use = "pass it to Log::finish_removal"]
 #[derive(Debug)]
 pub struct Removed {
     dir: Arc<Path>,
@@ -66,7 +66,11 @@ impl<D: Disk> Log<D> {
     /// Advances the log start offset to `to`, if that is higher. The log must be durable up to `to`, and the
     /// caller must have checkpointed it. No file changes, so outstanding slices are not affected.
     pub fn move_start(&mut self, to: Offset) {
-        assert!(to <= self.durable_end().0, "trimmed to {to}, durable up to {}", self.durable_end());
+        assert!(
+            to <= self.durable_end().0,
+            "log start {to} is beyond the durable end {}",
+            self.durable_end()
+        );
         self.start = self.start.max(to);
         if self.epochs.truncate_from_start(self.start) {
             self.durability.epochs_changed();
@@ -97,7 +101,11 @@ impl<D: Disk> Log<D> {
     /// returns its planned data or an error.
     pub fn begin_removal(&mut self, below: Offset) -> Option<Removal<D>> {
         assert!(!self.removing, "two removals at once");
-        assert!(below <= self.durable_end().0, "trimmed to {below}, durable up to {}", self.durable_end());
+        assert!(
+            below <= self.durable_end().0,
+            "log start {below} is beyond the durable end {}",
+            self.durable_end()
+        );
         if self.is_failed() || self.is_being_cleaned() {
             return None;
         }

@@ -22,13 +22,13 @@ fn with_start(log_start: i64, recovery_point: i64) -> Recovery {
 }
 
 #[test]
-fn whole_segments_below_the_start_go_and_the_rest_stays() {
+fn only_segments_entirely_below_log_start_are_deleted() {
     let (disk, mut log) = written();
     for (to, first, epochs) in [(2, 0, 3), (3, 3, 3), (5, 3, 2), (9, 9, 1), (7, 9, 1)] {
         finish(log.advance_start(Offset(to))).expect("trims");
         let paths = disk.paths();
         let logs: Vec<&String> = paths.iter().filter(|path| path.ends_with(".log")).collect();
-        assert_eq!(*logs[0], format!("t-0/{first:020}.log"), "trimmed to {to}");
+        assert_eq!(*logs[0], format!("t-0/{first:020}.log"), "log start {to}");
         assert_eq!(paths.iter().filter(|path| path.ends_with(".index")).count(), logs.len() - 1);
         assert_eq!(log.segments(), logs.len());
         assert_eq!(log.epochs().len(), epochs);
@@ -45,7 +45,7 @@ fn whole_segments_below_the_start_go_and_the_rest_stays() {
 }
 
 #[test]
-fn a_crash_at_any_operation_of_a_trim_loses_no_record_above_it() {
+fn crash_at_any_operation_loses_no_record_above_log_start() {
     for (to, recovery_point, log_start) in [(8, 0, 0), (8, 0, 8), (8, 4, 8), (9, 9, 9), (9, 5, 0), (7, 9, 0)]
     {
         for operations in 0.. {
@@ -81,7 +81,7 @@ fn a_crash_at_any_operation_of_a_trim_loses_no_record_above_it() {
 }
 
 #[test]
-fn a_power_cut_in_a_recovery_after_a_killed_trim_loses_no_record_above_it() {
+fn power_loss_in_recovery_after_killed_deletion_loses_no_record_above_log_start() {
     for log_start in [0, 8] {
         for killed in 0.. {
             let mut finished = false;
@@ -144,7 +144,7 @@ fn check_log_start(log: &TestLog, to: i64, log_start: i64, durable: i64) {
 }
 
 #[test]
-fn a_slice_of_a_removed_segment_is_told_so_and_others_read_on() {
+fn slice_of_deleted_segment_fails_and_other_slices_succeed() {
     let (_, mut log) = written();
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(11), 1, true);
     let (removed, kept, active) = (slice(&log, 2), slice(&log, 5), slice(&log, 10));
@@ -155,7 +155,7 @@ fn a_slice_of_a_removed_segment_is_told_so_and_others_read_on() {
 }
 
 #[test]
-fn a_slice_that_is_being_read_gives_what_was_there_or_an_error() {
+fn read_concurrent_with_deletion_returns_old_data_or_error() {
     for operations in 0..10 {
         let (disk, mut log) = written();
         let mut slice = Box::pin(log.slice(Offset(2), Offset(11), 1, true).read());
@@ -170,7 +170,7 @@ fn a_slice_that_is_being_read_gives_what_was_there_or_an_error() {
 }
 
 #[test]
-fn a_ticket_drawn_before_a_trim_keeps_its_word() {
+fn sync_started_before_deletion_still_advances_durable_end() {
     let (disk, mut log) = written();
     let ticket = log.begin_sync().expect("dirty");
     finish(log.advance_start(Offset(8))).expect("trims");
@@ -185,7 +185,7 @@ fn a_ticket_drawn_before_a_trim_keeps_its_word() {
 }
 
 #[test]
-fn a_trim_that_fails_fences_the_log() {
+fn io_error_during_deletion_fails_log() {
     let (disk, mut log) = written();
     disk.fail_removals(1);
     let error = finish(log.advance_start(Offset(8))).expect_err("fails");
@@ -194,8 +194,8 @@ fn a_trim_that_fails_fences_the_log() {
 }
 
 #[test]
-#[should_panic(expected = "trimmed to 10, durable up to 9")]
-fn what_is_not_durable_is_not_trimmed() {
+#[should_panic(expected = "log start 10 is beyond the durable end 9")]
+fn advancing_log_start_beyond_durable_end_panics() {
     let (_, mut log) = written();
     let _ = finish(log.advance_start(Offset(10)));
 }

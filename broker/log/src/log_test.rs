@@ -53,7 +53,7 @@ fn logs(disk: &MemoryDisk) -> Vec<String> {
 }
 
 #[test]
-fn appended_is_not_durable_and_synced_is() {
+fn only_synced_records_survive_power_loss() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 1, b"x");
@@ -69,7 +69,7 @@ fn appended_is_not_durable_and_synced_is() {
 }
 
 #[test]
-fn one_append_is_one_write_whatever_it_holds() {
+fn append_of_several_batches_stores_all() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     let batches: Vec<_> = (0..5).map(|base| batch(base, 3, 0, b"value")).collect();
@@ -81,7 +81,7 @@ fn one_append_is_one_write_whatever_it_holds() {
 
 /// An index entry points to the preceding batch, which may be equally large.
 #[test]
-fn a_long_batch_is_read_without_the_one_before_it() {
+fn read_of_large_batch_skips_preceding_batch() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     let long = vec![7u8; 200_000];
@@ -102,7 +102,7 @@ fn a_long_batch_is_read_without_the_one_before_it() {
 }
 
 #[test]
-fn a_round_syncs_many_logs_at_once() {
+fn group_commit_syncs_many_logs_at_once() {
     let disk = MemoryDisk::default();
     let config = LogConfig::default();
     let mut logs: Vec<TestLog> = (0..3)
@@ -122,7 +122,7 @@ fn a_round_syncs_many_logs_at_once() {
 }
 
 #[test]
-fn segments_end_by_size_by_time_and_when_an_index_is_full() {
+fn log_rolls_by_size_by_time_and_on_full_index() {
     let disk = MemoryDisk::default();
     let config = LogConfig { segment_bytes: 150, segment_ms: 1000, ..LogConfig::default() };
     let mut log = open(&disk, &config, Recovery::default());
@@ -137,23 +137,23 @@ fn segments_end_by_size_by_time_and_when_an_index_is_full() {
         append(&mut log, 0, 2001, b"x");
     }
     assert!(log.segments() > 3, "by index");
-    assert_eq!(read(&log, 0, usize::MAX, false).len(), 138, "a slice is of one segment");
+    assert_eq!(read(&log, 0, usize::MAX, false).len(), 138, "a slice covers one segment");
 }
 
 #[test]
-fn a_segment_larger_than_allowed_is_its_own() {
+fn oversized_batch_gets_its_own_segment() {
     let disk = MemoryDisk::default();
     let config = LogConfig { segment_bytes: 100, ..LogConfig::default() };
     let mut log = open(&disk, &config, Recovery::default());
     append(&mut log, 0, 0, &[b'x'; 500]);
     append(&mut log, 0, 0, &[b'x'; 500]);
     assert_eq!(logs(&disk), ["", "1"]);
-    assert!(read(&log, 1, 10, false).is_empty(), "too large, and not wanted at any size");
+    assert!(read(&log, 1, 10, false).is_empty(), "the batch exceeds max_bytes and at_least_one is false");
     assert!(read(&log, 1, 10, true).len() > 500);
 }
 
 #[test]
-fn a_failed_write_fences_and_a_full_disk_does_not() {
+fn write_error_fails_log_but_full_disk_does_not() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 0, b"x");
@@ -163,7 +163,7 @@ fn a_failed_write_fences_and_a_full_disk_does_not() {
     assert_eq!(log.end(), LogEnd(Offset(1)));
     disk.set_space(None);
     let shown = disk.content("t-0/00000000000000000000.log").unwrap().len();
-    assert_eq!(shown as u64, log.size_bytes(), "the space was given back");
+    assert_eq!(shown as u64, log.size_bytes(), "the partial write was truncated");
     finish(log.append(&second)).unwrap();
     sync(&disk, &mut log);
     append(&mut log, 0, 0, b"x");
@@ -171,14 +171,14 @@ fn a_failed_write_fences_and_a_full_disk_does_not() {
     assert!(matches!(finish(log.append(&[batch(3, 0, 0, b"y")])), Err(AppendError::Io(_))));
     assert!(log.is_failed());
     assert_eq!(log.end(), LogEnd(Offset(3)));
-    assert!(log.begin_sync().is_none(), "what was written last is for recovery to judge");
+    assert!(log.begin_sync().is_none(), "a failed log does not sync");
     assert!(matches!(finish(log.append(&[batch(3, 0, 0, b"y")])), Err(AppendError::Fenced(_))));
     assert!(matches!(finish(log.roll()), Err(AppendError::Fenced(_))));
-    assert!(finish(log.close()).is_err(), "nothing vouches for a fenced log");
+    assert!(finish(log.close()).is_err(), "a failed log cannot close cleanly");
 }
 
 #[test]
-fn what_a_failed_sync_lost_is_written_again_at_the_next_start() {
+fn recovery_rewrites_records_after_failed_fsync() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 0, b"x");
@@ -197,7 +197,7 @@ fn what_a_failed_sync_lost_is_written_again_at_the_next_start() {
 }
 
 #[test]
-fn a_sync_proves_nothing_about_what_a_truncation_brought() {
+fn sync_started_before_truncation_does_not_advance_durable_end() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     (0..3).for_each(|_| append(&mut log, 0, 0, b"old"));
@@ -205,12 +205,12 @@ fn a_sync_proves_nothing_about_what_a_truncation_brought() {
     let done = finish(ticket.run(&disk)).unwrap();
     finish(log.truncate(Offset(1))).unwrap();
     (0..2).for_each(|_| append(&mut log, 1, 0, b"new"));
-    assert_eq!(log.finish_sync(done), DurableEnd(Offset(0)), "those were other records");
+    assert_eq!(log.finish_sync(done), DurableEnd(Offset(0)), "the sync covered the truncated records");
     assert_eq!(sync(&disk, &mut log), DurableEnd(Offset(3)));
 }
 
 #[test]
-fn epochs_without_records_go_with_a_truncation_at_the_end() {
+fn truncation_at_log_end_removes_epochs_without_records() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 1, 0, b"x");
@@ -222,7 +222,7 @@ fn epochs_without_records_go_with_a_truncation_at_the_end() {
 }
 
 #[test]
-fn an_epoch_without_records_claims_none_that_come_after_a_restart() {
+fn empty_epoch_does_not_cover_records_appended_after_restart() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 1, 0, b"x");
@@ -240,7 +240,7 @@ fn an_epoch_without_records_claims_none_that_come_after_a_restart() {
 }
 
 #[test]
-fn epochs_of_records_that_were_cut_before_a_crash_are_forgotten() {
+fn recovery_removes_epochs_of_truncated_records() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     for epoch in [0, 1] {
@@ -255,7 +255,7 @@ fn epochs_of_records_that_were_cut_before_a_crash_are_forgotten() {
 }
 
 #[test]
-fn damage_below_the_recovery_point_is_refused_and_above_it_cut() {
+fn corruption_fails_open_below_recovery_point_and_truncates_above() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     (0..3).for_each(|_| append(&mut log, 0, 0, b"value"));
@@ -279,7 +279,7 @@ fn damage_below_the_recovery_point_is_refused_and_above_it_cut() {
 }
 
 #[test]
-fn a_hole_between_segments_ends_the_log() {
+fn recovery_truncates_log_at_gap_between_segments() {
     let disk = MemoryDisk::default();
     let config = LogConfig { segment_bytes: 150, ..LogConfig::default() };
     let mut log = open(&disk, &config, Recovery::default());
@@ -294,11 +294,11 @@ fn a_hole_between_segments_ends_the_log() {
     assert_eq!(logs(&disk), ["", "2"]);
     drop(log);
     disk.power_loss(0);
-    assert_eq!(logs(&disk), ["", "2"], "what was removed does not come back");
+    assert_eq!(logs(&disk), ["", "2"], "removed segments stay removed");
 }
 
 #[test]
-fn recovery_copies_only_what_lies_above_the_recovery_point() {
+fn recovery_copies_only_batches_above_recovery_point() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     (0..4).for_each(|_| append(&mut log, 0, 0, b"x"));
@@ -317,7 +317,7 @@ fn recovery_copies_only_what_lies_above_the_recovery_point() {
 }
 
 #[test]
-fn a_cut_that_comes_undone_shows_nothing_that_recovery_has_moved_on() {
+fn undone_truncation_does_not_expose_batches_that_recovery_moved() {
     for clean in [true, false] {
         let disk = MemoryDisk::default();
         let mut log = fresh(&disk);
@@ -341,7 +341,11 @@ fn a_cut_that_comes_undone_shows_nothing_that_recovery_has_moved_on() {
         let (log, found) = try_open(&disk, &LogConfig::default(), Recovery { clean, ..at(4) }).unwrap();
         assert_eq!((found.clean, log.end()), (clean, LogEnd(Offset(4))));
         if !clean {
-            assert_eq!(disk.content(path).unwrap().len() as u64, 3 * one, "a start that checks cuts again");
+            assert_eq!(
+                disk.content(path).unwrap().len() as u64,
+                3 * one,
+                "recovery truncates the segment again"
+            );
         }
         assert_eq!(read(&log, 0, 10_000, false).len() as u64, 3 * one);
         assert_eq!(read(&log, 3, 10_000, false).len() as u64, one);
@@ -353,7 +357,7 @@ fn a_cut_that_comes_undone_shows_nothing_that_recovery_has_moved_on() {
 }
 
 #[test]
-fn records_deleted_beyond_the_end_start_the_log_over() {
+fn log_start_beyond_log_end_resets_log() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     (0..2).for_each(|_| append(&mut log, 0, 0, b"x"));
@@ -366,7 +370,7 @@ fn records_deleted_beyond_the_end_start_the_log_over() {
 }
 
 #[test]
-fn a_misleading_index_costs_time_and_nothing_else() {
+fn corrupt_offset_index_does_not_change_read_results() {
     let disk = MemoryDisk::default();
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
     let mut log = open(&disk, &config, Recovery::default());
@@ -392,7 +396,7 @@ fn a_misleading_index_costs_time_and_nothing_else() {
 }
 
 #[test]
-fn a_compacted_gap_is_read_over() {
+fn read_skips_compacted_gap() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 0, b"x");
@@ -407,7 +411,7 @@ fn a_compacted_gap_is_read_over() {
 }
 
 #[test]
-fn readers_of_a_log_that_changes_get_whole_batches_or_nothing() {
+fn slice_of_truncated_log_returns_whole_batches_or_error() {
     let disk = MemoryDisk::default();
     let config = LogConfig { segment_bytes: 150, ..LogConfig::default() };
     let mut log = open(&disk, &config, Recovery::default());
@@ -422,7 +426,7 @@ fn readers_of_a_log_that_changes_get_whole_batches_or_nothing() {
 }
 
 #[test]
-fn a_sync_that_fails_while_rolling_fences() {
+fn fsync_error_during_roll_fails_log() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 0, b"x");
@@ -432,7 +436,7 @@ fn a_sync_that_fails_while_rolling_fences() {
 }
 
 #[test]
-fn records_that_nobody_can_read_do_not_fail_a_search() {
+fn undecodable_batch_does_not_fail_timestamp_search() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     append(&mut log, 0, 1, b"x");
@@ -479,7 +483,7 @@ impl AfterReopen {
 }
 
 #[test]
-fn nothing_is_appended_to_a_file_that_may_have_failed_to_sync() {
+fn append_avoids_file_whose_fsync_may_have_failed() {
     for goes_on in [
         AfterReopen::Unchanged,
         AfterReopen::TruncatedTo(2),
@@ -499,6 +503,6 @@ fn nothing_is_appended_to_a_file_that_may_have_failed_to_sync() {
         let end = sync(&disk, &mut log);
         drop(log);
         disk.power_loss(0);
-        assert_eq!(fresh(&disk).end().0, end.0, "{goes_on:?}: what was synced is there");
+        assert_eq!(fresh(&disk).end().0, end.0, "{goes_on:?}: synced records were lost");
     }
 }

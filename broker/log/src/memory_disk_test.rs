@@ -43,7 +43,7 @@ impl Wake for Woken {
 
 /// Runs a future that must not block.
 pub(crate) fn finish<T>(future: impl Future<Output = T>) -> T {
-    run(future).expect("nothing on this disk hangs")
+    run(future).expect("the disk operation must not block")
 }
 
 /// A deterministic random number generator for faults.
@@ -240,7 +240,7 @@ fn apply_names(names: &mut Names, change: &[(PathBuf, Option<Node>)]) {
 
 impl MemoryDisk {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("nobody panicked")
+        self.state.lock().expect("the mutex is not poisoned")
     }
 
     /// Counts an operation, and blocks once the `stop_after` limit is reached.

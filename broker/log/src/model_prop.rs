@@ -128,7 +128,12 @@ impl Model {
         let left = self.read_all();
         let kept = self.stored.iter().zip(&left).take_while(|(stored, left)| stored.bytes == left).count();
         self.stored.truncate(kept);
-        assert!(self.end() >= self.durable, "durable up to {}, the same up to {}", self.durable, self.end());
+        assert!(
+            self.end() >= self.durable,
+            "durable up to {}, but matches only up to {}",
+            self.durable,
+            self.end()
+        );
         for bytes in left[kept..].iter() {
             assert!(self.written.contains(bytes), "never written");
             let header = BatchHeader::parse(bytes).expect("a batch");
@@ -188,7 +193,7 @@ impl Model {
                 records::batch::check_crc(&batch).expect("an intact batch");
                 let header = BatchHeader::parse(&batch).expect("a batch");
                 let first = all.is_empty() && header.base_offset < from;
-                assert!(first || header.base_offset == from, "a hole");
+                assert!(first || header.base_offset == from, "a gap between batches");
                 from = header.next_offset();
                 all.push(batch);
             }
@@ -228,7 +233,7 @@ impl Model {
                 let is = |header: &&BatchHeader| {
                     header.producer_id == id && header.last_offset() == kept.last_offset
                 };
-                let header = all.iter().find(is).expect("a batch that was here");
+                let header = all.iter().find(is).expect("an appended batch");
                 assert_eq!(
                     (header.last_sequence(), header.max_timestamp),
                     (kept.last_sequence, kept.timestamp)
@@ -296,13 +301,13 @@ impl Model {
                     self.epoch = self.epoch.next();
                 }
                 let batches = self.build(&batches);
-                self.append(batches).expect("room enough");
+                self.append(batches).expect("enough space");
             }
             Step::Sync { free_bytes: room } => {
                 let disk = self.disk.clone();
                 if let Some(ticket) = self.log().begin_sync() {
                     self.disk.set_space(room.map(u64::from));
-                    let done = finish(ticket.run(&disk)).expect("what is written needs no space");
+                    let done = finish(ticket.run(&disk)).expect("syncing written data needs no space");
                     self.disk.set_space(None);
                     self.durable = self.log().finish_sync(done).0;
                 }
@@ -312,8 +317,8 @@ impl Model {
                 let ticket = self.log().begin_sync();
                 let covered = self.end();
                 let batches = self.build(&[(2, 300, 7, 1), (1, 2000, 9, 2)]);
-                self.append(batches).expect("room enough");
-                assert!(self.log().begin_sync().is_none_or(|_| ticket.is_none()), "two tickets out");
+                self.append(batches).expect("enough space");
+                assert!(self.log().begin_sync().is_none_or(|_| ticket.is_none()), "two outstanding tickets");
                 if let Some(ticket) = ticket {
                     let disk = self.disk.clone();
                     let done = finish(ticket.run(&disk)).expect("syncs");
@@ -344,7 +349,7 @@ impl Model {
                 match self.append(batches) {
                     Ok(()) => {}
                     Err(AppendError::NoSpace(error)) => assert_eq!(error.kind, DiskErrorKind::NoSpace),
-                    Err(other) => panic!("a full disk fences nothing: {other}"),
+                    Err(other) => panic!("a full disk must not fail the log: {other}"),
                 }
                 self.disk.set_space(None);
                 self.disk.set_files_left(None);
@@ -429,9 +434,9 @@ impl Model {
                 self.disk.set_space(None);
                 if room == Some(0) {
                     assert_eq!(begun.map_err(|error| error.kind), Err(DiskErrorKind::NoSpace));
-                    finish(self.log().reset_to(at)).expect("as if nothing had happened");
+                    finish(self.log().reset_to(at)).expect("the retry succeeds");
                 } else {
-                    begun.expect("starts over");
+                    begun.expect("resets");
                 }
                 self.apply_reset(at);
                 assert_eq!((self.log().start(), self.log().end().0, self.log().segments()), (at, at, 1));
@@ -465,7 +470,7 @@ impl Model {
                 let (log, found) =
                     finish(Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery(true)))
                         .unwrap();
-                assert!(found.clean, "a clean log was not believed");
+                assert!(found.clean, "a cleanly closed log was recovered");
                 // A clean start reads only the epochs, two index entries and the end of one segment.
                 assert!(self.disk.bytes_read() - read < 12_000);
                 self.log = Some(log);
@@ -494,12 +499,12 @@ impl Model {
         let start = self.start;
         let garbage = self.log().has_deletable_segments();
         let Some(removal) = self.log().begin_removal(start) else {
-            return assert!(!garbage, "garbage that is not removed");
+            return assert!(!garbage, "deletable segments were not removed");
         };
-        assert!(garbage, "removed without garbage");
+        assert!(garbage, "a removal without deletable segments");
         if busy {
             let batches = self.build(&[(2, 300, 7, 1), (1, 2000, 9, 2)]);
-            self.append(batches).expect("room enough");
+            self.append(batches).expect("enough space");
             finish(self.log().roll()).expect("rolls");
             self.step(Step::Sync { free_bytes: None });
         }
@@ -528,7 +533,7 @@ impl Model {
         self.lost_power = true;
         let end = self.end();
         self.open(false);
-        assert_eq!(end, self.end(), "opened twice, found two logs");
+        assert_eq!(end, self.end(), "a second open changed the log end");
     }
 
     fn check_read(&mut self, from: Offset, below: Offset, max_bytes: usize, at_least_one: bool) {
@@ -572,7 +577,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_log_is_its_batches(config in configs(), settles in any::<bool>(), steps in steps()) {
+    fn log_matches_model(config in configs(), settles in any::<bool>(), steps in steps()) {
         let mut model = Model::new(config);
         model.settles = settles;
         for step in steps {
@@ -589,7 +594,7 @@ proptest! {
 /// The log loses its only batch and so is empty at the reset offset. The model must not mistake that for a
 /// completed reset.
 #[test]
-fn a_log_that_has_lost_all_is_no_other_log() {
+fn log_emptied_by_power_loss_is_not_mistaken_for_reset() {
     let config = LogConfig { segment_bytes: 400, producers: true, ..LogConfig::default() };
     let mut model = Model::new(config);
     let append = |batches| Step::Append { batches, epoch_up: false };

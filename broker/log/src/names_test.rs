@@ -12,7 +12,7 @@ fn segment_names_are_twenty_digits() {
 }
 
 #[test]
-fn other_names_are_told_apart() {
+fn other_names_are_not_parsed_as_segments() {
     for name in
         ["42.log", "0000000000000000004x.log", "99999999999999999999.log", "partition.metadata", ".log"]
     {
@@ -51,13 +51,13 @@ fn snapshots_have_kafkas_names() {
     for name in
         ["00000000000000004711-0000000003.checkpoint", "00000000000000004711-0000000003.checkpoint.part"]
     {
-        assert_eq!(FileName::parse(name), FileName::Other, "a log leaves {name} alone");
+        assert_eq!(FileName::parse(name), FileName::Other, "the log ignores {name}");
     }
     assert_eq!(FileName::parse("00000000000000000042.start-over"), FileName::ResetMarker(Offset(42)));
 }
 
 #[test]
-fn a_directory_set_aside_has_kafkas_name_and_is_no_partitions() {
+fn renamed_directory_has_kafka_name_and_is_not_a_partition() {
     let unique = Uuid([0xab; 16]);
     let name = PartitionName::new("topic", PartitionIndex(7));
     let deleted = name.renamed_dir(unique, RenameReason::Deleted);

@@ -71,10 +71,10 @@ impl fmt::Display for OpenError {
         match self {
             OpenError::Disk(error) => error.fmt(f),
             OpenError::Damaged { path, position, flaw } | OpenError::Changed { path, position, flaw } => {
-                write!(f, "{} is damaged at byte {position}: {flaw}", path.display())
+                write!(f, "{} is corrupt at byte {position}: {flaw}", path.display())
             }
             OpenError::Lost { end, reached } => {
-                write!(f, "the log ends at offset {end}, and had reached {reached}")
+                write!(f, "the log ends at offset {end}, but had reached offset {reached}")
             }
         }
     }

@@ -14,7 +14,7 @@ const FILE: &str = "partition.metadata";
 
 /// Writes the topic's id into the directory of a partition, durably.
 pub async fn write<D: Disk>(disk: &D, dir: &Path, topic: TopicId) -> Result<(), DiskError> {
-    assert_ne!(topic.0, Uuid::ZERO, "a topic without an id");
+    assert_ne!(topic.0, Uuid::ZERO, "the topic ID is zero");
     replace(disk, dir, FILE, Bytes::from(format!("version: 0\ntopic_id: {topic}"))).await
 }
 
@@ -24,7 +24,7 @@ pub async fn read<D: Disk>(disk: &D, dir: &Path) -> Result<Option<TopicId>, Chec
     let Some(text) = read_text(disk, &path).await? else { return Ok(None) };
     match decode(&text) {
         Some(topic) => Ok(Some(topic)),
-        None => Err(malformed(&path, format!("{text:?} is not a version and a topic id"))),
+        None => Err(malformed(&path, format!("expected a version and a topic ID, found {text:?}"))),
     }
 }
 

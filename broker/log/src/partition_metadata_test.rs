@@ -4,7 +4,7 @@ use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 
 #[test]
-fn the_file_is_kafkas() {
+fn file_matches_kafka_format() {
     let disk = MemoryDisk::default();
     let dir = Path::new("t-0");
     disk.put("t-0/other", b"");
@@ -18,7 +18,7 @@ fn the_file_is_kafkas() {
 }
 
 #[test]
-fn other_content_is_refused() {
+fn malformed_content_is_rejected() {
     for bad in [
         "",
         "version: 0",

@@ -135,7 +135,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn verdicts_are_those_of_the_whole_history(sends in prop::collection::vec(sent(), 1..120), writes in 1usize..7) {
+    fn admission_matches_full_history_model(sends in prop::collection::vec(sent(), 1..120), writes in 1usize..7) {
         let mut history = History::default();
         let mut state = ProducerState::default();
         for write in sends.chunks(writes) {

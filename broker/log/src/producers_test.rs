@@ -71,7 +71,7 @@ fn out_of_order(found: i32, last: i32) -> Result<Admission, ProducerStateError> 
 }
 
 #[test]
-fn batches_follow_each_other_without_a_gap() {
+fn sequence_gap_is_rejected() {
     let mut log = Partition::default();
     assert_eq!(log.send(batch(0, 0, 1)), Ok(Admission::Append));
     assert_eq!(log.send(batch(0, 2, 1)), out_of_order(2, 0));
@@ -82,7 +82,7 @@ fn batches_follow_each_other_without_a_gap() {
 }
 
 #[test]
-fn one_of_the_last_five_is_answered_again_and_those_before_them_are_known_to_be_there() {
+fn retry_is_duplicate_within_last_five_batches_and_written_before_them() {
     let mut log = Partition::default();
     for first in [0, 2, 4, 6, 8, 10] {
         assert_eq!(log.send(batch(3, first, 2)), Ok(Admission::Append));
@@ -90,10 +90,14 @@ fn one_of_the_last_five_is_answered_again_and_those_before_them_are_known_to_be_
     for first in [2, 4, 6, 8, 10] {
         let Ok(Admission::Duplicate(kept)) = log.send(batch(3, first, 2)) else { panic!("{first} is new") };
         assert_eq!((kept.first_offset(), kept.last_offset), (Offset(first.into()), Offset(first as i64 + 1)));
-        assert_eq!(kept.timestamp, Timestamp(1000 + i64::from(first)), "that of the append");
+        assert_eq!(
+            kept.timestamp,
+            Timestamp(1000 + i64::from(first)),
+            "the timestamp of the original append"
+        );
     }
     assert_eq!(log.end, 12);
-    assert_eq!(log.send(batch(3, 0, 2)), Ok(Admission::Written { below: Offset(2) }), "the sixth");
+    assert_eq!(log.send(batch(3, 0, 2)), Ok(Admission::Written { below: Offset(2) }), "the sixth-last batch");
     for (first, records) in [(2, 1), (3, 1), (2, 4), (10, 3), (0, 3), (i32::MAX, 1), (-1, 1)] {
         assert_eq!(log.send(batch(3, first, records)), out_of_order(first, 11), "not the same batch");
     }
@@ -101,7 +105,7 @@ fn one_of_the_last_five_is_answered_again_and_those_before_them_are_known_to_be_
 }
 
 #[test]
-fn nobody_says_that_a_batch_is_there_which_may_not_be() {
+fn batch_outside_known_sequence_run_is_out_of_order() {
     // Sequences before the producer's first batch in this log, or before a gap that another leader left, may
     // be missing.
     let mut log = Partition::default();
@@ -137,7 +141,7 @@ fn sequences_wrap_from_the_highest_to_zero() {
 }
 
 #[test]
-fn an_unknown_producer_begins_wherever_it_is() {
+fn unknown_producer_may_start_at_any_sequence() {
     // KIP-360: the producer's earlier records may have been deleted.
     let mut log = Partition::default();
     assert_eq!(log.send(batch(5, 77, 2)), Ok(Admission::Append));
@@ -146,7 +150,7 @@ fn an_unknown_producer_begins_wherever_it_is() {
 }
 
 #[test]
-fn a_new_epoch_begins_at_zero_and_ends_the_old_one() {
+fn new_epoch_starts_at_sequence_zero_and_fences_old_epoch() {
     let mut log = Partition::default();
     log.copy(batch(1, 0, 3));
     assert_eq!(log.send(batch(2, 3, 1)), out_of_order(3, -1));
@@ -156,13 +160,13 @@ fn a_new_epoch_begins_at_zero_and_ends_the_old_one() {
     assert_eq!(
         log.send(batch(1, 0, 3)),
         Err(ProducerStateError::StaleEpoch { found: 1, known: 2 }),
-        "no duplicate either"
+        "a retry from the old epoch is not a duplicate"
     );
     assert_eq!(log.send(batch(i16::MAX, 0, 1)), Ok(Admission::Append));
 }
 
 #[test]
-fn a_follower_takes_what_its_leader_took() {
+fn follower_applies_batches_without_validation() {
     let mut log = Partition::default();
     log.copy(batch(4, 0, 1));
     log.copy(batch(4, 9, 1));
@@ -172,7 +176,7 @@ fn a_follower_takes_what_its_leader_took() {
 }
 
 #[test]
-fn batches_of_one_write_are_judged_by_those_before_them_and_leave_nothing_if_it_fails() {
+fn draft_validates_against_earlier_batches_and_is_discarded_on_drop() {
     let mut log = Partition::default();
     log.copy(batch(0, 0, 1));
     let mut draft = log.table.draft();
@@ -191,7 +195,7 @@ fn batches_of_one_write_are_judged_by_those_before_them_and_leave_nothing_if_it_
 }
 
 #[test]
-fn a_batch_without_a_producer_is_appended_and_leaves_no_trace() {
+fn batch_without_producer_id_does_not_change_table() {
     let mut table = Producers::default();
     let mut builder = BatchBuilder::produced();
     builder.push(Timestamp(1), None, None);
@@ -203,7 +207,7 @@ fn a_batch_without_a_producer_is_appended_and_leaves_no_trace() {
 }
 
 #[test]
-fn nobody_writes_into_a_transaction_that_has_not_begun() {
+fn transactional_batch_requires_open_transaction() {
     let mut log = Partition::default();
     assert_eq!(log.send(transactional(batch(0, 0, 1))), Err(ProducerStateError::NoTransaction));
     log.copy(transactional(batch(0, 0, 1)));
@@ -212,7 +216,7 @@ fn nobody_writes_into_a_transaction_that_has_not_begun() {
     assert_eq!(
         log.send(transactional(batch(0, 1, 1))),
         Ok(Admission::Append),
-        "as another broker has begun it"
+        "another broker began the transaction"
     );
     assert_eq!(log.send(transactional(batch(1, 0, 1))), Err(ProducerStateError::NoTransaction));
     assert_eq!(log.producer().transaction(), Some(Offset(0)), "its first offset stays");
@@ -222,7 +226,7 @@ fn nobody_writes_into_a_transaction_that_has_not_begun() {
     assert_eq!(
         log.send(batch(0, 2, 1)),
         Ok(Admission::Append),
-        "sequences go on behind a marker of the epoch"
+        "sequences continue after a marker of the same epoch"
     );
 }
 
@@ -258,16 +262,16 @@ fn markers_are_read_from_their_batch() {
 }
 
 #[test]
-fn who_is_silent_for_long_is_forgotten_unless_heard_of_since_the_last_look() {
+fn idle_producer_expires_unless_active_since_last_check() {
     let mut log = Partition::default();
     log.copy(batch(0, 0, 1));
     let written = 1000;
     assert_eq!(
         log.table.expire(Timestamp(written + 999), 500),
         0,
-        "heard of just now, whatever the clock says"
+        "recently active, regardless of the clock"
     );
-    assert_eq!(log.table.expire(Timestamp(written + 499), 500), 0, "not for long");
+    assert_eq!(log.table.expire(Timestamp(written + 499), 500), 0, "not idle for long enough");
     assert_eq!(log.table.expire(Timestamp(written + 500), 500), 1);
     assert!(log.table.is_empty());
     assert_eq!(log.send(batch(0, 9, 1)), Ok(Admission::Append), "unknown again");
@@ -281,7 +285,7 @@ fn who_is_silent_for_long_is_forgotten_unless_heard_of_since_the_last_look() {
 }
 
 #[test]
-fn too_many_producers_push_out_those_that_produced_first() {
+fn eviction_removes_least_recent_producers_first() {
     let mut log = Partition::default();
     for id in 0..30 {
         let mut header = log.assign_offset(batch(0, 0, 1));
@@ -294,7 +298,7 @@ fn too_many_producers_push_out_those_that_produced_first() {
         assert!(log.table.len() <= 20);
     }
     let left: Vec<i64> = log.table.iter().map(|(_, producer)| producer.last_offset().0).collect();
-    assert!(left.contains(&0), "a transaction that is open stays");
+    assert!(left.contains(&0), "a producer with an open transaction is kept");
     let mut others: Vec<i64> = left.into_iter().filter(|offset| *offset > 0).collect();
     others.sort_unstable();
     assert_eq!(others.first(), Some(&(30 - others.len() as i64)), "the latest are left, without a gap");

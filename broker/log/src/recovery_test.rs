@@ -49,7 +49,7 @@ pub(crate) fn sync(disk: &MemoryDisk, log: &mut TestLog) {
 fn check(log: &TestLog, durable: i64) {
     assert!(log.end().0 >= Offset(durable), "durable up to {durable}, found {}", log.end());
     let bytes: usize = (0..log.end().0.0).map(|base| batch(base).head.len()).sum();
-    assert_eq!(log.size_bytes(), bytes as u64, "segments that hold no more than their batches");
+    assert_eq!(log.size_bytes(), bytes as u64, "the segments contain extra bytes");
     check_records(log);
 }
 
@@ -108,7 +108,7 @@ fn disk_after_kill() -> MemoryDisk {
 }
 
 #[test]
-fn a_crash_at_any_operation_of_recovery_loses_nothing_durable() {
+fn crash_at_any_operation_of_recovery_loses_nothing_durable() {
     for recovery_point in [0, 5, 7] {
         for operations in 0.. {
             let mut finished = false;
@@ -137,7 +137,7 @@ fn a_crash_at_any_operation_of_recovery_loses_nothing_durable() {
 }
 
 #[test]
-fn a_power_cut_in_a_recovery_after_a_killed_recovery_loses_nothing_durable() {
+fn power_loss_in_recovery_after_killed_recovery_loses_nothing_durable() {
     let recover = |disk: &MemoryDisk, recovery_point, operations| {
         disk.stop_after(Some(operations));
         let opened =
@@ -167,7 +167,7 @@ fn a_power_cut_in_a_recovery_after_a_killed_recovery_loses_nothing_durable() {
 
 /// Recovery after a kill truncates only the partial last write.
 #[test]
-fn a_killed_recovery_leaves_nothing_that_the_next_one_takes_for_damage() {
+fn killed_recovery_is_not_reported_as_corruption() {
     const LAST: &str = "t-0/00000000000000000009.log";
     for recovery_point in [0, 5, 7] {
         let recovery = Recovery { killed: true, ..point(recovery_point) };
@@ -188,7 +188,7 @@ fn a_killed_recovery_leaves_nothing_that_the_next_one_takes_for_damage() {
 }
 
 #[test]
-fn a_recovery_that_finds_no_space_holds_none() {
+fn recovery_on_full_disk_removes_its_temporary_files() {
     let disk = disk_after_kill();
     disk.set_space(Some(100));
     let opened = finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(5)));
@@ -200,7 +200,7 @@ fn a_recovery_that_finds_no_space_holds_none() {
 
 /// Even the stale indexes are left in place. They must not reappear next to a later segment.
 #[test]
-fn a_log_at_rest_takes_no_sync_where_everything_is_settled() {
+fn recovery_of_settled_idle_log_needs_no_fsync() {
     for seed in 0..200 {
         let disk = MemoryDisk::default();
         let mut log = open(&disk, point(0));
@@ -222,7 +222,7 @@ fn a_log_at_rest_takes_no_sync_where_everything_is_settled() {
 }
 
 #[test]
-fn garbage_cut_off_before_a_roll_does_not_come_back() {
+fn partial_write_truncated_before_roll_does_not_reappear() {
     for seed in 0..2000 {
         let disk = MemoryDisk::default();
         let mut log = open(&disk, point(0));
@@ -242,7 +242,7 @@ fn garbage_cut_off_before_a_roll_does_not_come_back() {
 }
 
 #[test]
-fn garbage_cut_off_before_a_kill_does_not_come_back() {
+fn partial_write_truncated_before_kill_does_not_reappear() {
     for seed in 0..200 {
         let disk = MemoryDisk::default();
         let mut log = open(&disk, point(0));
@@ -252,12 +252,16 @@ fn garbage_cut_off_before_a_kill_does_not_come_back() {
         drop(log);
         assert_eq!(open(&disk, point(0)).end().0, Offset(0));
         disk.power_loss(seed);
-        assert_eq!(open(&disk, point(0)).end().0, Offset(0), "whole, but its append had failed: seed {seed}");
+        assert_eq!(
+            open(&disk, point(0)).end().0,
+            Offset(0),
+            "a batch of a failed append reappeared: seed {seed}"
+        );
     }
 }
 
 #[test]
-fn a_segment_begun_before_a_kill_is_durable_after_recovery() {
+fn segment_rolled_before_kill_is_durable_after_recovery() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     append(&mut log, 3);
@@ -274,7 +278,7 @@ fn a_segment_begun_before_a_kill_is_durable_after_recovery() {
 
 /// A crash may restore the truncated batches and the entries of either index, in any combination.
 #[test]
-fn what_was_cut_off_a_sealed_segment_does_not_come_back_by_its_indexes() {
+fn recovery_truncates_reappeared_batches_and_index_entries_of_sealed_segment() {
     const SEALED: &str = "t-0/00000000000000000000";
     let file = |suffix: &str| format!("{SEALED}.{suffix}");
     for back in 1..8 {
@@ -299,6 +303,6 @@ fn what_was_cut_off_a_sealed_segment_does_not_come_back_by_its_indexes() {
         }
         check(&open(&disk, point(5)), 5);
         let found = ["log", "index", "timeindex"].map(|suffix| disk.content(file(suffix)).unwrap());
-        assert!(found == [log, index, times], "something came back: {back:#b}");
+        assert!(found == [log, index, times], "truncated data remains: {back:#b}");
     }
 }

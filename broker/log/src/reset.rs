@@ -40,7 +40,7 @@ impl<D: Disk> Log<D> {
         if let Some(failure) = self.durability.failure() {
             return Err(failure.clone());
         }
-        assert!(!self.removing, "started over while a removal is under way");
+        assert!(!self.removing, "reset during a segment removal");
         self.compaction.truncated(at);
         let bases: Vec<Offset> =
             self.sealed.iter().map(|segment| segment.base).chain([self.active.base]).collect();

@@ -44,11 +44,11 @@ fn check_appended(log: &TestLog, at: i64) {
 }
 
 #[test]
-fn an_empty_log_takes_the_place_of_another() {
+fn reset_replaces_log_with_empty_one() {
     for (at, _) in CASES {
         let (disk, mut log) = written();
-        finish(log.reset_to(Offset(at))).expect("starts over");
-        assert!(check_either(&log, at), "started over at {at}");
+        finish(log.reset_to(Offset(at))).expect("resets");
+        assert!(check_either(&log, at), "reset to {at}");
         assert_eq!(log.durable_end().0, Offset(at));
         let files: Vec<String> = disk.paths().into_iter().filter(|path| path.starts_with("t-0/")).collect();
         assert_eq!(files, [format!("t-0/{at:020}.log"), "t-0/leader-epoch-checkpoint".into()]);
@@ -61,7 +61,7 @@ fn an_empty_log_takes_the_place_of_another() {
 }
 
 #[test]
-fn a_crash_at_any_operation_leaves_the_old_log_or_the_empty_one() {
+fn crash_at_any_operation_leaves_old_or_empty_log() {
     let mut seen = [0, 0];
     for (at, recovery_point) in CASES {
         for operations in 0.. {
@@ -99,7 +99,7 @@ fn a_crash_at_any_operation_leaves_the_old_log_or_the_empty_one() {
 }
 
 #[test]
-fn a_power_cut_in_a_recovery_after_a_killed_fresh_start_leaves_one_or_the_other() {
+fn power_loss_in_recovery_after_killed_reset_leaves_old_or_empty_log() {
     for (at, recovery_point) in CASES {
         let recovery = point(recovery_point);
         for killed in 0.. {
@@ -133,7 +133,7 @@ fn a_power_cut_in_a_recovery_after_a_killed_fresh_start_leaves_one_or_the_other(
 }
 
 #[test]
-fn appends_after_a_kill_survive_although_the_mark_may_have_stayed() {
+fn appends_after_killed_reset_survive_power_loss() {
     for operations in 0..40 {
         let (disk, mut log) = written();
         disk.stop_after(Some(operations));
@@ -153,7 +153,7 @@ fn appends_after_a_kill_survive_although_the_mark_may_have_stayed() {
 }
 
 #[test]
-fn a_log_whose_records_were_all_deleted_starts_over_whatever_interrupts_it() {
+fn open_resets_fully_deleted_log_despite_crashes() {
     let recovery = Recovery { log_start: Offset(14), ..point(10) };
     for operations in 0.. {
         let mut finished = false;
@@ -173,11 +173,11 @@ fn a_log_whose_records_were_all_deleted_starts_over_whatever_interrupts_it() {
 }
 
 #[test]
-fn a_ticket_drawn_before_proves_nothing() {
+fn sync_started_before_reset_does_not_advance_durable_end() {
     let (disk, mut log) = written();
     append(&mut log, 1);
     let ticket = log.begin_sync().expect("dirty");
-    finish(log.reset_to(Offset(14))).expect("starts over");
+    finish(log.reset_to(Offset(14))).expect("resets");
     append(&mut log, 1);
     let done = finish(ticket.run(&disk)).expect("syncs");
     assert_eq!(log.finish_sync(done).0, Offset(14));
@@ -192,32 +192,32 @@ fn a_ticket_drawn_before_proves_nothing() {
 }
 
 #[test]
-fn slices_of_the_old_log_read_what_was_there_or_nothing() {
+fn slice_planned_before_reset_returns_old_data_or_error() {
     let (_, mut log) = written();
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(10), 1, true);
     let (sealed, active) = (slice(&log, 2), slice(&log, 9));
-    finish(log.reset_to(Offset(14))).expect("starts over");
+    finish(log.reset_to(Offset(14))).expect("resets");
     assert_eq!(finish(sealed.read()), Err(ReadError::Gone));
     let read = finish(active.read());
     assert!(read == Ok(batch(9).head) || read == Err(ReadError::Gone), "read {read:?}");
 }
 
 #[test]
-fn only_the_mark_needs_space() {
+fn reset_needs_space_only_for_marker() {
     for (at, _) in CASES {
         let (disk, mut log) = written();
         disk.set_files_left(Some(0));
         let error = finish(log.reset_to(Offset(at))).expect_err("no space");
         assert_eq!(error.kind, DiskErrorKind::NoSpace);
-        assert!(!check_either(&log, at), "begun without the mark");
+        assert!(!check_either(&log, at), "the log was reset without a marker");
         disk.set_files_left(Some(1));
-        finish(log.reset_to(Offset(at))).expect("as if nothing had happened");
-        assert!(check_either(&log, at), "started over at {at}");
+        finish(log.reset_to(Offset(at))).expect("the retry succeeds");
+        assert!(check_either(&log, at), "reset to {at}");
     }
 }
 
 #[test]
-fn a_failure_fences_the_log() {
+fn io_error_during_reset_fails_log() {
     let (disk, mut log) = written();
     disk.fail_removals(1);
     let error = finish(log.reset_to(Offset(14))).expect_err("fails");

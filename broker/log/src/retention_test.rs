@@ -35,17 +35,17 @@ fn kept_from(log: &mut TestLog, retention: Retention, now: i64, committed: i64) 
 }
 
 #[test]
-fn segments_go_when_their_latest_record_is_too_old() {
+fn segments_expire_when_latest_record_is_too_old() {
     let (_, mut log) = written();
     for (now, from) in [(100, 0), (102, 0), (103, 3), (108, 6), (109, 9), (110, 9), (111, 11)] {
         assert_eq!(kept_from(&mut log, by_time(100), now, 11).0, from, "at {now}");
     }
     assert_eq!(kept_from(&mut log, by_time(100), 111, 10).0, 9, "one record is not committed");
-    assert_eq!(kept_from(&mut log, by_time(100), 111, 8).0, 6, "nor are those of the third segment");
+    assert_eq!(kept_from(&mut log, by_time(100), 111, 8).0, 6, "the third segment is not fully committed");
 }
 
 #[test]
-fn segments_go_when_there_is_enough_without_them() {
+fn segments_expire_while_log_exceeds_retention_bytes() {
     let (_, mut log) = written();
     let len = batch(0).head.len() as u64;
     for (batches, from) in [(11, 0), (9, 0), (8, 3), (6, 3), (5, 6), (2, 9), (1, 9), (0, 11)] {
@@ -55,9 +55,13 @@ fn segments_go_when_there_is_enough_without_them() {
 }
 
 #[test]
-fn an_idle_log_is_judged_in_memory() {
+fn idle_log_is_checked_without_io() {
     let (disk, mut log) = written();
-    assert_eq!(kept_from(&mut log, by_time(100), 50, 11), (0, true), "nobody knows yet how old it is");
+    assert_eq!(
+        kept_from(&mut log, by_time(100), 50, 11),
+        (0, true),
+        "the first segment's age is not cached yet"
+    );
     let read = disk.bytes_read();
     assert_eq!(kept_from(&mut log, by_time(100), 102, 11), (0, false));
     let large = Retention { bytes: Some(1 << 40), ms: None };
@@ -68,12 +72,12 @@ fn an_idle_log_is_judged_in_memory() {
     assert_eq!(
         kept_from(&mut log, by_time(100), 105, 11),
         (3, false),
-        "the look has told how old the next one is"
+        "the last check cached the next segment's age"
     );
 }
 
 #[test]
-fn no_record_goes_on_the_word_of_a_damaged_index() {
+fn corrupt_time_index_does_not_expire_records() {
     let (disk, mut log) = written();
     let index = "t-0/00000000000000000000.timeindex";
     let mut corrupted = disk.content(index).expect("an index");
@@ -81,10 +85,11 @@ fn no_record_goes_on_the_word_of_a_damaged_index() {
     corrupted[last..last + 8].copy_from_slice(&(-90i64).to_be_bytes());
     disk.put(index, &corrupted);
     assert_eq!(kept_from(&mut log, by_time(100), 100, 11).0, 0);
-    assert_eq!(kept_from(&mut log, by_time(100), 103, 11).0, 3, "the batches know");
+    assert_eq!(kept_from(&mut log, by_time(100), 103, 11).0, 3, "the batch headers give the real age");
     // An unreadable segment does not expire either.
     disk.put("t-0/00000000000000000000.log", &[7; 1713]);
-    let check = log.plan_retention(by_time(100), Timestamp(103), Offset(11)).expect("something is over");
+    let check =
+        log.plan_retention(by_time(100), Timestamp(103), Offset(11)).expect("a segment may have expired");
     assert!(matches!(finish(check.read()), Err(ReadError::Corrupt { .. })));
 }
 
@@ -97,7 +102,7 @@ fn append_with_timestamp(log: &mut TestLog, timestamp: i64) {
 }
 
 #[test]
-fn without_timestamps_the_last_write_counts() {
+fn segment_without_timestamps_expires_by_modification_time() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     disk.set_now_ms(1000);
@@ -112,7 +117,7 @@ fn without_timestamps_the_last_write_counts() {
 }
 
 #[test]
-fn a_record_of_the_future_keeps_its_segment_and_those_behind_it() {
+fn future_timestamp_retains_its_segment_and_later_ones() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     for timestamp in [1, 2, 3, 4, 1_000_000, 5, 6, 7, 8, 9] {
@@ -123,7 +128,7 @@ fn a_record_of_the_future_keeps_its_segment_and_those_behind_it() {
 }
 
 #[test]
-fn segments_are_closed_by_up_to_their_jitter_earlier() {
+fn jitter_rolls_segments_early_and_deterministically() {
     let config = LogConfig { segment_ms: 1000, segment_jitter_ms: 400, ..LogConfig::default() };
     let closed_after = |name: String| {
         let opened = Log::open(MemoryDisk::default(), PathBuf::from(name), config.clone(), point(0));
@@ -132,10 +137,10 @@ fn segments_are_closed_by_up_to_their_jitter_earlier() {
             append_with_timestamp(&mut log, 5000 + waited);
             log.segments() > 1
         });
-        waited.expect("in the end")
+        waited.expect("the log rolls")
     };
     let all: Vec<i64> = (0..40).map(|index| closed_after(format!("t-{index}"))).collect();
     assert!(all.iter().all(|waited| (600..=1020).contains(waited)), "closed after {all:?}");
     assert!(all.iter().max() > all.iter().min().map(|min| min + 200).as_ref(), "closed together: {all:?}");
-    assert_eq!(closed_after("t-0".into()), all[0], "drawn again");
+    assert_eq!(closed_after("t-0".into()), all[0], "the jitter is deterministic");
 }

@@ -65,7 +65,7 @@ pub(crate) async fn copy_suffix<D: Disk>(
     }
     target.flush().await?;
     let size = target.size();
-    assert_eq!(size, validated.valid - validated.trusted, "a copy of another length");
+    assert_eq!(size, validated.valid - validated.trusted, "the copy has a different length");
     if validated.trusted > 0 {
         remove_indexes(disk, dir, validated.base).await?;
     }

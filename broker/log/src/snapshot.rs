@@ -61,7 +61,7 @@ impl fmt::Display for SnapshotError {
         match self {
             SnapshotError::Disk(error) => error.fmt(f),
             SnapshotError::Position { found, expected } => {
-                write!(f, "a piece of a snapshot at byte {found} where {expected} comes next")
+                write!(f, "snapshot chunk starts at byte {found}, expected {expected}")
             }
             SnapshotError::Write(error) => error.fmt(f),
             SnapshotError::Corrupt { position, why } => write!(f, "snapshot at byte {position}: {why}"),
@@ -153,7 +153,7 @@ impl<D: Disk> Snapshots<D> {
     /// Removes the snapshots older than `id`, which must exist. Open readers are not affected.
     pub async fn remove_before(&self, id: SnapshotId) -> Result<(), DiskError> {
         let ids = self.list().await?;
-        assert!(ids.contains(&id), "snapshots removed before {id}, which is not there");
+        assert!(ids.contains(&id), "cannot remove snapshots before {id}, which does not exist");
         for older in ids.into_iter().filter(|older| *older < id) {
             self.disk.remove_file(&self.path(older, COMPLETE_SUFFIX)).await?;
         }
@@ -285,7 +285,7 @@ impl<F: File> Parts<F> {
             ScanStep::InvalidBatch(InvalidBatch::Batch(error)) => {
                 return Err(corrupt(ReadError::Batch(error)));
             }
-            ScanStep::InvalidBatch(flaw) => unreachable!("a walk alone finds no {flaw}"),
+            ScanStep::InvalidBatch(flaw) => unreachable!("the batch scanner does not check order: {flaw}"),
             ScanStep::End => {
                 let reader = self.reader.take().expect("not at the end before");
                 return reader.finish().map(|()| None).map_err(corrupt);

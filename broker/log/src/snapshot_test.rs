@@ -74,7 +74,7 @@ fn a_snapshot_has_kafkas_name_and_is_read_back() {
 }
 
 #[test]
-fn later_snapshots_are_greater_whatever_their_epoch() {
+fn snapshots_sort_by_end_offset_before_epoch() {
     let disk = disk();
     for name in
         ["00000000000000000009-0000000007", "00000000000000000010-0000000001", "10-1", "x", "1-0000000001"]
@@ -126,7 +126,7 @@ fn a_snapshot_is_written_piece_by_piece_in_order() {
 }
 
 #[test]
-fn what_is_not_whole_gets_no_name() {
+fn incomplete_or_corrupt_snapshot_is_not_published() {
     let disk = disk();
     let (snapshots, _) = open(&disk);
     let whole = bytes(40);
@@ -145,11 +145,11 @@ fn what_is_not_whole_gets_no_name() {
     finish(writer.write(0, corrupted.into())).expect("writes");
     assert!(matches!(finish(writer.finish()), Err(SnapshotError::Corrupt { .. })));
     assert_eq!(open(&disk).1, []);
-    assert_eq!(disk.paths(), ["m-0", "m-0/partition.metadata"], "what was not finished is removed");
+    assert_eq!(disk.paths(), ["m-0", "m-0/partition.metadata"], "partial files are removed");
 }
 
 #[test]
-fn a_crash_at_any_operation_leaves_whole_snapshots_only() {
+fn crash_at_any_operation_leaves_only_complete_snapshots() {
     for operations in 0.. {
         let mut finished = false;
         for seed in 0..20 {
@@ -182,7 +182,7 @@ async fn replace(snapshots: &Snapshots<MemoryDisk>) -> Result<(), SnapshotError>
 }
 
 #[test]
-fn what_is_found_after_a_kill_survives_a_power_cut() {
+fn snapshot_listed_after_kill_survives_power_loss() {
     for operations in 0.. {
         let mut finished = false;
         for seed in 0..20 {
@@ -204,7 +204,7 @@ fn what_is_found_after_a_kill_survives_a_power_cut() {
 }
 
 #[test]
-fn what_failed_to_sync_is_written_again_to_another_file() {
+fn retry_after_failed_fsync_uses_new_file() {
     for seed in 0..20 {
         let disk = disk();
         let (snapshots, _) = open(&disk);
@@ -220,7 +220,7 @@ fn what_failed_to_sync_is_written_again_to_another_file() {
 }
 
 #[test]
-fn a_full_disk_is_told_and_leaves_nothing() {
+fn full_disk_returns_error_and_leaves_no_file() {
     let disk = disk();
     let (snapshots, _) = open(&disk);
     disk.set_space(Some(3000));
@@ -234,7 +234,7 @@ fn a_full_disk_is_told_and_leaves_nothing() {
 }
 
 #[test]
-fn older_snapshots_are_removed_and_open_ones_read_on() {
+fn remove_before_deletes_older_snapshots_and_keeps_open_readers_working() {
     let disk = disk();
     let (snapshots, _) = open(&disk);
     for end in [7, 20, 40, 41] {
@@ -249,7 +249,7 @@ fn older_snapshots_are_removed_and_open_ones_read_on() {
 }
 
 #[test]
-fn damage_is_told_where_it_is() {
+fn corruption_error_reports_batch_position() {
     let disk = disk();
     let mut corrupted = bytes(40).to_vec();
     let header = batches(40)[0].as_ref().expect("written").len();

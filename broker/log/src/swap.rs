@@ -53,7 +53,7 @@ impl<F: File> NewSegment<F> {
 }
 
 /// The pending file operations of a segment replacement.
-#[must_use = "the log waits for its swap to come back"]
+#[must_use = "the log stays blocked until the swap is run and finished"]
 pub struct Swap<D: Disk> {
     disk: D,
     /// The base offsets of the old segments. `new` holds those of the new ones.
@@ -63,7 +63,7 @@ pub struct Swap<D: Disk> {
 }
 
 /// Proof that a swap has run.
-#[must_use = "hand it to Log::finish_swap"]
+#[must_use = "pass it to Log::finish_swap"]
 #[derive(Debug)]
 pub struct Swapped {
     dir: Arc<Path>,
@@ -104,7 +104,11 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let at = self.sealed.partition_point(|segment| segment.base < old[0].base);
-        assert_eq!(self.sealed.get(at..at + old.len()), Some(&old[..]), "changed while it was cleaned");
+        assert_eq!(
+            self.sealed.get(at..at + old.len()),
+            Some(&old[..]),
+            "the segments changed during the cleaning"
+        );
         let old: Vec<Offset> = old.iter().map(|segment| segment.base).collect();
         let mut sealed = self.sealed.to_vec();
         sealed.splice(at..at + old.len(), new.iter().map(|new| new.segment));

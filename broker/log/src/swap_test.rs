@@ -69,10 +69,10 @@ fn interrupted_swap() -> MemoryDisk {
 }
 
 #[test]
-fn a_swap_that_counts_is_completed() {
+fn committed_swap_is_completed() {
     let disk = interrupted_swap();
     assert_eq!(offsets(&open(&disk)), [3, 4, 5, 6]);
-    assert!(disk.content(format!("t-0/{:020}.log", 3)).is_none(), "the old segments are gone");
+    assert!(disk.content(format!("t-0/{:020}.log", 3)).is_none(), "the old segments are removed");
     assert!(disk.paths().iter().all(|path| !path.ends_with(".swap")));
 }
 
@@ -82,11 +82,11 @@ fn a_swap_without_indexes_is_completed() {
     disk.delete(format!("t-0/{:020}.index.swap", 0));
     let log = open(&disk);
     assert_eq!(offsets(&log), [3, 4, 5, 6]);
-    assert!(log.sealed[0].offset_entries > 0, "they are made again");
+    assert!(log.sealed[0].offset_entries > 0, "the indexes are rebuilt");
 }
 
 #[test]
-fn a_swap_whose_first_segment_has_not_its_name_yet_is_undone() {
+fn swap_is_rolled_back_if_first_segment_was_not_renamed() {
     let disk = interrupted_swap();
     let log = format!("t-0/{:020}.log", 0);
     disk.put(format!("{log}.cleaned"), &disk.content(format!("{log}.swap")).unwrap());
@@ -97,7 +97,7 @@ fn a_swap_whose_first_segment_has_not_its_name_yet_is_undone() {
 }
 
 #[test]
-fn the_segment_behind_a_swap_stays() {
+fn segment_after_swapped_range_is_kept() {
     let disk = interrupted_swap();
     let mut log = open(&disk);
     assert_eq!(log.active_base(), Offset(7));
@@ -110,7 +110,7 @@ fn the_segment_behind_a_swap_stays() {
 }
 
 #[test]
-fn what_grows_by_delete_horizons_takes_another_segment() {
+fn segment_that_grows_by_delete_horizons_is_split() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk);
     segment(&mut log, "abcdefghijklmn", None);
@@ -119,7 +119,7 @@ fn what_grows_by_delete_horizons_takes_another_segment() {
     segment(&mut log, "o", None);
     let cleaned = clean(&mut log, NOW, NOW).unwrap();
     assert!(cleaned.written > cleaned.read);
-    assert_eq!(log.segments(), 4, "with the one that is written to");
+    assert_eq!(log.segments(), 4, "including the active segment");
     assert_eq!(offsets(&log), (0..15).collect::<Vec<i64>>());
     drop(log);
     disk.power_loss(0);

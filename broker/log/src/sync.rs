@@ -185,7 +185,7 @@ impl<D: Disk> Durability<D> {
 }
 
 /// The work that makes a log durable up to its end offset at the time when the ticket was issued.
-#[must_use = "nothing becomes durable until the ticket has run and come back"]
+#[must_use = "nothing becomes durable until the ticket is run and finished"]
 pub struct SyncTicket<D: Disk> {
     files: Vec<D::File>,
     /// Whether the directory needs an fsync.
@@ -196,7 +196,7 @@ pub struct SyncTicket<D: Disk> {
 }
 
 /// Proof that a ticket has run.
-#[must_use = "hand it to Log::finish_sync"]
+#[must_use = "pass it to Log::finish_sync"]
 #[derive(Debug)]
 pub struct SyncDone {
     dir: Arc<Path>,
@@ -250,7 +250,7 @@ impl<D: Disk> SyncTicket<D> {
     /// offline.
     pub async fn run(self, disk: &D) -> Result<SyncDone, DiskError> {
         let mut done = group_commit(disk, vec![self]).await?;
-        Ok(done.pop().expect("as many as tickets"))
+        Ok(done.pop().expect("one result per ticket"))
     }
 }
 

@@ -47,7 +47,7 @@ impl fmt::Display for TruncateError {
                 write!(f, "{} at byte {position}: {flaw}", path.display())
             }
             TruncateError::Corrupt { path, position, flaw: None } => {
-                write!(f, "{} at byte {position}: the indexes don't fit", path.display())
+                write!(f, "{} at byte {position}: the indexes do not match the segment", path.display())
             }
         }
     }
@@ -89,7 +89,7 @@ impl<D: Disk> Log<D> {
             return Err(TruncateError::Disk(failure.clone()));
         }
         assert!(to >= self.start, "truncated to {to}, below the start {}", self.start);
-        assert!(!self.removing, "truncated while a removal is under way");
+        assert!(!self.removing, "truncated during a segment removal");
         self.compaction.truncated(to);
         if to < self.end.0 {
             match self.truncate_files(to).await {

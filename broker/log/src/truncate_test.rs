@@ -22,7 +22,7 @@ fn batch(base: i64) -> AppendBatch {
 /// Truncation removes whole batches, and any gap before them. The predicted end must match the end after a
 /// crash, or the log cannot be reopened.
 #[test]
-fn where_a_cut_ends_the_log_is_known_before() {
+fn predicted_end_matches_end_after_truncation() {
     for segment_bytes in [100, 200, 1 << 30] {
         let config = LogConfig { segment_bytes, index_interval_bytes: 0, ..LogConfig::default() };
         for to in 0..=16 {
@@ -32,9 +32,9 @@ fn where_a_cut_ends_the_log_is_known_before() {
                 finish(log.append(&[batch(base)])).expect("appends");
             }
             let known = finish(log.end_after_truncation(Offset(to)));
-            assert_eq!(finish(log.truncate(Offset(to))).expect("cuts").0, known, "cut at {to}");
+            assert_eq!(finish(log.truncate(Offset(to))).expect("cuts").0, known, "truncated to {to}");
             drop(log);
-            assert_eq!(open(&disk, &config, known).end().0, known, "cut at {to}");
+            assert_eq!(open(&disk, &config, known).end().0, known, "truncated to {to}");
         }
     }
 }

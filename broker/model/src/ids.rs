@@ -121,7 +121,7 @@ pub struct UuidError;
 
 impl fmt::Display for UuidError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("not a UUID: 22 characters of URL-safe base64 expected")
+        f.write_str("invalid UUID: expected 22 characters of URL-safe base64")
     }
 }
 

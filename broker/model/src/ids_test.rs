@@ -4,13 +4,13 @@ use super::*;
 use proptest::prelude::*;
 
 #[test]
-fn well_known_uuids_print_as_kafka_prints_them() {
+fn well_known_uuids_print_as_in_kafka() {
     assert_eq!(Uuid::ZERO.to_string(), "AAAAAAAAAAAAAAAAAAAAAA");
     assert_eq!(Uuid::METADATA_TOPIC.to_string(), "AAAAAAAAAAAAAAAAAAAAAQ");
 }
 
 #[test]
-fn a_uuid_of_the_wrong_length_or_alphabet_is_refused() {
+fn uuid_with_wrong_length_or_alphabet_is_rejected() {
     for text in ["", "AAAA", "AAAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAA+A"] {
         assert_eq!(text.parse::<Uuid>(), Err(UuidError), "{text}");
     }
@@ -18,12 +18,12 @@ fn a_uuid_of_the_wrong_length_or_alphabet_is_refused() {
 
 proptest! {
     #[test]
-    fn any_uuid_survives_its_text_form(bytes: [u8; 16]) {
+    fn uuid_round_trips_through_text(bytes: [u8; 16]) {
         prop_assert_eq!(Uuid(bytes).to_string().parse::<Uuid>(), Ok(Uuid(bytes)));
     }
 
     #[test]
-    fn uuids_are_in_the_order_of_their_bytes(
+    fn uuids_are_ordered_by_bytes(
         one in proptest::array::uniform16(0u8..2),
         other in proptest::array::uniform16(0u8..2),
     ) {
@@ -31,7 +31,7 @@ proptest! {
     }
 
     #[test]
-    fn a_drawn_uuid_is_version_four(high: u64, low: u64) {
+    fn random_uuid_is_version_four(high: u64, low: u64) {
         let Uuid(bytes) = Uuid::from_random_bits(high, low);
         prop_assert_eq!(bytes[6] >> 4, 4);
         prop_assert_eq!(bytes[8] >> 6, 2);

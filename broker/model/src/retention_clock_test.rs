@@ -15,7 +15,7 @@ fn read(calendar: &mut RetentionClock, after_ms: u64, ahead_ms: i64) -> i64 {
 }
 
 #[test]
-fn a_jump_ahead_that_is_taken_back_was_none() {
+fn reverted_forward_jump_is_ignored() {
     let mut calendar = RetentionClock::default();
     assert_eq!(read(&mut calendar, 0, 0), 0);
     for after in [5, 10, 50] {
@@ -25,11 +25,11 @@ fn a_jump_ahead_that_is_taken_back_was_none() {
         );
     }
     assert_eq!((read(&mut calendar, HOUR, 0), calendar.has_unconfirmed_jump()), (0, false));
-    assert_eq!(read(&mut calendar, 2 * HOUR, 30 * DAY), 0, "another one");
+    assert_eq!(read(&mut calendar, 2 * HOUR, 30 * DAY), 0, "a second jump is also ignored at first");
 }
 
 #[test]
-fn a_jump_ahead_that_stays_is_believed_after_an_hour() {
+fn persistent_forward_jump_is_accepted_after_an_hour() {
     let mut calendar = RetentionClock::default();
     read(&mut calendar, 0, 0);
     assert_eq!(read(&mut calendar, MINUTE, DAY), 0);
@@ -40,7 +40,7 @@ fn a_jump_ahead_that_stays_is_believed_after_an_hour() {
 }
 
 #[test]
-fn a_further_jump_counts_from_its_own_time() {
+fn further_jump_restarts_the_confirmation_period() {
     let mut calendar = RetentionClock::default();
     read(&mut calendar, 0, 0);
     assert_eq!(read(&mut calendar, 0, 2 * HOUR as i64), 0);
@@ -50,12 +50,12 @@ fn a_further_jump_counts_from_its_own_time() {
 }
 
 #[test]
-fn a_clock_that_is_set_right_is_believed_at_once() {
+fn small_steps_and_backward_jumps_are_accepted_immediately() {
     let mut calendar = RetentionClock::default();
     read(&mut calendar, 0, 0);
     assert_eq!(read(&mut calendar, MINUTE, 500), 500);
     assert_eq!(read(&mut calendar, MINUTE, -DAY), -DAY);
-    assert_eq!(read(&mut calendar, 2 * MINUTE, 0), -DAY, "by now that is a jump ahead");
+    assert_eq!(read(&mut calendar, 2 * MINUTE, 0), -DAY, "returning to the true time is now a forward jump");
 }
 
 /// The clock of a process that starts with the wall clock `ahead_ms` past the last recorded time.
@@ -65,17 +65,17 @@ fn resumed(ahead_ms: i64) -> RetentionClock {
 }
 
 #[test]
-fn a_clock_that_is_wrong_at_a_start_is_believed_after_an_hour() {
+fn forward_jump_at_startup_is_accepted_after_an_hour() {
     let mut calendar = resumed(30 * DAY);
     assert!(calendar.has_unconfirmed_jump());
     assert_eq!(read(&mut calendar, 59 * MINUTE, 30 * DAY), 0);
     assert_eq!((read(&mut calendar, HOUR, 30 * DAY), calendar.has_unconfirmed_jump()), (30 * DAY, false));
     let mut calendar = resumed(30 * DAY);
-    assert_eq!(read(&mut calendar, 5 * MINUTE, 500), 500, "it was set right");
+    assert_eq!(read(&mut calendar, 5 * MINUTE, 500), 500, "the wall clock was corrected");
 }
 
 #[test]
-fn a_clock_is_not_doubted_for_longer_than_nobody_was_there() {
+fn confirmation_period_at_startup_is_at_most_the_downtime() {
     let away = 10 * MINUTE;
     let mut calendar = resumed(away as i64);
     assert_eq!(read(&mut calendar, away - 1, away as i64), 0);
@@ -87,6 +87,6 @@ fn a_clock_is_not_doubted_for_longer_than_nobody_was_there() {
     let wall = Timestamp(1_700_000_000_000);
     assert!(
         !RetentionClock::resume(None, Instant::default(), wall).has_unconfirmed_jump(),
-        "nothing to hold it against"
+        "there is no earlier time to compare with"
     );
 }

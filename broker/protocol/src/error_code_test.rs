@@ -14,7 +14,7 @@ fn every_number_from_minus_one_to_136_is_a_code() {
 }
 
 #[test]
-fn what_may_be_retried_is_what_kafka_retries() {
+fn retriable_codes_match_kafka() {
     let retriable: Vec<i16> =
         ErrorCode::ALL.iter().filter(|code| code.is_retriable()).map(|code| *code as i16).collect();
     let kafkas = [

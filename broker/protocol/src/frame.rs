@@ -75,10 +75,10 @@ pub struct FrameLengthError {
 impl fmt::Display for FrameLengthError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let FrameLengthError { claimed, max } = self;
-        write!(f, "a frame of {claimed} bytes, where {REQUEST_BYTES_MIN} to {max} are allowed")?;
+        write!(f, "invalid frame length of {claimed} bytes, {REQUEST_BYTES_MIN} to {max} are allowed")?;
         match claimed.to_be_bytes() {
             // A TLS handshake record starts with 0x16 and major version 3.
-            [0x16, 3, ..] => f.write_str(": it begins as TLS does"),
+            [0x16, 3, ..] => f.write_str(": this looks like a TLS handshake"),
             _ => Ok(()),
         }
     }

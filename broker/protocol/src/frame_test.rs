@@ -10,7 +10,7 @@ use crate::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduc
 use crate::{RequestHeader, supported};
 
 #[test]
-fn a_length_is_bounded_below_by_a_header_and_above_by_configuration() {
+fn frame_length_is_bounded_by_header_size_and_config() {
     let length = |claimed: i32| Frame::length(claimed.to_be_bytes(), REQUEST_BYTES_MAX_DEFAULT);
     assert_eq!(length(8), Ok(8));
     assert_eq!(length(104_857_600), Ok(104_857_600));
@@ -22,9 +22,9 @@ fn a_length_is_bounded_below_by_a_header_and_above_by_configuration() {
 
 /// Without the hint, an operator would have to recognize a length of 369,295,617 bytes as TLS.
 #[test]
-fn tls_is_told_from_other_lengths_that_no_frame_has() {
+fn tls_handshake_gets_a_hint_in_the_length_error() {
     let message = |prefix| Frame::length(prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err().to_string();
-    assert!(message([0x16, 3, 1, 1]).ends_with("it begins as TLS does"));
+    assert!(message([0x16, 3, 1, 1]).ends_with("this looks like a TLS handshake"));
     assert!(message(*b"POST").ends_with("are allowed"));
 }
 
@@ -45,7 +45,7 @@ fn produce_is_advertised_from_version_0_and_served_from_version_3() {
 /// An API without a handler must not be advertised. This matters most for telemetry, which librdkafka would
 /// then try to use.
 #[test]
-fn what_is_offered_is_what_is_served() {
+fn only_apis_with_handlers_are_advertised() {
     let keys: Vec<i16> = supported().iter().map(|range| range.key as i16).collect();
     assert_eq!(
         keys,
@@ -57,7 +57,7 @@ fn what_is_offered_is_what_is_served() {
 }
 
 #[test]
-fn records_leave_as_they_came() {
+fn response_records_are_not_copied() {
     let (first, second) = (Bytes::from(vec![1; 10_000]), Bytes::from(vec![2; 20_000]));
     let data =
         PartitionData { records: vec![first.clone(), second.clone()].into(), ..PartitionData::default() };
@@ -76,7 +76,7 @@ fn records_leave_as_they_came() {
 }
 
 #[test]
-fn records_arrive_as_slices_of_their_frame() {
+fn request_records_are_slices_of_the_frame() {
     let records = Bytes::from(vec![3; 5000]);
     let data = PartitionProduceData { index: 1, records: Some(records.clone()) };
     let topic = TopicProduceData { partition_data: vec![data], ..TopicProduceData::default() };
@@ -95,7 +95,7 @@ fn records_arrive_as_slices_of_their_frame() {
 }
 
 #[test]
-fn a_body_that_is_damaged_says_where() {
+fn malformed_body_error_names_message_version_and_field() {
     let refused = MetadataRequest::decode_body(Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]), 1).unwrap_err();
     assert_eq!(
         refused.to_string(),
@@ -115,7 +115,7 @@ fn bytes_after_a_body_are_ignored() {
 }
 
 #[test]
-fn a_text_that_is_too_long_is_an_error() {
+fn overlong_string_or_unknown_version_fails_to_encode() {
     let request =
         ApiVersionsRequest { client_software_name: "x".repeat(40_000), ..ApiVersionsRequest::default() };
     let refused = Frame::request(1, None, 3, &request);

@@ -18,7 +18,7 @@ fn encode(header: &RequestHeader) -> Bytes {
 
 /// The client id keeps its int16 length in the flexible header, although all other strings are compact.
 #[test]
-fn the_client_id_has_an_int16_length_in_every_version() {
+fn client_id_has_an_int16_length_in_every_version() {
     let fixed = encode(&header(ApiKey::Metadata as i16, 8));
     let flexible = encode(&header(ApiKey::Metadata as i16, 9));
     assert_eq!(&fixed[8..], &[0, 3, b'c', b'l', b'i']);
@@ -27,7 +27,7 @@ fn the_client_id_has_an_int16_length_in_every_version() {
 
 /// The client must be able to read the response before it knows the broker's versions.
 #[test]
-fn an_api_versions_answer_never_has_a_flexible_header() {
+fn api_versions_response_never_has_a_flexible_header() {
     for version in 0..=99 {
         assert_eq!(response_header_version(ApiKey::ApiVersions, version), 0);
     }
@@ -37,7 +37,7 @@ fn an_api_versions_answer_never_has_a_flexible_header() {
 
 /// The broker needs the correlation id to respond to an unknown ApiVersions version.
 #[test]
-fn the_header_of_an_api_versions_request_from_the_future_is_read() {
+fn header_of_a_future_api_versions_request_is_decoded() {
     let header = header(ApiKey::ApiVersions as i16, 99);
     let mut frame = encode(&header).to_vec();
     frame.extend(b"whatever it says");
@@ -47,7 +47,7 @@ fn the_header_of_an_api_versions_request_from_the_future_is_read() {
 }
 
 #[test]
-fn every_header_version_survives() {
+fn every_header_version_round_trips() {
     for (api, version, expected) in [
         (7, 0, 0),
         (ApiKey::Metadata as i16, 0, 1),
@@ -70,7 +70,7 @@ fn every_header_version_survives() {
 }
 
 #[test]
-fn a_body_shares_the_memory_of_its_frame() {
+fn body_shares_the_memory_of_its_frame() {
     let mut frame = encode(&header(ApiKey::Produce as i16, 9)).to_vec();
     let at = frame.len();
     frame.extend([1; 100]);
@@ -80,7 +80,7 @@ fn a_body_shares_the_memory_of_its_frame() {
 }
 
 #[test]
-fn a_header_that_ends_early_or_lies_is_refused() {
+fn truncated_or_malformed_header_is_rejected() {
     let whole = encode(&header(ApiKey::Fetch as i16, 12));
     for length in 0..whole.len() {
         let cut = RequestHeader::decode(whole.slice(..length));
@@ -93,7 +93,7 @@ fn a_header_that_ends_early_or_lies_is_refused() {
 }
 
 #[test]
-fn a_client_may_name_itself_in_any_encoding() {
+fn invalid_utf8_in_client_id_is_replaced() {
     let named = |name: &[u8]| {
         let frame = [&[0, 3, 0, 1, 0, 0, 0, 7][..], &(name.len() as i16).to_be_bytes(), name].concat();
         RequestHeader::decode(Bytes::from(frame)).unwrap().0.client_id.unwrap()
@@ -103,7 +103,7 @@ fn a_client_may_name_itself_in_any_encoding() {
 }
 
 #[test]
-fn every_offered_api_is_declared() {
+fn every_advertised_api_is_declared() {
     for supported in supported() {
         assert!(supported.key.flexible().is_some(), "{:?}", supported.key);
     }

@@ -227,7 +227,7 @@ impl Cluster {
         let replica = &mut self.replicas[at];
         let Some(quorum) = replica.quorum.as_mut().filter(|_| !self.paused.contains_key(&at)) else { return };
         let Ok(placed) = quorum.propose(records) else { return };
-        assert_eq!(placed.base, offset(replica.end()), "placed elsewhere than at the end");
+        assert_eq!(placed.base, offset(replica.end()), "a proposal must be placed at the log end");
         if std::mem::take(&mut replica.fail_append) {
             return self.input(at, Input::AppendFailed);
         }
@@ -319,7 +319,7 @@ impl Cluster {
         (replica.snapshot, replica.durable) = (None, 0);
         replica.intact = false;
         replica.disk += 1;
-        assert!(self.replicas.iter().any(holds), "nobody has what is committed");
+        assert!(self.replicas.iter().any(holds), "no replica has the committed records");
     }
 
     pub(crate) fn input(&mut self, at: usize, input: Input) {
@@ -329,8 +329,8 @@ impl Cluster {
             let Some(quorum) = &mut self.replicas[at].quorum else { return };
             let before = (quorum.epoch(), quorum.high_watermark());
             let effects = quorum.step(now, random, input);
-            assert!(quorum.epoch() >= before.0, "the epoch went back");
-            assert!(quorum.high_watermark() >= before.1, "the high watermark went back");
+            assert!(quorum.epoch() >= before.0, "the epoch decreased");
+            assert!(quorum.high_watermark() >= before.1, "the high watermark decreased");
             for effect in effects {
                 inputs.extend(self.perform(at, effect));
                 if self.replicas[at].quorum.is_none() {
@@ -347,7 +347,10 @@ impl Cluster {
         match effect {
             Effect::Persist(state) => {
                 let older = replica.file.replace(state);
-                assert!(older.is_none_or(|older| older.epoch <= state.epoch), "the file's epoch went back");
+                assert!(
+                    older.is_none_or(|older| older.epoch <= state.epoch),
+                    "the persisted epoch decreased"
+                );
                 if let Some(voted) = state.voted.filter(|_| at < self.voters) {
                     let other = self.votes.insert((at, replica.disk, state.epoch), voted.id);
                     assert!(
@@ -360,16 +363,20 @@ impl Cluster {
             }
             Effect::Send(to, id, request) => {
                 let to = to.0 as usize;
-                assert_ne!(to, at, "asks itself");
+                assert_ne!(to, at, "a replica sent a request to itself");
                 if let Request::Vote(Vote { pre_vote: false, epoch, .. }) = request {
                     assert_eq!(
                         replica.file.map(|file| file.epoch),
                         Some(epoch),
-                        "asks for votes without its own"
+                        "votes were requested before the candidate's own was persisted"
                     );
                 }
                 if let Request::Fetch(fetch) = &request {
-                    assert_eq!(fetch.from, offset(replica.synced), "told as durable");
+                    assert_eq!(
+                        fetch.from,
+                        offset(replica.synced),
+                        "a fetch reported records that are not durable"
+                    );
                     assert_eq!(fetch.from, offset(replica.end()));
                 }
                 let incarnation = replica.incarnation;
@@ -377,7 +384,7 @@ impl Cluster {
             }
             Effect::Reply(token, mut response) => {
                 let (to, incarnation, id) =
-                    replica.tokens.remove(&token).expect("answered twice, or not asked");
+                    replica.tokens.remove(&token).expect("a reply without an outstanding request");
                 if let Ok(ResponseBody::Records(Records { from, batches, .. })) = &mut response.body {
                     *batches = read(replica, from.0 as usize);
                 }
@@ -416,16 +423,20 @@ impl Cluster {
                 replica.synced = replica.synced.min(replica.end());
             }
             Effect::WriteSnapshot(SnapshotPiece { position, bytes, .. }) => {
-                assert!(position == 0 || position == replica.written, "a piece is missing");
+                assert!(position == 0 || position == replica.written, "a snapshot chunk is missing");
                 replica.written = position + bytes.len() as u64;
             }
             Effect::InstallSnapshot(id) => {
-                assert_eq!(replica.written, 2, "installed before it was whole");
+                assert_eq!(replica.written, 2, "an incomplete snapshot was installed");
                 if std::mem::take(&mut replica.fail_append) {
                     return Some(Input::SnapshotFailed(id));
                 }
                 let end = id.end.0 as usize;
-                assert_eq!(committed.get(end - 1), Some(&id.epoch), "a snapshot of what is not committed");
+                assert_eq!(
+                    committed.get(end - 1),
+                    Some(&id.epoch),
+                    "a snapshot contains uncommitted records"
+                );
                 replica.snapshot_epochs = committed[..end].to_vec();
                 replica.log.clear();
                 (replica.base, replica.snapshot) = (id, Some(id));
@@ -434,17 +445,20 @@ impl Cluster {
             }
             Effect::BecameLeader { epoch, start } => {
                 let other = self.leaders.insert(epoch, at);
-                assert_eq!(other, None, "epoch {epoch} is led by {at} too");
+                assert_eq!(other, None, "{at} is a second leader of epoch {epoch}");
                 assert_eq!(start, offset(replica.end()));
-                assert!(replica.all().starts_with(&committed), "a leader without all that is committed");
-                assert!(replica.log.iter().all(|earlier| *earlier < epoch), "epoch {epoch} is in the log");
-                let file = replica.file.expect("a leader's file");
+                assert!(replica.all().starts_with(&committed), "the leader lacks committed records");
+                assert!(
+                    replica.log.iter().all(|earlier| *earlier < epoch),
+                    "epoch {epoch} is already in the log"
+                );
+                let file = replica.file.expect("a leader has persisted its state");
                 assert_eq!((file.epoch, file.leader), (epoch, Some(BrokerId(at as i32))));
             }
             Effect::HighWatermark { to } => {
                 let to = to.0 as usize;
                 let all = replica.all();
-                assert!(to <= replica.synced, "committed and not durable");
+                assert!(to <= replica.synced, "the high watermark exceeds the durable end");
                 let shorter = to.min(committed.len());
                 assert_eq!(all[..shorter], committed[..shorter], "a committed record changed at {at}");
                 if to > committed.len() {
@@ -489,7 +503,7 @@ impl Cluster {
             }
             let deadlines =
                 self.replicas.iter().filter_map(|replica| replica.quorum.as_ref()?.next_deadline());
-            let next = deadlines.min().expect("a quorum that does not agree waits for something");
+            let next = deadlines.min().expect("a quorum that has not converged has a pending deadline");
             self.wait_until(next.max(self.now + Duration::from_micros(100)));
         }
         for quorum in self.replicas.iter().filter_map(|replica| replica.quorum.as_ref()) {
@@ -497,7 +511,7 @@ impl Cluster {
             eprintln!("{me} is {role} in {}, led by {:?}: {log:?}", quorum.epoch(), quorum.leader());
             eprintln!("  committed {:?}", quorum.high_watermark());
         }
-        panic!("no agreement after 30 s");
+        panic!("the quorum did not converge within 30 s");
     }
 
     /// Delivers messages and fsyncs logs until nothing is left to do.

@@ -137,7 +137,7 @@ impl fmt::Display for ElectionError {
             ElectionError::TooLong => write!(f, "longer than {ELECTION_FILE_BYTES_MAX} bytes"),
             ElectionError::Json(error) => error.fmt(f),
             ElectionError::Field(name) => write!(f, "field {name} is missing or malformed"),
-            ElectionError::DataVersion(version) => write!(f, "data_version {version} is unknown"),
+            ElectionError::DataVersion(version) => write!(f, "unsupported data_version {version}"),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 use proptest::prelude::*;
 
 #[test]
-fn a_state_is_written_as_kafka_writes_it_for_static_voters() {
+fn encoding_matches_kafka_for_static_voters() {
     let state = ElectionState { epoch: LeaderEpoch(2), leader: Some(BrokerId(1)), voted: None };
     let text = r#"{"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"appliedOffset":0,
         "currentVoters":[{"voterId":1},{"voterId":2}],"data_version":0}"#
@@ -27,7 +27,7 @@ fn version_1_is_read_too() {
 }
 
 #[test]
-fn what_is_no_quorum_state_is_refused() {
+fn invalid_quorum_state_is_rejected() {
     let decoded = |text: &str| ElectionState::decode(text).unwrap_err();
     assert_eq!(decoded(""), ElectionError::Json(JsonError { at: 0 }));
     assert_eq!(decoded("{}"), ElectionError::Field("data_version"));
@@ -49,7 +49,7 @@ fn what_is_no_quorum_state_is_refused() {
 
 proptest! {
     #[test]
-    fn any_state_survives_its_text(
+    fn any_state_round_trips(
         epoch in 0..i32::MAX, leader in prop::option::of(0..i32::MAX), voted in prop::option::of(0..i32::MAX),
         voters in prop::collection::btree_set(0..i32::MAX, 0..10),
     ) {
@@ -59,7 +59,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_read_or_refused(text in r#"[{}\[\]",:a-z0-9\\ -]{0,60}"#) {
+    fn decoding_arbitrary_text_never_panics(text in r#"[{}\[\]",:a-z0-9\\ -]{0,60}"#) {
         let _ = ElectionState::decode(&text);
     }
 

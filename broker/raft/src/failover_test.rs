@@ -27,7 +27,7 @@ fn cluster_with_leader(voters: usize, seed: u64) -> (Cluster, usize) {
 }
 
 fn epoch(cluster: &Cluster, at: usize) -> LeaderEpoch {
-    cluster.replicas[at].quorum.as_ref().map(Quorum::epoch).expect("it runs")
+    cluster.replicas[at].quorum.as_ref().map(Quorum::epoch).expect("the replica is running")
 }
 
 fn isolate(cluster: &mut Cluster, at: usize) {
@@ -37,7 +37,7 @@ fn isolate(cluster: &mut Cluster, at: usize) {
 }
 
 #[test]
-fn a_voter_that_was_cut_off_disturbs_nobody_when_it_comes_back() {
+fn partitioned_voter_rejoins_without_forcing_an_election() {
     for seed in 0..20 {
         for proposes in [false, true] {
             let (mut cluster, leader) = cluster_with_leader(3, seed);
@@ -57,7 +57,7 @@ fn a_voter_that_was_cut_off_disturbs_nobody_when_it_comes_back() {
 }
 
 #[test]
-fn a_voter_that_restarts_disturbs_nobody() {
+fn restarted_voter_rejoins_without_forcing_an_election() {
     for seed in 0..20 {
         let (mut cluster, leader) = cluster_with_leader(3, seed);
         let before = epoch(&cluster, leader);
@@ -71,7 +71,7 @@ fn a_voter_that_restarts_disturbs_nobody() {
 }
 
 #[test]
-fn a_leader_cut_off_from_the_majority_gives_up() {
+fn leader_partitioned_from_the_majority_resigns() {
     for seed in 0..20 {
         let (mut cluster, leader) = cluster_with_leader(5, seed);
         // Partition two voters from the other three and the observer, so that the leader cannot learn of a
@@ -81,12 +81,12 @@ fn a_leader_cut_off_from_the_majority_gives_up() {
             cluster.partitioned.extend(minority.iter().flat_map(|one| [(*one, other), (other, *one)]));
         }
         run(&mut cluster, Duration::from_millis(3600));
-        assert!(!cluster.leads(leader), "seed {seed}: it leads a minority");
+        assert!(!cluster.leads(leader), "seed {seed}: the leader of a minority did not resign");
     }
 }
 
 #[test]
-fn a_leader_that_only_hears_is_replaced() {
+fn leader_that_can_receive_but_not_send_is_replaced() {
     // The leader's messages are lost. It must not keep its followers from electing a new leader.
     for seed in 0..20 {
         let (mut cluster, leader) = cluster_with_leader(3, seed);
@@ -99,14 +99,14 @@ fn a_leader_that_only_hears_is_replaced() {
 }
 
 #[test]
-fn a_leader_whose_process_is_gone_is_replaced_within_moments() {
+fn crashed_leader_is_replaced_within_400_ms() {
     let mut slowest = Duration::ZERO;
     for seed in 0..100 {
         let (mut cluster, leader) = cluster_with_leader(3, seed);
         let began = cluster.now;
         cluster.crash(leader, 100);
         while cluster.leader().is_none() {
-            assert!(cluster.now < began + Duration::from_secs(5), "seed {seed}: nobody leads");
+            assert!(cluster.now < began + Duration::from_secs(5), "seed {seed}: no leader");
             run(&mut cluster, Duration::from_millis(1));
         }
         slowest = slowest.max(cluster.now.since(began));
@@ -115,13 +115,13 @@ fn a_leader_whose_process_is_gone_is_replaced_within_moments() {
 }
 
 #[test]
-fn a_leader_that_stops_hands_over_within_moments() {
+fn resigning_leader_is_replaced_within_500_ms() {
     for seed in 0..20 {
         let (mut cluster, leader) = cluster_with_leader(3, seed);
         let began = cluster.now;
         cluster.input(leader, Input::Resign);
         while cluster.leader().is_none() {
-            assert!(cluster.now < began + Duration::from_millis(500), "seed {seed}: nobody leads");
+            assert!(cluster.now < began + Duration::from_millis(500), "seed {seed}: no leader");
             run(&mut cluster, Duration::from_millis(1));
         }
         let role = cluster.replicas[leader].quorum.as_ref().map(Quorum::role);
@@ -130,25 +130,29 @@ fn a_leader_that_stops_hands_over_within_moments() {
 }
 
 #[test]
-fn a_cluster_that_starts_has_a_leader_within_moments() {
+fn new_cluster_elects_a_leader_within_1500_ms() {
     for seed in 0..100 {
         let mut cluster = Cluster::new(3, seed % 2 == 0);
         cluster.rng_state = seed;
         run(&mut cluster, Duration::from_millis(1500));
-        assert!(cluster.leader().is_some(), "seed {seed}: nobody leads at {:?}", cluster.now);
+        assert!(cluster.leader().is_some(), "seed {seed}: no leader at {:?}", cluster.now);
         assert!(cluster.now > Instant(0));
     }
 }
 
 fn end_of(cluster: &Cluster, at: usize) -> usize {
-    cluster.replicas[at].quorum.as_ref().map(|quorum| quorum.log().end().0.0 as usize).expect("it runs")
+    cluster.replicas[at]
+        .quorum
+        .as_ref()
+        .map(|quorum| quorum.log().end().0.0 as usize)
+        .expect("the replica is running")
 }
 
 /// Runs until `done`, one message or deadline at a time.
 fn run_until(cluster: &mut Cluster, done: impl Fn(&Cluster) -> bool) {
     let until = cluster.now + Duration::from_secs(30);
     while !done(cluster) {
-        assert!(cluster.now < until, "it does not come to that");
+        assert!(cluster.now < until, "the condition was not reached in 30 s");
         if !cluster.network.is_empty() {
             cluster.deliver(0);
         } else {
@@ -156,7 +160,7 @@ fn run_until(cluster: &mut Cluster, done: impl Fn(&Cluster) -> bool) {
                 cluster.sync(at);
             }
             if cluster.network.is_empty() {
-                let next = cluster.next_deadline().expect("somebody waits");
+                let next = cluster.next_deadline().expect("a replica has a deadline");
                 cluster.wait_until(next.max(cluster.now + Duration::from_micros(100)));
             }
         }
@@ -164,7 +168,7 @@ fn run_until(cluster: &mut Cluster, done: impl Fn(&Cluster) -> bool) {
 }
 
 #[test]
-fn a_longer_log_of_an_older_epoch_loses_to_a_shorter_one_of_a_newer() {
+fn longer_log_of_older_epoch_loses_to_shorter_log_of_newer_epoch() {
     for seed in 0..20 {
         let (mut cluster, old) = cluster_with_leader(3, seed);
         isolate(&mut cluster, old);
@@ -186,7 +190,7 @@ fn a_longer_log_of_an_older_epoch_loses_to_a_shorter_one_of_a_newer() {
 
 /// Figure 8 of the Raft paper: records of an earlier epoch may be overwritten even if a majority has them.
 #[test]
-fn records_of_an_earlier_epoch_are_not_committed_by_their_number() {
+fn records_of_an_earlier_epoch_are_not_committed_by_counting_replicas() {
     for seed in 0..20 {
         let (mut cluster, first) = cluster_with_leader(3, seed);
         // Five records that only the first leader has.

@@ -158,14 +158,17 @@ impl LogView {
 
     /// Records a new snapshot of this log.
     pub(crate) fn snapshot_taken(&mut self, id: SnapshotId) {
-        assert!(self.base.end <= id.end && id.end <= self.end.0, "a snapshot of what is not here: {id:?}");
+        assert!(self.base.end <= id.end && id.end <= self.end.0, "snapshot {id:?} is outside the log");
         self.snapshot = self.snapshot.max(Some(id));
     }
 
     /// Records that the log start offset advanced to the end of the snapshot `base`.
     pub(crate) fn advance_start(&mut self, base: SnapshotId) {
-        assert!(Some(base) <= self.snapshot, "trimmed up to {base:?}, which no snapshot replaces");
-        assert!(self.base.end <= base.end && base.end <= self.durable.0, "trimmed to {base:?}: {self:?}");
+        assert!(Some(base) <= self.snapshot, "the log start advanced to {base:?}, which no snapshot covers");
+        assert!(
+            self.base.end <= base.end && base.end <= self.durable.0,
+            "invalid new log start {base:?}: {self:?}"
+        );
         let kept = self.epochs.partition_point(|entry| entry.start <= base.end);
         // The epoch that spans the new log start now begins there.
         let spanning = self.epochs[..kept].last().map(|entry| entry.epoch);
@@ -211,7 +214,7 @@ impl LogView {
 
 impl fmt::Display for InconsistentLog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the metadata log's epochs don't fit its records")
+        f.write_str("the metadata log's epochs are inconsistent with its records")
     }
 }
 

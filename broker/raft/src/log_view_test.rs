@@ -36,7 +36,7 @@ fn records() -> impl Strategy<Value = Vec<i32>> {
 
 proptest! {
     #[test]
-    fn two_logs_that_share_a_beginning_find_where_it_ends(
+    fn follower_truncates_to_the_common_prefix(
         shared in records(), ours in records(), theirs in records(),
     ) {
         // One leader writes all records of an epoch, so diverging records have different epochs.
@@ -53,20 +53,20 @@ proptest! {
                 FetchValidation::Valid => break,
                 FetchValidation::Diverging(end) => {
                     let to = view(&follower, 0).truncation_offset(end);
-                    prop_assert!(to < from, "nothing was removed");
-                    prop_assert!(to.0 as usize >= shared.len(), "what both have was removed");
+                    prop_assert!(to < from, "the truncation removed nothing");
+                    prop_assert!(to.0 as usize >= shared.len(), "the truncation removed common records");
                     follower.truncate(to.0 as usize);
                 }
-                FetchValidation::Snapshot(_) => prop_assert!(false, "a whole log needs no snapshot"),
+                FetchValidation::Snapshot(_) => prop_assert!(false, "a complete log needs no snapshot"),
             }
             rounds += 1;
-            prop_assert!(rounds <= 2 + theirs.len(), "no end of it");
+            prop_assert!(rounds <= 2 + theirs.len(), "the truncation does not converge");
         }
         prop_assert!(leader.starts_with(&follower));
     }
 
     #[test]
-    fn what_is_known_of_a_log_follows_it(all in records(), truncate_at in any::<prop::sample::Index>(), start_at in any::<prop::sample::Index>()) {
+    fn view_tracks_truncation_log_start_and_appends(all in records(), truncate_at in any::<prop::sample::Index>(), start_at in any::<prop::sample::Index>()) {
         let mut known = view(&all, 0);
         known.synced(DurableEnd(Offset(all.len() as i64)));
         let to = truncate_at.index(all.len() + 1);
@@ -94,7 +94,7 @@ proptest! {
 }
 
 #[test]
-fn below_the_logs_start_there_is_the_snapshot() {
+fn fetch_below_log_start_gets_the_snapshot() {
     let log = view(&[1, 1, 2, 2, 3], 3);
     let snapshot = FetchValidation::Snapshot(SnapshotId { end: Offset(3), epoch: LeaderEpoch(2) });
     assert_eq!(log.validate_fetch(Offset(0), LeaderEpoch(0)), snapshot);
@@ -108,7 +108,7 @@ fn below_the_logs_start_there_is_the_snapshot() {
 }
 
 #[test]
-fn files_that_do_not_fit_each_other_are_refused() {
+fn inconsistent_recovered_log_is_rejected() {
     let base = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
     let epochs = |starts: &[(i32, i64)]| -> Vec<EpochStart> {
         let entry =
@@ -121,8 +121,8 @@ fn files_that_do_not_fit_each_other_are_refused() {
     assert!(!is_rejected(&[(1, 0), (3, 4)], 5));
     assert!(is_rejected(&[], 5), "records without an epoch");
     assert!(is_rejected(&[(1, 2)], 5), "records before the first epoch");
-    assert!(is_rejected(&[(1, 0), (3, 5)], 5), "an epoch behind the end");
-    assert!(is_rejected(&[(3, 0), (1, 4)], 5), "epochs that go back");
+    assert!(is_rejected(&[(1, 0), (3, 5)], 5), "an epoch that starts at the log end");
+    assert!(is_rejected(&[(3, 0), (1, 4)], 5), "decreasing epochs");
     let snapshot = SnapshotId { end: Offset(7), epoch: LeaderEpoch(1) };
     assert!(
         LogView::recovered(snapshot, None, Vec::new(), LogEnd(Offset(7))).is_err(),

@@ -218,7 +218,7 @@ impl Quorum {
     /// and after all earlier proposals, and then reports [`Input::Appended`] or [`Input::AppendFailed`].
     /// After a retriable error, it [withdraws](Quorum::withdraw) the proposal instead.
     pub fn propose(&mut self, records: usize) -> Result<Placement, ProposeError> {
-        assert!(records > 0, "a proposal of nothing");
+        assert!(records > 0, "a proposal needs at least one record");
         let Role::Leader(leader) = &self.role else {
             return Err(ProposeError::NotLeader { epoch: self.epoch, leader: self.leader() });
         };
@@ -234,7 +234,7 @@ impl Quorum {
     pub fn withdraw(&mut self, placement: Placement) {
         let Placement { epoch, base, end } = placement;
         assert_eq!(epoch, self.epoch, "{placement:?} withdrawn in another epoch");
-        assert_eq!(end, self.placed_end, "{placement:?} withdrawn before what was placed behind it");
+        assert_eq!(end, self.placed_end, "{placement:?} withdrawn, but it is not the last placement");
         assert!(base >= self.log.end().0, "{placement:?} withdrawn, but the log ends at {}", self.log.end());
         self.placed_end = base;
         self.assert_invariants();
@@ -470,12 +470,15 @@ impl Quorum {
                 let FetchState::Appending(batches) = std::mem::replace(fetching, next) else {
                     unreachable!()
                 };
-                assert_eq!(end.0, batches.end, "the leader's batches end elsewhere");
+                assert_eq!(
+                    end.0, batches.end,
+                    "the appended end differs from the end of the fetched batches"
+                );
                 self.log.appended(&batches.epochs, end);
                 self.placed_end = end.0;
             }
             // Effects are performed in order, so the role cannot change between an append and its report.
-            role => panic!("{} appended up to {end}", role.name()),
+            role => panic!("unexpected append in role {}, up to {end}", role.name()),
         }
     }
 
@@ -543,7 +546,10 @@ impl Quorum {
         assert!(self.log.end().0 <= self.placed_end, "{self:?}");
         assert_eq!(self.persisted.voted, self.role.voted(self.config.me), "{self:?}");
         if let Some(high_watermark) = self.high_watermark {
-            assert!(high_watermark <= self.log.durable().0, "committed beyond what is durable: {self:?}");
+            assert!(
+                high_watermark <= self.log.durable().0,
+                "the high watermark exceeds the durable end: {self:?}"
+            );
         }
         let voter = self.config.is_voter();
         match &self.role {

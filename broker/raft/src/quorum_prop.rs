@@ -127,7 +127,7 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 20_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_quorum_agrees_and_loses_nothing(
+    fn quorum_converges_and_loses_no_committed_record(
         voters in 1..6usize,
         formatted in any::<bool>(),
         seed in any::<u64>(),

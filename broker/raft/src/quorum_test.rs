@@ -50,7 +50,7 @@ fn transcripts_replay() {
 }
 
 #[test]
-fn a_fetch_is_back_before_its_follower_loses_patience() {
+fn fetch_wait_is_at_most_half_the_fetch_timeout() {
     for ms in [1, 10, 400, 2000, 60_000] {
         let timeouts = Timeouts { fetch: Duration::from_millis(ms), ..Timeouts::DEFAULT };
         assert!(timeouts.wait() * 2 <= timeouts.fetch, "{ms} ms");
@@ -59,7 +59,7 @@ fn a_fetch_is_back_before_its_follower_loses_patience() {
 }
 
 #[test]
-fn what_was_withdrawn_is_placed_again() {
+fn withdrawn_offsets_are_assigned_again() {
     let mut player = Player::default();
     for command in ["open 1 1", "start", "appended 1", "synced 1"] {
         player.play(command);
@@ -73,7 +73,7 @@ fn what_was_withdrawn_is_placed_again() {
 }
 
 #[test]
-fn nobody_takes_the_room_for_elections_away() {
+fn request_with_implausible_epoch_is_rejected() {
     let last = LeaderEpoch(i32::MAX);
     let vote =
         |epoch| Vote { epoch, candidate: key(2), last: EpochEnd { end: Offset(9), epoch }, pre_vote: false };
@@ -103,12 +103,12 @@ fn nobody_takes_the_room_for_elections_away() {
     }
     let ahead = LeaderEpoch(5 + REQUEST_EPOCH_JUMP_MAX);
     let _ = quorum.step(Instant::default(), 0, Input::Request(Token(2), Request::Vote(vote(ahead))));
-    assert_eq!(quorum.epoch(), ahead, "somebody who was away for long is believed");
+    assert_eq!(quorum.epoch(), ahead, "a jump up to the limit is accepted");
 }
 
 /// In the maximum epoch, a replica neither starts an election nor panics.
 #[test]
-fn the_last_epoch_has_no_successor() {
+fn no_election_starts_in_the_maximum_epoch() {
     for voters in ["1", "1,2,3"] {
         let last = i32::MAX;
         let mut player = Player::default();
@@ -117,7 +117,7 @@ fn the_last_epoch_has_no_successor() {
         player.play("start");
         for _ in 0..5 {
             let output = player.play("wait 2000");
-            let last_line = output.last().expect("what it is now");
+            let last_line = output.last().expect("the status line");
             assert!(last_line.starts_with(&format!("unattached in epoch {last}, next in")), "{last_line}");
         }
     }
@@ -227,7 +227,7 @@ impl Player {
                         id: SnapshotId { end: Offset(number(5)), epoch: epoch(6) },
                         position: number(7) as u64,
                     }),
-                    other => panic!("asked {other}"),
+                    other => panic!("unknown request {other}"),
                 };
                 Input::Request(token, request)
             }
@@ -265,7 +265,7 @@ impl Player {
                     })),
                     "fenced" => Err(Rejection::FencedEpoch),
                     "not-leader" => Err(Rejection::NotLeader),
-                    other => panic!("answered {other}"),
+                    other => panic!("unknown response {other}"),
                 };
                 let leader = maybe(3).map(|id| BrokerId(id as i32));
                 Input::Response(request, Response { epoch: epoch(2), leader, body })
@@ -286,7 +286,7 @@ impl Player {
             "installed" => Input::SnapshotInstalled(SnapshotId { end: Offset(number(1)), epoch: epoch(2) }),
             "install-failed" => Input::SnapshotFailed(SnapshotId { end: Offset(number(1)), epoch: epoch(2) }),
             "resign" => Input::Resign,
-            other => panic!("no command {other}"),
+            other => panic!("unknown command {other}"),
         };
         let effects = self.quorum.as_mut().expect("opened").step(self.now, 0, input);
         self.render(effects)

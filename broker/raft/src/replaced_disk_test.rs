@@ -48,7 +48,7 @@ fn take(cluster: &mut Cluster, from: usize, to: usize, is_response: bool) -> Mes
         Message::Response { from, to, .. } => (*from, *to, true),
     };
     let at = cluster.network.iter().position(|message| route(message) == (from, to, is_response));
-    cluster.network.remove(at.expect("it has asked, or answered")).expect("just found")
+    cluster.network.remove(at.expect("the message is in flight")).expect("just found")
 }
 
 /// The links in both directions between `at` and each of `others`.
@@ -74,7 +74,7 @@ fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
         partitioned.iter().copied().find(|at| role(cluster, *at) == Some(RoleName::Candidate))
     };
     run(&mut cluster, Duration::from_secs(10), |_| false, |cluster| candidate(cluster).is_some());
-    let x = candidate(&cluster).expect("somebody stands");
+    let x = candidate(&cluster).expect("a voter became a candidate");
     let others: Vec<usize> = partitioned.iter().copied().filter(|at| *at != x).collect();
     let (wiped, y) = (others[0], others[1]);
     let is_from_x = |message: &Message| matches!(message, Message::Request { from, .. } if *from == x);
@@ -86,7 +86,11 @@ fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
     cluster.arrive(request);
     let vote = take(&mut cluster, wiped, x, true);
     cluster.arrive(vote);
-    assert_eq!(role(&cluster, x), Some(RoleName::Candidate), "seed {seed}: two of five are for it");
+    assert_eq!(
+        role(&cluster, x),
+        Some(RoleName::Candidate),
+        "seed {seed}: the candidate has two of five votes"
+    );
 
     cluster.pause(x);
     cluster.crash(wiped, 100);
@@ -94,7 +98,7 @@ fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
     cluster.restart(wiped);
     cluster.partitioned = links(x, &[0, 1, 2, 3, 4, 5]).collect();
     run(&mut cluster, span, is_vote, |_| false);
-    assert!(cluster.leads(leader), "seed {seed}: a majority hears it");
+    assert!(cluster.leads(leader), "seed {seed}: the leader still reaches a majority");
     cluster.partitioned.extend(links(y, &[leader]));
     cluster.propose(leader, 1);
     run(&mut cluster, Duration::from_millis(600), is_vote, |_| false);
@@ -107,14 +111,14 @@ fn wiped_while_its_vote_counts(seed: u64, span: Duration) {
 }
 
 #[test]
-fn a_wiped_voter_makes_nothing_come_undone_that_is_committed_while_its_vote_counts() {
+fn wiped_voter_causes_no_loss_while_its_old_vote_counts() {
     for seed in 0..20 {
         wiped_while_its_vote_counts(seed, Duration::from_millis(300));
     }
 }
 
 #[test]
-fn a_vote_does_not_count_when_the_election_is_over_however_long_the_candidate_stood_still() {
+fn vote_does_not_count_after_the_election_timeout_of_a_paused_candidate() {
     for seed in 0..20 {
         wiped_while_its_vote_counts(seed, Duration::from_secs(10));
     }

@@ -32,7 +32,7 @@ fn expected() -> Vec<Record> {
 }
 
 #[test]
-fn kafkas_batches_are_read_with_every_compression() {
+fn reads_kafka_batches_with_every_codec() {
     for (codec, bytes) in BY_COMPRESSION {
         let batch = Bytes::from_static(bytes);
         assert_eq!(check_crc(&batch), Ok(()), "{}", codec.name());
@@ -49,7 +49,7 @@ fn kafkas_batches_are_read_with_every_compression() {
 }
 
 #[test]
-fn the_same_records_give_kafkas_bytes() {
+fn data_batches_match_kafka_bytes() {
     let mut builder =
         BatchBuilder::new(Offset(1000), LeaderEpoch(9)).producer(ProducerId(77), 3, 41).transactional();
     expected().iter().for_each(|record| builder.push_record(record));
@@ -61,7 +61,7 @@ fn the_same_records_give_kafkas_bytes() {
 }
 
 #[test]
-fn the_same_control_records_give_kafkas_bytes() {
+fn control_batch_matches_kafka_bytes() {
     let voter = |voter_id| LeaderChangeVoter { voter_id, ..Default::default() };
     let control = [
         ControlRecord::LeaderChange(LeaderChangeMessage {
@@ -95,7 +95,7 @@ fn the_same_control_records_give_kafkas_bytes() {
 }
 
 #[test]
-fn a_transaction_marker_gives_kafkas_bytes() {
+fn transaction_marker_matches_kafka_bytes() {
     let marker = ControlRecord::Commit(EndTxnMarker { coordinator_epoch: 21 });
     let mut builder = BatchBuilder::new(Offset(30), LeaderEpoch(6))
         .producer(ProducerId(77), 3, -1)
@@ -106,7 +106,7 @@ fn a_transaction_marker_gives_kafkas_bytes() {
 }
 
 #[test]
-fn what_compaction_leaves_of_a_batch_are_kafkas_bytes() {
+fn compacted_batches_match_kafka_bytes() {
     let whole = BatchHeader::parse(BY_COMPRESSION[0].1).unwrap();
     let mut builder =
         BatchBuilder::in_place_of(&whole).delete_horizon(Timestamp(1_800_000_000_000 + 86_400_000));

@@ -47,7 +47,7 @@ fn built(base: i64, codec: Compression, from: &[Record]) -> Bytes {
 
 proptest! {
     #[test]
-    fn any_batch_survives_its_bytes(codec in compression(), from in some_records(1 << 33)) {
+    fn any_batch_round_trips(codec in compression(), from in some_records(1 << 33)) {
         let batch = built(1 << 33, codec, &from);
         prop_assert_eq!(check_crc(&batch), Ok(()));
         let read: Result<Vec<Record>, _> = records(&batch).collect();
@@ -60,7 +60,7 @@ proptest! {
     }
 
     #[test]
-    fn a_batch_that_loses_records_keeps_everything_else(
+    fn compacted_batch_keeps_its_header_fields(
         codec in compression(), from in some_records(7), kept in prop::collection::vec(any::<bool>(), 20),
         horizon in prop::option::of(0..i64::MAX), stamped: bool,
     ) {
@@ -101,7 +101,7 @@ proptest! {
     }
 
     #[test]
-    fn any_header_survives_its_bytes(
+    fn any_header_round_trips(
         base_offset in 0..i64::MAX / 2, leader_epoch: i32, crc: u32, bits in 0..0x1000i16, delta in 0..i32::MAX,
         times: (i64, i64), producer: (i64, i16, i32), length in 49..i32::MAX, share in 0.0..1.0f64,
     ) {
@@ -116,7 +116,7 @@ proptest! {
     }
 
     #[test]
-    fn a_flipped_bit_is_noticed(codec in compression(), from in some_records(0), at: prop::sample::Index, bit in 0..8u8) {
+    fn crc_detects_flipped_bit(codec in compression(), from in some_records(0), at: prop::sample::Index, bit in 0..8u8) {
         let batch = built(0, codec, &from);
         let at = at.index(batch.len());
         let mut bytes = batch.to_vec();
@@ -165,7 +165,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_within_a_record_is_an_error_or_another_record(
+    fn corrupt_record_never_panics_or_adds_records(
         from in some_records(0), at: prop::sample::Index, byte: u8,
     ) {
         let mut bytes = built(0, Compression::None, &from).to_vec();

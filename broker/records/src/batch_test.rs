@@ -43,7 +43,7 @@ fn crc_is_castagnoli() {
 }
 
 #[test]
-fn placing_a_batch_leaves_its_crc_alone() {
+fn assigning_offset_keeps_crc_valid() {
     let batch = one_record();
     let mut header = BatchHeader::parse(&batch).unwrap();
     header.assign_offset(Offset(1 << 40), LeaderEpoch(9));
@@ -55,7 +55,7 @@ fn placing_a_batch_leaves_its_crc_alone() {
 }
 
 #[test]
-fn log_append_time_needs_a_new_crc_and_gets_it() {
+fn log_append_time_updates_crc() {
     let batch = one_record();
     let mut header = BatchHeader::parse(&batch).unwrap();
     header.stamp_log_append_time(Timestamp(5000), &batch[HEADER_LEN..]);
@@ -66,7 +66,7 @@ fn log_append_time_needs_a_new_crc_and_gets_it() {
 }
 
 #[test]
-fn split_hands_out_whole_batches_and_one_error() {
+fn split_yields_whole_batches_then_one_error() {
     let batch = one_record();
     let mut bytes = BytesMut::from(&batch[..]);
     bytes.extend_from_slice(&batch);
@@ -77,7 +77,7 @@ fn split_hands_out_whole_batches_and_one_error() {
 }
 
 #[test]
-fn old_formats_are_named_before_their_length_is_judged() {
+fn old_magic_is_reported_before_length_is_checked() {
     let mut bytes = vec![0u8; 26];
     bytes[11] = 14;
     bytes[16] = 1;
@@ -97,7 +97,7 @@ fn sequence_numbers_wrap_to_zero() {
 }
 
 #[test]
-fn a_header_whose_records_were_all_compacted_away_reads_as_no_records() {
+fn batch_emptied_by_compaction_has_no_records() {
     let mut header = BatchHeader::parse(&one_record()).unwrap();
     header.length = 49;
     header.record_count = 0;
@@ -138,7 +138,7 @@ fn changed(change: impl FnOnce(&mut BatchHeader)) -> Bytes {
 }
 
 #[test]
-fn a_clients_batch_is_accepted_as_it_is() {
+fn valid_produced_batch_is_accepted_unchanged() {
     let batch = produced(3);
     let accepted = check_produced(&batch, &rules()).unwrap();
     assert_eq!(accepted.header, BatchHeader::parse(&batch).unwrap());
@@ -156,7 +156,7 @@ fn a_wrong_max_timestamp_is_corrected() {
 }
 
 #[test]
-fn each_mistake_of_a_client_has_its_own_refusal() {
+fn each_invalid_header_has_its_own_error() {
     let error_of = |bytes: Bytes| check_produced(&bytes, &rules()).unwrap_err();
     assert_eq!(error_of(Bytes::new()), ProduceValidationError::NoBatch);
     let two = Bytes::from([produced(1), produced(1)].concat());
@@ -184,7 +184,7 @@ fn each_mistake_of_a_client_has_its_own_refusal() {
 }
 
 #[test]
-fn a_record_whose_timestamp_is_out_of_range_is_pointed_at() {
+fn timestamp_error_reports_record_index() {
     let batch = |compression: Compression, timestamps: [i64; 2]| {
         let mut builder = BatchBuilder::produced().compression(compression);
         timestamps.into_iter().for_each(|at| builder.push(Timestamp(at), None, Some(b"value")));
@@ -206,7 +206,7 @@ fn a_record_whose_timestamp_is_out_of_range_is_pointed_at() {
 }
 
 #[test]
-fn all_records_at_fault_are_found_as_far_as_asked() {
+fn record_faults_lists_invalid_records_up_to_limit() {
     let batch = |compression: Compression| {
         let mut builder = BatchBuilder::produced().compression(compression);
         for index in 0..6 {
@@ -229,7 +229,7 @@ fn all_records_at_fault_are_found_as_far_as_asked() {
 }
 
 #[test]
-fn the_requests_version_and_the_topics_configuration_count() {
+fn validation_applies_request_version_and_topic_config() {
     let batch = produced(2);
     let small = ProduceRules { batch_bytes_max: batch.len() - 1, ..rules() };
     let too_large = ProduceValidationError::TooLarge { bytes: batch.len(), max: batch.len() - 1 };
@@ -246,7 +246,7 @@ fn the_requests_version_and_the_topics_configuration_count() {
 }
 
 #[test]
-fn uncompressed_records_are_walked() {
+fn malformed_uncompressed_record_is_rejected() {
     let batch = produced(2);
     let header = BatchHeader::parse(&batch).unwrap();
     let corrupt = |at: usize, byte: u8| {

@@ -35,7 +35,7 @@ fn integers_are_big_endian() {
 }
 
 #[test]
-fn variable_integers_at_their_limits() {
+fn varints_round_trip_at_their_limits() {
     for value in [0, 1, -1, 63, -64, 64, i32::MAX, i32::MIN] {
         let mut writer = Writer::new();
         writer.varint(value);
@@ -78,14 +78,14 @@ fn bytes_share_the_memory_of_the_frame() {
 }
 
 #[test]
-fn the_allowance_grows_with_the_input() {
+fn allocation_budget_grows_with_input() {
     let mut reader = reader(&[0; 100]);
     assert_eq!(reader.charge(ALLOCATION_FREE + 100 * ALLOCATION_FACTOR), Ok(()));
     assert_eq!(reader.charge(1), Err(DecodeError::AllocationTooLarge));
 }
 
 #[test]
-fn tagged_fields_are_passed_over_within_bounds() {
+fn tagged_fields_are_skipped_within_bounds() {
     let mut two = reader(&[2, 0, 1, 0xaa, 9, 2, 0xbb, 0xcc, 7]);
     assert_eq!(two.skip_tagged_fields(), Ok(()));
     assert_eq!(two.remaining(), 1);
@@ -94,7 +94,7 @@ fn tagged_fields_are_passed_over_within_bounds() {
 }
 
 #[test]
-fn large_bytes_are_shared_and_small_ones_gathered() {
+fn large_bytes_are_shared_and_small_ones_copied() {
     let (small, large) = (Bytes::from(vec![1; COPY_MAX]), Bytes::from(vec![2; COPY_MAX + 1]));
     let mut writer = Writer::frame(16);
     assert!(writer.is_empty());
@@ -114,7 +114,7 @@ fn large_bytes_are_shared_and_small_ones_gathered() {
 }
 
 #[test]
-fn a_size_is_written_before_its_part_even_around_shared_bytes() {
+fn size_prefix_includes_shared_bytes() {
     let large = Bytes::from(vec![2; 2 * COPY_MAX]);
     let mut writer = Writer::new();
     writer.i8(1);
@@ -136,7 +136,7 @@ fn a_size_is_written_before_its_part_even_around_shared_bytes() {
 }
 
 #[test]
-fn what_does_not_fit_its_length_prefix_is_refused() {
+fn length_too_large_for_prefix_is_rejected() {
     let mut writer = Writer::new();
     assert!(!writer.string_length(Some(STRING_BYTES_MAX + 1), false));
     assert!(!writer.string_length(Some(STRING_BYTES_MAX + 1), true));

@@ -11,7 +11,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn any_bytes_survive_any_compression(part in prop::collection::vec(any::<u8>(), 0..2000), times in 0..60usize) {
+    fn any_bytes_round_trip_with_every_codec(part in prop::collection::vec(any::<u8>(), 0..2000), times in 0..60usize) {
         let input = part.repeat(times);
         for codec in ALL {
             let compressed = Bytes::from(compress(codec, &input));
@@ -21,7 +21,7 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_input_never_panics_and_keeps_to_its_cap(input in prop::collection::vec(any::<u8>(), 0..400)) {
+    fn arbitrary_input_never_panics_or_exceeds_limit(input in prop::collection::vec(any::<u8>(), 0..400)) {
         for codec in &ALL[1..] {
             if let Ok(output) = decompress(*codec, &Bytes::from(input.clone()), 1000) {
                 prop_assert!(output.len() <= 1000);
@@ -30,7 +30,7 @@ proptest! {
     }
 
     #[test]
-    fn damaged_input_never_panics(at: prop::sample::Index, byte: u8) {
+    fn corrupt_input_never_panics(at: prop::sample::Index, byte: u8) {
         for codec in &ALL[1..] {
             let mut compressed = compress(*codec, &b"tide and time ".repeat(100));
             let at = at.index(compressed.len());
@@ -41,7 +41,7 @@ proptest! {
 }
 
 #[test]
-fn a_byte_beyond_the_cap_is_refused() {
+fn output_one_byte_over_limit_is_rejected() {
     let input = vec![7; 50_000];
     for codec in &ALL[1..] {
         let compressed = Bytes::from(compress(*codec, &input));
@@ -52,7 +52,7 @@ fn a_byte_beyond_the_cap_is_refused() {
 }
 
 #[test]
-fn input_that_ends_early_is_refused() {
+fn truncated_input_is_rejected() {
     for codec in &ALL[1..] {
         let compressed = Bytes::from(compress(*codec, &b"tide and time ".repeat(100)));
         let cut = compressed.slice(..compressed.len() - 5);
@@ -75,7 +75,7 @@ fn snappy_is_read_with_and_without_framing() {
 }
 
 #[test]
-fn a_snappy_block_can_not_claim_more_than_it_pays_for() {
+fn snappy_block_with_impossible_length_is_rejected() {
     // The block declares four gigabytes, which must never be allocated.
     let oversized = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f, 0x00]);
     let malformed = CompressionError::Malformed(Compression::Snappy);
@@ -83,14 +83,14 @@ fn a_snappy_block_can_not_claim_more_than_it_pays_for() {
 }
 
 #[test]
-fn gzip_members_in_a_row_are_one_stream() {
+fn concatenated_gzip_members_are_one_stream() {
     let mut two = compress(Compression::Gzip, b"ebb ");
     two.extend_from_slice(&compress(Compression::Gzip, b"and flow"));
     assert_eq!(&decompress(Compression::Gzip, &two.into(), 100).unwrap()[..], b"ebb and flow");
 }
 
 #[test]
-fn what_was_compressed_before_does_not_show() {
+fn reused_encoder_state_does_not_affect_output() {
     let inputs = [b"tide and time ".repeat(100), vec![7; 300_000], b"high water, low water".repeat(20_000)];
     for input in inputs.iter().chain(inputs.iter().rev()) {
         let mut zstd = ::zstd::stream::write::Encoder::new(Vec::new(), 3).unwrap();

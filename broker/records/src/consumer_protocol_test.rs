@@ -30,21 +30,21 @@ fn a_subscription_is_written_at_version_3() {
 }
 
 #[test]
-fn of_a_newer_version_as_much_is_read_as_is_known() {
+fn newer_version_is_decoded_up_to_known_fields() {
     let known = encode(&subscription()).unwrap();
     let newer = [&[0, 7], &known[2..], b"and more"].concat();
     assert_eq!(decode(newer.into()), Ok(subscription()));
 }
 
 #[test]
-fn an_old_member_owns_nothing_that_it_tells() {
+fn version_0_subscription_has_no_owned_partitions() {
     let old = Bytes::from_static(&[0, 0, 0, 0, 0, 1, 0, 1, b't', 0xff, 0xff, 0xff, 0xff]);
     let read: ConsumerProtocolSubscription = decode(old).unwrap();
     assert_eq!((read.topics, read.owned_partitions, read.generation_id), (vec!["t".into()], vec![], -1));
 }
 
 #[test]
-fn what_is_cut_off_or_of_no_version_is_refused() {
+fn truncated_input_or_negative_version_is_rejected() {
     assert_eq!(decode::<ConsumerProtocolAssignment>(Bytes::new()), Err(DecodeError::Truncated));
     let unversioned = Bytes::from_static(&[0xff, 0xff, 0, 0, 0, 0]);
     assert_eq!(decode::<ConsumerProtocolAssignment>(unversioned), Err(DecodeError::UnsupportedVersion));

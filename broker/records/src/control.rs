@@ -196,7 +196,7 @@ impl ControlRecord {
             ControlRecord::SnapshotFooter(message) => message.encode(&mut writer, VERSION)?,
             ControlRecord::KRaftVersion(message) => message.encode(&mut writer, VERSION)?,
             ControlRecord::Voters(message) => message.encode(&mut writer, VERSION)?,
-            ControlRecord::Unknown(kind) => panic!("control record of unknown type {kind} written"),
+            ControlRecord::Unknown(kind) => panic!("cannot encode a control record of unknown type {kind}"),
         }
         Ok(writer.into_bytes())
     }
@@ -232,9 +232,9 @@ impl fmt::Display for ControlError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ControlError::Key => f.write_str("control record without version and type in its key"),
-            ControlError::Version(version) => write!(f, "control record of version {version}"),
+            ControlError::Version(version) => write!(f, "invalid control record version {version}"),
             ControlError::NoValue => f.write_str("control record without a value"),
-            ControlError::Value(error) => write!(f, "control record's value: {error}"),
+            ControlError::Value(error) => write!(f, "invalid control record value: {error}"),
         }
     }
 }

@@ -35,7 +35,7 @@ fn sample() -> Vec<ControlRecord> {
 }
 
 #[test]
-fn control_records_survive_a_control_batch() {
+fn control_records_round_trip_in_a_batch() {
     let batch = ControlRecord::batch(&sample(), Offset(40), LeaderEpoch(3), Timestamp(5)).unwrap();
     assert_eq!(check_crc(&batch), Ok(()));
     let header = BatchHeader::parse(&batch).unwrap();
@@ -47,7 +47,7 @@ fn control_records_survive_a_control_batch() {
 }
 
 #[test]
-fn values_are_kafkas_bytes() {
+fn values_match_kafka_bytes() {
     let [abort, _, leader, header, footer, kraft, voters] = &sample()[..] else { panic!() };
     assert_eq!(abort.key(), [0, 0, 0, 0]);
     assert_eq!(&abort.value().unwrap()[..], [0, 0, 0, 0, 0, 7]);
@@ -67,7 +67,7 @@ fn values_are_kafkas_bytes() {
 }
 
 #[test]
-fn a_type_from_the_future_is_passed_over() {
+fn unknown_type_decodes_as_unknown() {
     let mut record = decoded(&[0, 0, 0, 9], Some(b""));
     assert_eq!(ControlRecord::decode(&record), Ok(ControlRecord::Unknown(9)));
     record.key = Some(Bytes::from_static(&[0, 0, 0xff, 0xff]));
@@ -82,7 +82,7 @@ fn a_higher_version_is_read_as_the_highest_known() {
 }
 
 #[test]
-fn what_is_no_control_record_is_refused() {
+fn malformed_control_record_is_rejected() {
     let error_of = |key: &[u8], value| ControlRecord::decode(&decoded(key, value)).unwrap_err();
     assert_eq!(error_of(&[0, 0, 0], Some(b"")), ControlError::Key);
     assert_eq!(error_of(&[0xff, 0xff, 0, 1], Some(b"")), ControlError::Version(-1));

@@ -19,7 +19,7 @@ fn offset(expire_timestamp: i64) -> GroupRecord {
 }
 
 #[test]
-fn an_offset_is_its_type_and_key_and_its_version_and_value() {
+fn offset_commit_has_type_and_version_prefixes() {
     let (key, value) = offset(-1).encode().unwrap();
     assert_eq!(key, [&[0, 1, 0, 1][..], b"g", &[0, 1], b"t", &[0, 0, 0, 3]].concat());
     let fixed =
@@ -29,7 +29,7 @@ fn an_offset_is_its_type_and_key_and_its_version_and_value() {
 }
 
 #[test]
-fn an_offset_with_a_time_at_which_it_expires_is_written_in_the_only_version_that_says_so() {
+fn offset_with_expire_timestamp_is_written_at_version_1() {
     let (key, value) = offset(8).encode().unwrap();
     assert_eq!(value.as_ref().unwrap()[..2], [0, 1]);
     let GroupRecord::Offset(_, Some(value)) = GroupRecord::decode(key, value).unwrap() else { panic!() };
@@ -37,7 +37,7 @@ fn an_offset_with_a_time_at_which_it_expires_is_written_in_the_only_version_that
 }
 
 #[test]
-fn a_group_is_written_at_version_3_and_gone_without_a_value() {
+fn group_is_written_at_version_3_and_null_value_is_tombstone() {
     let key = GroupMetadataKey { group: "g".into() };
     let value = GroupMetadataValue { members: vec![MemberMetadata::default()], ..Default::default() };
     let (bytes, value) = GroupRecord::Group(key.clone(), Some(value)).encode().unwrap();
@@ -48,7 +48,7 @@ fn a_group_is_written_at_version_3_and_gone_without_a_value() {
 
 /// Type 3 is ConsumerGroupMetadata of KIP-848. Type 99 is unassigned.
 #[test]
-fn records_of_other_protocols_are_kept_as_they_are() {
+fn unknown_record_types_round_trip_as_raw_bytes() {
     for kind in [3, 99] {
         let (key, value) = (Bytes::from(vec![0, kind, 1, 2]), Some(Bytes::from_static(&[0, 0, 7])));
         let record = GroupRecord::decode(key.clone(), value.clone()).unwrap();
@@ -58,7 +58,7 @@ fn records_of_other_protocols_are_kept_as_they_are() {
 }
 
 #[test]
-fn what_is_not_one_whole_record_is_refused() {
+fn malformed_group_record_is_rejected() {
     let decode = |key: &'static [u8], value: &'static [u8]| {
         GroupRecord::decode(Bytes::from_static(key), Some(Bytes::from_static(value))).unwrap_err()
     };

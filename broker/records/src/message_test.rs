@@ -108,7 +108,7 @@ fn a_field_that_was_not_set_has_its_declared_default() {
 }
 
 #[test]
-fn every_kind_of_field_survives() {
+fn every_kind_of_field_round_trips() {
     let message = full();
     let bytes = encode(&message, 5);
     assert_eq!(decode::<Everything>(&bytes, 5), Ok(message));
@@ -126,7 +126,7 @@ fn an_absent_field_decodes_as_its_default_and_is_dropped_only_when_ignorable() {
 }
 
 #[test]
-fn null_is_written_only_where_the_version_has_it() {
+fn null_is_encoded_only_in_nullable_versions() {
     let message = Everything { parts: None, removed: Some(String::new()), ..Everything::default() };
     let result = message.encode(&mut Writer::new(), 1);
     assert_eq!(result, Err(EncodeError::UnexpectedNull { field: "parts", version: 1 }));
@@ -134,7 +134,7 @@ fn null_is_written_only_where_the_version_has_it() {
 }
 
 #[test]
-fn tagged_fields_go_out_by_ascending_tag_and_only_when_set() {
+fn tagged_fields_are_written_in_tag_order_and_only_when_set() {
     let bytes = encode(&Nothing::default(), 0);
     assert_eq!(bytes, &[0][..]);
     let mut message = Everything::default();
@@ -147,7 +147,7 @@ fn tagged_fields_go_out_by_ascending_tag_and_only_when_set() {
 }
 
 #[test]
-fn tagged_fields_that_are_unknown_repeated_or_of_wrong_size() {
+fn unknown_tags_are_skipped_and_duplicate_or_missized_tags_are_rejected() {
     let plain = encode(&Everything::default(), 4);
     let with = |tail: &[u8]| [&plain[..plain.len() - 1], tail].concat();
     assert_eq!(decode::<Everything>(&with(&[2, 0, 1, 0, 99, 2, 1, 1]), 4).unwrap().note, None);
@@ -158,7 +158,7 @@ fn tagged_fields_that_are_unknown_repeated_or_of_wrong_size() {
 }
 
 #[test]
-fn an_array_claims_no_more_than_its_bytes_can_hold() {
+fn array_count_beyond_remaining_bytes_is_rejected() {
     // number, removed (null), hint, on, then a count of parts.
     let prefix = [&[0; 4][..], &[0xff, 0xff], &[0; 8], &[1]].concat();
     let mut claims = prefix.clone();
@@ -183,14 +183,14 @@ fn a_list_is_charged_before_it_is_allocated() {
 }
 
 #[test]
-fn a_version_that_does_not_exist_is_refused_both_ways() {
+fn unsupported_version_fails_encode_and_decode() {
     assert_eq!(decode::<Everything>(&[], 0), Err(DecodeError::UnsupportedVersion));
     let result = Everything::default().encode(&mut Writer::new(), 6);
     assert_eq!(result, Err(EncodeError::UnsupportedVersion { message: "Everything", version: 6 }));
 }
 
 #[test]
-fn records_are_equal_however_they_are_cut_and_null_reads_as_none() {
+fn record_bytes_compare_by_content_and_encode_without_copy() {
     let (a, b) = (Bytes::from(vec![1; 600]), Bytes::from(vec![2; 700]));
     let cut = RecordBytes::from(vec![a.clone(), Bytes::new(), b.clone()]);
     let whole = RecordBytes::from(Bytes::from([&a[..], &b[..]].concat()));
@@ -218,7 +218,7 @@ fn debug_prints_names_and_lengths() {
 }
 
 #[test]
-fn version_ranges_read_as_the_schemas_write_them() {
+fn version_ranges_parse_and_print_in_schema_notation() {
     assert_eq!(Versions::parse("3"), Versions { min: 3, max: 3 });
     assert_eq!(Versions::parse("0-12"), Versions { min: 0, max: 12 });
     assert_eq!(Versions::parse("9+"), Versions { min: 9, max: i16::MAX });

@@ -7,7 +7,7 @@ use super::*;
 
 /// Frame version 1, type 12, version 0, `metadata.version` at level 30.
 #[test]
-fn a_record_is_its_frame_and_its_fields() {
+fn record_encodes_as_frame_followed_by_fields() {
     let record = FeatureLevelRecord { name: "metadata.version".into(), feature_level: METADATA_VERSION };
     let value = MetadataRecord::from(record.clone()).encode().unwrap();
     assert_eq!(value, [&[1, 12, 0, 17][..], b"metadata.version", &[0, 30, 0]].concat());
@@ -40,7 +40,7 @@ fn a_registration_change_is_written_at_the_lowest_version_that_carries_it() {
 }
 
 #[test]
-fn a_change_of_a_partition_says_only_what_changed() {
+fn partition_change_encodes_only_changed_fields() {
     let record = PartitionChangeRecord {
         partition_id: 1,
         topic_id: Uuid([2; 16]),
@@ -56,7 +56,7 @@ fn a_change_of_a_partition_says_only_what_changed() {
 }
 
 #[test]
-fn what_is_not_one_whole_known_record_is_refused() {
+fn malformed_or_unknown_record_is_rejected() {
     let decode = |bytes: &[u8]| MetadataRecord::decode(Bytes::copy_from_slice(bytes)).unwrap_err();
     assert_eq!(decode(&[]), RecordError::Frame(DecodeError::Truncated));
     assert_eq!(decode(&[0, 20, 0, 0]), RecordError::FrameVersion(0));
@@ -73,7 +73,7 @@ fn what_is_not_one_whole_known_record_is_refused() {
 }
 
 #[test]
-fn a_text_that_no_request_could_carry_is_refused() {
+fn oversized_string_fails_to_encode() {
     let record = ConfigRecord { value: Some("x".repeat(40_000)), ..ConfigRecord::default() };
     assert_eq!(MetadataRecord::from(record).encode(), Err(EncodeError::TooLong { field: "value" }));
 }

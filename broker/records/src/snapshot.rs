@@ -263,11 +263,11 @@ impl fmt::Display for ReadError {
             ReadError::Batch(error) => write!(f, "batch of a snapshot: {error}"),
             ReadError::TooLarge(bytes) => write!(f, "batch of {bytes} bytes in a snapshot"),
             ReadError::Offset { found, expected } => {
-                write!(f, "batch of a snapshot at offset {found} where {expected} comes next")
+                write!(f, "snapshot batch starts at offset {found}, expected {expected}")
             }
-            ReadError::Header => f.write_str("a snapshot begins with a header and has no other"),
-            ReadError::Footer => f.write_str("something follows a snapshot's footer"),
-            ReadError::NotWhole => f.write_str("a snapshot without its end"),
+            ReadError::Header => f.write_str("a snapshot must start with exactly one header"),
+            ReadError::Footer => f.write_str("a record follows the snapshot's footer"),
+            ReadError::NotWhole => f.write_str("the snapshot is incomplete: its footer is missing"),
             ReadError::Control(error) => error.fmt(f),
             ReadError::Record(offset, error) => write!(f, "record {offset} of a snapshot: {error}"),
         }

@@ -68,7 +68,7 @@ fn a_snapshot_is_a_header_records_and_a_footer() {
 }
 
 #[test]
-fn a_snapshot_of_nothing_is_one() {
+fn empty_snapshot_round_trips() {
     assert_eq!(read(&written(Vec::new())), Ok((vec![header(), footer()], Vec::new())));
 }
 
@@ -85,7 +85,7 @@ fn many_records_take_several_batches_of_bounded_size() {
 }
 
 #[test]
-fn a_text_too_long_for_a_record_is_refused_and_ends_the_snapshot() {
+fn oversized_string_fails_and_ends_the_iterator() {
     let long = ConfigRecord { name: "n".repeat(40_000), ..Default::default() };
     let records = [sample(1), vec![long.into()], sample(1)].concat();
     let mut batches = write(records, EPOCH, Timestamp(99), Timestamp(120));
@@ -95,7 +95,7 @@ fn a_text_too_long_for_a_record_is_refused_and_ends_the_snapshot() {
 }
 
 #[test]
-fn what_a_later_quorum_notes_is_read() {
+fn kraft_version_and_voters_records_are_read() {
     let version = ControlRecord::KRaftVersion(KRaftVersionRecord { version: 0, k_raft_version: 1 });
     let controls = vec![header(), version, ControlRecord::Voters(VotersRecord::default())];
     let read = read(&[control(0, &controls), data(3, 2), control(5, &[footer()])]);
@@ -103,7 +103,7 @@ fn what_a_later_quorum_notes_is_read() {
 }
 
 #[test]
-fn what_is_cut_short_or_out_of_order_is_no_snapshot() {
+fn truncated_or_misordered_snapshot_is_rejected() {
     let (begin, end) = (control(0, &[header()]), |base| control(base, &[footer()]));
     for (batches, why) in [
         (vec![], ReadError::NotWhole),
@@ -127,7 +127,7 @@ fn what_is_cut_short_or_out_of_order_is_no_snapshot() {
 }
 
 #[test]
-fn what_decompresses_to_more_than_a_batch_may_hold_is_refused() {
+fn batch_over_decompressed_size_limit_is_rejected() {
     let mut batch = BatchBuilder::new(Offset(1), EPOCH).compression(Compression::Zstd);
     batch.push(Timestamp(1), None, Some(&vec![0; BATCH_BYTES_MAX]));
     let batch = batch.build();
@@ -140,7 +140,7 @@ fn what_decompresses_to_more_than_a_batch_may_hold_is_refused() {
 
 proptest! {
     #[test]
-    fn a_flipped_bit_is_noticed_or_harmless(topics in 0usize..4, at: prop::sample::Index, bit in 0..8u8) {
+    fn flipped_bit_is_detected_unless_in_epoch(topics in 0usize..4, at: prop::sample::Index, bit in 0..8u8) {
         let batches = written(sample(topics));
         let mut bytes = batches.concat();
         // The checksum omits the offset, which is validated, and the epoch, which is unused.
@@ -158,7 +158,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_a_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), batches in 0usize..3) {
+    fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), batches in 0usize..3) {
         let whole = written(sample(2));
         let mut reader = Reader::new();
         for batch in &whole[..batches] {

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 proptest! {
     #[test]
-    fn integers_survive_their_bytes(a: u32, b: i32, c: u64, d: i64) {
+    fn integers_round_trip(a: u32, b: i32, c: u64, d: i64) {
         let mut bytes = Vec::new();
         write_u32(&mut bytes, a);
         prop_assert_eq!(bytes.len(), size_of_u64(u64::from(a)));
@@ -23,7 +23,7 @@ proptest! {
     }
 
     #[test]
-    fn a_refused_number_consumes_nothing(bytes in prop::collection::vec(any::<u8>(), 0..12)) {
+    fn failed_read_consumes_no_input(bytes in prop::collection::vec(any::<u8>(), 0..12)) {
         let mut input = &bytes[..];
         match read_i32(&mut input) {
             Ok(_) => prop_assert!(bytes.len() - input.len() <= VARINT_BYTES_MAX),
@@ -33,7 +33,7 @@ proptest! {
     }
 
     #[test]
-    fn short_and_long_numbers_are_read_alike(bytes in prop::collection::vec(any::<u8>(), 0..12), bytes_max in 2..=10usize) {
+    fn fast_path_matches_general_path(bytes in prop::collection::vec(any::<u8>(), 0..12), bytes_max in 2..=10usize) {
         let (mut short, mut long) = (&bytes[..], &bytes[..]);
         prop_assert_eq!(read(&mut short, bytes_max), read_long(&mut long, bytes_max));
         prop_assert_eq!(short, long);
@@ -52,7 +52,7 @@ fn known_encodings() {
 }
 
 #[test]
-fn a_sixth_byte_or_a_thirty_third_bit_is_refused() {
+fn overlong_varint_is_rejected() {
     assert_eq!(read_u32(&mut &[0xff, 0xff, 0xff, 0xff, 0x0f][..]), Ok(u32::MAX));
     assert_eq!(read_u32(&mut &[0xff, 0xff, 0xff, 0xff, 0x1f][..]), Err(VarintError::Overflow));
     assert_eq!(read_u32(&mut &[0x80, 0x80, 0x80, 0x80, 0x80, 0x00][..]), Err(VarintError::Overflow));

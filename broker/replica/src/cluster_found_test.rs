@@ -5,7 +5,7 @@ use super::*;
 /// The first copy of a proposal is delayed and the second is rejected. The leader commits more records before
 /// the first arrives.
 #[test]
-fn a_copy_of_what_was_refused_lets_nobody_in() {
+fn delayed_copy_of_rejected_proposal_does_not_expand_isr() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);
     let before =
         [Event::Fence(1), Event::Unfence(1), Event::Publish(0), Event::Publish(1), Event::Fetch(1, true)];
@@ -21,7 +21,7 @@ fn a_copy_of_what_was_refused_lets_nobody_in() {
 /// A follower leaves the ISR just after `min.insync.replicas` was raised, so it enters the ELR. A leader that
 /// has not seen the new config must not commit alone.
 #[test]
-fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
+fn leader_waits_for_removed_follower_until_metadata_confirms() {
     for durability in [Durability::Durable, Durability::PageCache] {
         let mut cluster = Cluster::new(durability, 1, 2);
         let lags =
@@ -38,7 +38,7 @@ fn whoever_leaves_is_waited_for_until_the_metadata_tell() {
 /// `min.insync.replicas` is raised while the ISR is below the minimum, and one follower joins. The ELR stays,
 /// so a leader that has not seen the new config must not commit with only that follower.
 #[test]
-fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
+fn elr_member_has_all_committed_records_after_isr_expands() {
     let mut cluster = Cluster::new(Durability::Durable, 2, 3);
     let alone = [Event::Fence(2), Event::Unfence(2), Event::Kill(1), Event::Publish(0), Event::Publish(2)];
     let joins =
@@ -54,7 +54,7 @@ fn whoever_is_eligible_has_what_is_committed_by_those_who_join() {
 /// A leader deletes its records at offsets where the previous leader holds uncommitted records. Consumers
 /// must never read those uncommitted records.
 #[test]
-fn nobody_leads_with_records_that_were_never_committed_where_others_are_deleted() {
+fn follower_with_divergent_records_below_log_start_does_not_join_isr() {
     let mut cluster = Cluster::new(Durability::Durable, 1, 2);
     let written_over =
         [Event::Produce(0, 2), Event::Kill(0), Event::Publish(1), Event::Produce(1, 2), Event::Sync(1)];

@@ -61,7 +61,10 @@ impl Log {
     }
 
     pub(super) fn copy(&mut self, records: &[Record]) {
-        assert!(records.first().is_none_or(|first| first.batch == self.end()), "{records:?} behind {self:?}");
+        assert!(
+            records.first().is_none_or(|first| first.batch == self.end()),
+            "{records:?} do not follow {self:?}"
+        );
         self.records.extend(records);
         self.last = self.records.last().map_or(self.last, |last| last.epoch);
     }
@@ -93,7 +96,7 @@ impl Log {
 
     /// Advances the log start offset to `to` and deletes the whole batches below it.
     pub(super) fn advance_start(&mut self, to: i64) {
-        assert!((self.start..=self.durable).contains(&to), "trimmed to {to}: {self:?}");
+        assert!((self.start..=self.durable).contains(&to), "invalid log start offset {to}: {self:?}");
         let first = self.records.get((to - self.base) as usize).map_or(self.end(), |record| record.batch);
         self.records.drain(..(first - self.base) as usize);
         (self.start, self.base) = (to, first);

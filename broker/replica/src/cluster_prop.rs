@@ -150,7 +150,10 @@ impl Cluster {
                 let now = self.now;
                 self.lead(at, |leader| {
                     let (idle, step) = (leader.is_idle(), leader.tick(now));
-                    assert!(!idle || step == Step::default(), "at rest, and yet {step:?}: {leader:?}");
+                    assert!(
+                        !idle || step == Step::default(),
+                        "idle leader's tick returned {step:?}: {leader:?}"
+                    );
                     step
                 });
             }
@@ -201,7 +204,10 @@ impl Cluster {
         if let Some(Advance { to, .. }) = step.advance {
             let log = &self.replicas[at].log;
             let both = to.0.min(self.committed.len() as i64);
-            assert!(log.contains_prefix(&self.committed[..both as usize]), "two truths are committed");
+            assert!(
+                log.contains_prefix(&self.committed[..both as usize]),
+                "conflicting records are committed"
+            );
             self.committed.extend((both..to.0).map(|offset| log.at(offset)));
         }
     }
@@ -241,7 +247,7 @@ impl Cluster {
             return;
         }
         let to = log.start() + i64::from(share) % (deletable + 1);
-        assert!(to <= self.committed.len() as i64, "what is not committed is gone");
+        assert!(to <= self.committed.len() as i64, "uncommitted records are deleted");
         log.advance_start(to);
         match role {
             Role::Leader(leader) => leader.start_moved(Offset(to)),
@@ -284,7 +290,9 @@ impl Cluster {
             let (id, now) = (fetch.follower, self.now);
             self.lead(leader, |leader| leader.follower_fetched(id, &fetched, now).unwrap_or_default());
         }
-        let Some((_, Role::Leader(leading))) = &self.replicas[leader].up else { unreachable!("it leads") };
+        let Some((_, Role::Leader(leading))) = &self.replicas[leader].up else {
+            unreachable!("the replica is the leader")
+        };
         let high_watermark = leading.high_watermark();
         Some((LeaderResponse { from: fetch.from, high_watermark, start: ends.start, found }, records))
     }
@@ -293,14 +301,14 @@ impl Cluster {
         let Some(fetch) = self.build_fetch(at) else { return };
         let Some((response, records)) = self.serve(&fetch).filter(|_| delivered) else { return };
         let Replica { log, up, .. } = &mut self.replicas[at];
-        let Some((_, Role::Follower(follower))) = up else { unreachable!("it asked") };
+        let Some((_, Role::Follower(follower))) = up else { unreachable!("the replica is a follower") };
         let action = follower.handle_response(&response);
         match action {
             FollowerAction::Nothing | FollowerAction::Append => {}
             FollowerAction::Cut(to) => {
                 log.truncate(to.0);
                 let lost = follower.truncated(log.ends());
-                assert_eq!(lost, None, "what was known to be committed is cut");
+                assert_eq!(lost, None, "committed records were truncated");
             }
             FollowerAction::StartOver(at) | FollowerAction::AppendFrom(at) => {
                 // An empty log has nothing to lose, so it may move back to the start of the batch that
@@ -308,7 +316,7 @@ impl Cluster {
                 let empty = log.start() == log.end();
                 assert!(
                     empty || follower.high_watermark() <= at.max(response.start),
-                    "what was committed is gone"
+                    "committed records were discarded"
                 );
                 log.start_over(at.0);
                 follower.started_over(log.ends());
@@ -443,7 +451,7 @@ impl Cluster {
                     controller.elr.extend(std::mem::replace(&mut controller.isr, vec![leader]));
                 }
                 let log = &replicas[leader.0 as usize].log;
-                assert!(log.contains_prefix(committed), "{leader} leads without what is committed");
+                assert!(log.contains_prefix(committed), "leader {leader} lacks committed records");
             }
             controller.partition_epoch.0 += 1;
         }
@@ -470,7 +478,7 @@ impl Cluster {
         let ends = replica.log.ends();
         let known = replica.role_epoch();
         let Some((_, role)) = &mut replica.up else { return };
-        let (mine, known) = (leader == Some(ALL[at]), known.expect("it has a role"));
+        let (mine, known) = (leader == Some(ALL[at]), known.expect("a running replica has a role"));
         let eligible = |id: BrokerId, broker_epoch: Option<BrokerEpoch>| {
             broker_epoch.is_some() && alive[id.0 as usize] == broker_epoch
         };
@@ -537,7 +545,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_committed_stays_so_and_replicas_agree_in_the_end(
+    fn committed_records_survive_and_replicas_converge(
         durability in durability(), min in 1..3usize, count in 2..4usize,
         events in prop::collection::vec(event(), 0..200),
     ) {
@@ -547,10 +555,10 @@ proptest! {
         }
         cluster.settle();
         let Cluster { replicas, committed, controller, .. } = &cluster;
-        prop_assert_eq!(controller.isr.len(), count, "everyone is in sync again: {:?}", cluster);
+        prop_assert_eq!(controller.isr.len(), count, "all replicas should be back in the ISR: {:?}", cluster);
         for Replica { log, .. } in replicas {
-            prop_assert!(log.contains_prefix(committed), "{:?} is committed, and not in {:?}", committed, log);
-            prop_assert_eq!(log.end(), committed.len() as i64, "all of it is committed");
+            prop_assert!(log.contains_prefix(committed), "committed records {:?} are missing from {:?}", committed, log);
+            prop_assert_eq!(log.end(), committed.len() as i64, "the whole log should be committed");
         }
     }
 }

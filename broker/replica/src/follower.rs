@@ -185,7 +185,12 @@ impl Follower {
     /// Records a truncation. Returns the new high watermark if it moved back, which happens only after an
     /// unclean leader election.
     pub fn truncated(&mut self, ends: Ends) -> Option<Offset> {
-        assert!(ends.log <= self.ends.log, "a log that was cut ends at {}, not {}", ends.log, self.ends.log);
+        assert!(
+            ends.log <= self.ends.log,
+            "truncation moved the log end up to {} from {}",
+            ends.log,
+            self.ends.log
+        );
         self.ends = ends;
         let lost = self.high_watermark > ends.log.0;
         self.high_watermark = self.high_watermark.clamp(ends.start, ends.log.0);
@@ -195,7 +200,7 @@ impl Follower {
 
     /// Records that the log was replaced with an empty one.
     pub fn started_over(&mut self, ends: Ends) {
-        assert_eq!(ends.start, ends.log.0, "an empty log");
+        assert_eq!(ends.start, ends.log.0, "the new log must be empty");
         self.ends = ends;
         self.high_watermark = ends.start;
         self.assert_invariants();

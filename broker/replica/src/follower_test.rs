@@ -20,7 +20,7 @@ const RECORDS: FetchOutcome = FetchOutcome::Records { first: Some(Offset(5)) };
 const NOTHING: FetchOutcome = FetchOutcome::Records { first: None };
 
 #[test]
-fn in_durable_mode_nothing_is_asked_for_before_what_came_last_is_synced() {
+fn durable_follower_does_not_fetch_until_append_is_synced() {
     let mut follower = follower(Durability::Durable, ends(0, 5, 5), 0);
     assert_eq!(follower.position(), Some(Offset(5)));
     assert_eq!(follower.handle_response(&response(5, 5, 0, RECORDS)), FollowerAction::Append);
@@ -34,13 +34,13 @@ fn in_durable_mode_nothing_is_asked_for_before_what_came_last_is_synced() {
 }
 
 #[test]
-fn without_a_leader_there_is_nobody_to_ask() {
+fn follower_without_leader_has_no_fetch_position() {
     let follower = Follower::new(LeaderEpoch(4), None, Durability::Durable, ends(0, 5, 5), Offset(9));
     assert_eq!((follower.position(), follower.high_watermark()), (None, Offset(5)));
 }
 
 #[test]
-fn what_is_committed_is_known_as_far_as_it_is_here() {
+fn high_watermark_is_capped_at_log_end_and_never_decreases() {
     let mut follower = follower(Durability::PageCache, ends(0, 5, 5), 2);
     let reply = response(5, 9, 0, NOTHING);
     assert_eq!(follower.update_offsets(&reply), (Some(Advance { from: Offset(2), to: Offset(5) }), None));
@@ -50,7 +50,7 @@ fn what_is_committed_is_known_as_far_as_it_is_here() {
 }
 
 #[test]
-fn what_the_leader_has_deleted_is_deleted_as_far_as_it_is_committed() {
+fn follower_adopts_leaders_log_start_offset() {
     let mut follower = follower(Durability::PageCache, ends(0, 5, 5), 2);
     let (_, start) = follower.update_offsets(&response(5, 4, 3, NOTHING));
     assert_eq!(start, Some(Offset(3)));
@@ -59,14 +59,14 @@ fn what_the_leader_has_deleted_is_deleted_as_far_as_it_is_committed() {
 }
 
 #[test]
-fn an_answer_to_a_fetch_from_elsewhere_is_old() {
+fn response_for_other_offset_is_ignored() {
     let follower = follower(Durability::PageCache, ends(0, 5, 5), 0);
     assert_eq!(follower.handle_response(&response(4, 9, 0, RECORDS)), FollowerAction::Nothing);
     assert_eq!(follower.handle_response(&response(5, 9, 0, NOTHING)), FollowerAction::Nothing);
 }
 
 #[test]
-fn a_log_that_parts_from_its_leaders_is_cut() {
+fn diverging_log_is_truncated() {
     let mut follower = follower(Durability::PageCache, ends(0, 9, 9), 3);
     let theirs = EpochEnd { epoch: LeaderEpoch(2), end: Offset(6) };
     let ours = Some(EpochEnd { epoch: LeaderEpoch(2), end: Offset(7) });
@@ -79,7 +79,7 @@ fn a_log_that_parts_from_its_leaders_is_cut() {
 }
 
 #[test]
-fn a_log_of_which_nothing_is_in_its_leaders_starts_over() {
+fn log_without_common_records_starts_over() {
     let mut follower = follower(Durability::PageCache, ends(3, 9, 9), 3);
     let theirs = EpochEnd { epoch: LeaderEpoch(2), end: Offset(1) };
     let found = FetchOutcome::Diverges { theirs, ours: None };
@@ -91,7 +91,7 @@ fn a_log_of_which_nothing_is_in_its_leaders_starts_over() {
 }
 
 #[test]
-fn an_empty_log_begins_where_its_leaders_does() {
+fn empty_log_starts_over_at_leaders_log_start() {
     let follower = follower(Durability::PageCache, ends(9, 9, 9), 9);
     for start in [0, 7, 50] {
         let found = response(9, 60, start, FetchOutcome::OutOfRange);
@@ -100,7 +100,7 @@ fn an_empty_log_begins_where_its_leaders_does() {
 }
 
 #[test]
-fn a_log_that_is_not_empty_is_not_begun_anew_for_what_may_be_old() {
+fn stale_out_of_range_response_does_not_reset_non_empty_log() {
     let follower = follower(Durability::PageCache, ends(3, 9, 9), 3);
     for start in [0, 3, 9] {
         assert_eq!(
@@ -111,7 +111,7 @@ fn a_log_that_is_not_empty_is_not_begun_anew_for_what_may_be_old() {
 }
 
 #[test]
-fn a_batch_that_holds_its_leaders_start_comes_whole() {
+fn batch_containing_leaders_log_start_is_appended_whole() {
     let records = FetchOutcome::Records { first: Some(Offset(5)) };
     let mut empty = follower(Durability::PageCache, ends(7, 7, 7), 7);
     let reply = response(7, 20, 7, records);
@@ -126,7 +126,7 @@ fn a_batch_that_holds_its_leaders_start_comes_whole() {
 
 /// The logs seem to agree, but the local records in the batch's range came from a different leader.
 #[test]
-fn a_log_that_ends_where_its_leader_begins_within_a_batch_is_replaced() {
+fn log_ending_at_leaders_mid_batch_start_is_replaced() {
     let full = follower(Durability::PageCache, ends(3, 7, 7), 3);
     let records = FetchOutcome::Records { first: Some(Offset(5)) };
     assert_eq!(full.handle_response(&response(7, 20, 7, records)), FollowerAction::AppendFrom(Offset(5)));

@@ -302,7 +302,12 @@ impl Leader {
         fetched: &Fetched,
         now: Instant,
     ) -> Result<Step, FollowerFetchError> {
-        assert!(fetched.from <= self.ends.log.0, "{follower} has {} of {}", fetched.from, self.ends.log);
+        assert!(
+            fetched.from <= self.ends.log.0,
+            "follower {follower} fetches from {}, beyond the log end {}",
+            fetched.from,
+            self.ends.log
+        );
         let remote = self.followers.get_mut(&follower).ok_or(FollowerFetchError::NotAReplica)?;
         if remote.is_stale_epoch(fetched.broker) {
             return Err(FollowerFetchError::Replaced);
@@ -486,7 +491,10 @@ impl Leader {
         assert!(self.ends.start <= self.high_watermark, "watermark below the log's start: {self:?}");
         assert!(self.high_watermark <= self.ends.log.0, "watermark beyond the log's end: {self:?}");
         let others = self.isr().replicas().filter(|id| *id != self.me);
-        assert!(others.eq(self.followers.keys().copied()), "an account of each follower: {self:?}");
+        assert!(
+            others.eq(self.followers.keys().copied()),
+            "follower states do not match the replicas: {self:?}"
+        );
     }
 }
 

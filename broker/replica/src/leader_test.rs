@@ -38,7 +38,7 @@ fn later(ms: u64) -> Instant {
 }
 
 #[test]
-fn a_durable_leader_commits_what_is_synced() {
+fn durable_leader_commits_synced_records() {
     let mut leader = alone(Durability::Durable, ends(0, 0, 0));
     assert_eq!(leader.local_appended(LogEnd(Offset(5)), NOW).advance, None);
     assert_eq!(leader.acknowledged_below(Acks::Leader), Offset(0));
@@ -48,14 +48,14 @@ fn a_durable_leader_commits_what_is_synced() {
 }
 
 #[test]
-fn a_page_cache_leader_commits_what_is_appended() {
+fn page_cache_leader_commits_appended_records() {
     let mut leader = alone(Durability::PageCache, ends(0, 0, 0));
     assert_eq!(leader.local_appended(LogEnd(Offset(5)), NOW).advance, moved(0, 5));
     assert_eq!(leader.local_synced(DurableEnd(Offset(5)), NOW).advance, None);
 }
 
 #[test]
-fn what_was_read_back_after_a_restart_is_not_committed_until_it_is_synced() {
+fn recovered_records_commit_only_after_fsync() {
     let mut leader = alone(Durability::Durable, ends(10, 20, 30));
     assert_eq!(leader.high_watermark(), Offset(20));
     assert_eq!(leader.local_synced(DurableEnd(Offset(30)), NOW).advance, moved(20, 30));
@@ -64,17 +64,17 @@ fn what_was_read_back_after_a_restart_is_not_committed_until_it_is_synced() {
 }
 
 #[test]
-fn a_log_whose_start_is_not_known_to_be_durable_starts_there() {
+fn high_watermark_is_at_least_log_start_offset() {
     assert_eq!(alone(Durability::Durable, ends(10, 0, 30)).high_watermark(), Offset(10));
 }
 
 #[test]
-fn followers_in_sync_that_have_what_is_asked_for_could_serve_it() {
+fn only_in_sync_followers_with_the_offset_are_read_candidates() {
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(0, 9, 9));
     let candidates =
         |leader: &Leader, from| leader.followers_with_offset(Offset(from), NOW).collect::<Vec<_>>();
-    assert_eq!(candidates(&leader, 3), [], "nobody has been heard of");
+    assert_eq!(candidates(&leader, 3), [], "no follower has fetched");
     _ = leader.follower_fetched(OTHER, &Fetched { start: Offset(2), ..at(5) }, NOW).unwrap();
     _ = leader.follower_fetched(THIRD, &at(4), NOW).unwrap();
     assert_eq!(candidates(&leader, 2), [(OTHER, Offset(5))], "the third is not in sync");
@@ -83,12 +83,12 @@ fn followers_in_sync_that_have_what_is_asked_for_could_serve_it() {
     assert_eq!(
         leader.followers_with_offset(Offset(5), later(1)).count(),
         0,
-        "nothing has been heard of it since"
+        "the follower has not fetched since then"
     );
 }
 
 #[test]
-fn what_a_follower_knew_to_be_committed_its_leadership_begins_with() {
+fn new_leader_starts_from_its_follower_high_watermark() {
     let isr = Isr::new(&[ME, OTHER], &[ME, OTHER], 1);
     let leadership = Leadership { epoch: LeaderEpoch(1), isr, partition_epoch: PartitionEpoch(5) };
     let rules = LeaderConfig { durability: Durability::Durable, lag_max: LAG_MAX };
@@ -99,14 +99,14 @@ fn what_a_follower_knew_to_be_committed_its_leadership_begins_with() {
 }
 
 #[test]
-fn more_in_sync_replicas_than_there_are_replicas_means_all_of_them() {
+fn min_isr_is_capped_at_replica_count() {
     let leader = leader(Durability::Durable, Isr::new(&[ME], &[ME], 3), ends(0, 4, 4));
     assert_eq!(leader.admit(Acks::All), Ok(()));
     assert_eq!(leader.high_watermark(), Offset(4));
 }
 
 #[test]
-fn too_few_in_sync_replicas_commit_nothing_and_take_only_acks_1() {
+fn isr_below_minimum_commits_nothing_and_admits_only_acks_1() {
     let mut leader = leader(Durability::Durable, Isr::new(&[ME, OTHER], &[ME], 2), ends(0, 4, 4));
     assert_eq!(leader.high_watermark(), Offset(0));
     assert_eq!(leader.admit(Acks::All), Err(AdmitError::NotEnoughReplicas { have: 1, need: 2 }));
@@ -118,7 +118,7 @@ fn too_few_in_sync_replicas_commit_nothing_and_take_only_acks_1() {
 }
 
 #[test]
-fn an_in_sync_follower_holds_the_watermark_until_it_has_the_records() {
+fn high_watermark_waits_for_in_sync_follower() {
     let isr = Isr::new(&[ME, OTHER], &[ME, OTHER], 1);
     let mut leader = leader(Durability::Durable, isr, ends(0, 4, 9));
     assert_eq!(leader.high_watermark(), Offset(0));
@@ -130,7 +130,7 @@ fn an_in_sync_follower_holds_the_watermark_until_it_has_the_records() {
 }
 
 #[test]
-fn another_mode_or_epoch_takes_nothing_back_that_was_committed() {
+fn mode_or_epoch_change_does_not_lower_high_watermark() {
     let mut leader = alone(Durability::PageCache, ends(0, 2, 5));
     assert_eq!(leader.durability_changed(Durability::Durable, NOW).advance, None);
     assert_eq!((leader.high_watermark(), leader.acknowledged_below(Acks::Leader)), (Offset(5), Offset(2)));
@@ -143,7 +143,7 @@ fn another_mode_or_epoch_takes_nothing_back_that_was_committed() {
 }
 
 #[test]
-fn a_later_epoch_believes_no_follower_by_what_it_said_in_the_one_before() {
+fn new_epoch_resets_follower_offsets() {
     let isr = Isr::new(&[ME, OTHER], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr.clone(), ends(0, 5, 5));
     assert_eq!(leader.follower_fetched(OTHER, &at(5), NOW).unwrap().advance, moved(0, 5));
@@ -155,7 +155,7 @@ fn a_later_epoch_believes_no_follower_by_what_it_said_in_the_one_before() {
 }
 
 #[test]
-fn a_follower_joins_when_it_has_what_is_committed_and_is_waited_for_from_then_on() {
+fn caught_up_follower_is_proposed_and_joins_maximal_isr() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(leader.high_watermark(), Offset(4));
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(3), NOW).unwrap()), None);
@@ -175,10 +175,10 @@ fn a_follower_joins_when_it_has_what_is_committed_and_is_waited_for_from_then_on
 }
 
 #[test]
-fn a_proposal_that_is_refused_is_void_and_one_of_the_past_has_no_answer() {
+fn rejected_proposal_is_dropped_and_stale_response_is_ignored() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 2), ends(0, 4, 4));
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
-    assert_eq!(leader.high_watermark(), Offset(0), "proposed is not in sync");
+    assert_eq!(leader.high_watermark(), Offset(0), "a proposed member does not count towards the minimum");
     assert_eq!(leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Refused, NOW), Step::default());
     assert_eq!((leader.isr().len(), leader.proposal()), (1, None));
     let written = ProposalResult::Written { partition_epoch: PartitionEpoch(6) };
@@ -193,7 +193,7 @@ fn a_proposal_that_is_refused_is_void_and_one_of_the_past_has_no_answer() {
 }
 
 #[test]
-fn what_the_controller_has_answered_is_later_than_what_the_metadata_tell() {
+fn stale_metadata_does_not_override_controller_response() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
     let written = ProposalResult::Written { partition_epoch: PartitionEpoch(6) };
@@ -204,7 +204,7 @@ fn what_the_controller_has_answered_is_later_than_what_the_metadata_tell() {
 }
 
 #[test]
-fn a_follower_that_lacks_what_an_earlier_leader_may_have_committed_does_not_join() {
+fn follower_below_epoch_start_does_not_join_isr() {
     // The high watermark that this leader had as a follower is stale.
     let mut leader =
         leader(Durability::PageCache, Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1), ends(0, 8, 8));
@@ -214,7 +214,7 @@ fn a_follower_that_lacks_what_an_earlier_leader_may_have_committed_does_not_join
 }
 
 #[test]
-fn a_broker_that_is_fenced_or_has_been_replaced_does_not_join() {
+fn fenced_or_replaced_broker_does_not_join_isr() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     let fenced = Fetched { eligible: false, ..at(4) };
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &fenced, NOW).unwrap()), None);
@@ -227,21 +227,21 @@ fn a_broker_that_is_fenced_or_has_been_replaced_does_not_join() {
 }
 
 #[test]
-fn a_leader_is_alone_when_all_others_in_sync_are_silent() {
+fn leader_is_isolated_when_no_in_sync_follower_fetches() {
     let after = Duration::from_secs(3);
     let mut led =
         leader(Durability::PageCache, Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER, THIRD], 1), ends(0, 4, 4));
-    assert!(!led.is_isolated(later(3000), after), "nobody has had the time");
+    assert!(!led.is_isolated(later(3000), after), "the timeout has not passed");
     assert!(led.is_isolated(later(3001), after));
     let _step = led.follower_fetched(OTHER, &at(1), later(3000)).unwrap();
-    assert!(!led.is_isolated(later(6000), after), "one is enough, however far behind");
+    assert!(!led.is_isolated(later(6000), after), "one fetching follower is enough, even if it lags");
     assert!(led.is_isolated(later(6001), after));
     let only = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
-    assert!(!only.is_isolated(later(9000), after), "it needs nobody");
+    assert!(!only.is_isolated(later(9000), after), "the ISR has no followers");
 }
 
 #[test]
-fn whoever_is_about_to_join_is_waited_for_until_it_does_not_go_on_or_is_fenced() {
+fn leader_waits_for_joining_follower_until_it_stalls_or_is_fenced() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(leader.follower_fetched(OTHER, &at(1), NOW).unwrap().advance, None);
     assert_eq!(leader.local_appended(LogEnd(Offset(6)), NOW).advance, moved(4, 6), "it is far behind");
@@ -249,18 +249,18 @@ fn whoever_is_about_to_join_is_waited_for_until_it_does_not_go_on_or_is_fenced()
     assert_eq!(
         leader.local_appended(LogEnd(Offset(9)), NOW).advance,
         None,
-        "it has what there was a fetch ago"
+        "the follower has reached the log end of its previous fetch"
     );
     assert_eq!(proposed(&leader.follower_fetched(OTHER, &at(6), later(2)).unwrap()), Some(vec![1, 2]));
     assert_eq!(leader.proposal_completed(PartitionEpoch(5), &ProposalResult::Refused, NOW).advance, None);
     assert_eq!(leader.next_deadline(), Some(later(1_002)));
     assert_eq!(leader.clone().tick(later(1_001)).advance, None);
-    assert_eq!(leader.clone().tick(later(1_002)).advance, moved(6, 9), "it has not gone on");
+    assert_eq!(leader.clone().tick(later(1_002)).advance, moved(6, 9), "the follower has stalled");
     assert_eq!(leader.brokers_changed(|_, _| false, later(3)).advance, moved(6, 9));
 }
 
 #[test]
-fn a_follower_that_is_behind_for_too_long_leaves_and_is_waited_for_until_the_metadata_tell() {
+fn lagging_follower_is_removed_but_counts_until_metadata_confirms() {
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER, THIRD], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(0, 4, 4));
     let _ = leader.follower_fetched(OTHER, &at(4), NOW).unwrap();
@@ -280,11 +280,14 @@ fn a_follower_that_is_behind_for_too_long_leaves_and_is_waited_for_until_the_met
 }
 
 #[test]
-fn a_leader_rests_while_everybody_has_everything() {
-    assert!(alone(Durability::Durable, ends(0, 0, 4)).is_idle(), "it waits for nobody but itself");
+fn leader_is_idle_while_all_followers_are_caught_up() {
+    assert!(
+        alone(Durability::Durable, ends(0, 0, 4)).is_idle(),
+        "a sole replica has no followers to wait for"
+    );
     let isr = Isr::new(&[ME, OTHER, THIRD], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(0, 4, 4));
-    assert!(!leader.is_idle(), "nobody has been heard of");
+    assert!(!leader.is_idle(), "no follower has fetched");
     let _ = leader.follower_fetched(OTHER, &at(4), NOW).unwrap();
     assert!(leader.is_idle());
     let _ = leader.local_appended(LogEnd(Offset(5)), NOW);
@@ -292,19 +295,19 @@ fn a_leader_rests_while_everybody_has_everything() {
     let _ = leader.follower_fetched(OTHER, &at(5), later(1)).unwrap();
     assert!(leader.is_idle());
     let _ = leader.follower_fetched(THIRD, &Fetched { eligible: false, ..at(5) }, later(2)).unwrap();
-    assert!(leader.is_idle(), "it may not join");
+    assert!(leader.is_idle(), "the follower is not eligible");
     let _ = leader.brokers_changed(|_, _| true, later(3));
-    assert!(!leader.is_idle(), "it is waited for, but not for ever");
+    assert!(!leader.is_idle(), "the wait for a joining follower has a deadline");
     assert_eq!(proposed(&leader.follower_fetched(THIRD, &at(5), later(4)).unwrap()), Some(vec![1, 2, 3]));
-    assert!(leader.is_idle(), "now it is for the controller to say");
+    assert!(leader.is_idle(), "the proposal is pending at the controller");
 }
 
 #[test]
-fn what_all_replicas_have_deleted_is_known() {
+fn low_watermark_is_lowest_log_start_of_live_replicas() {
     let isr = Isr::new(&[ME, OTHER], &[ME, OTHER], 1);
     let mut leader = leader(Durability::PageCache, isr, ends(3, 9, 9));
     assert_eq!(leader.low_watermark(|_| false), Some(Offset(3)));
-    assert_eq!(leader.low_watermark(|_| true), None, "one has not been heard of");
+    assert_eq!(leader.low_watermark(|_| true), None, "a follower has not fetched");
     let _ = leader.follower_fetched(OTHER, &Fetched { start: Offset(1), ..at(9) }, NOW).unwrap();
     assert_eq!(leader.low_watermark(|_| true), Some(Offset(1)));
     leader.start_moved(Offset(5));

@@ -89,8 +89,11 @@ impl Membership {
 
     /// Makes `proposal` the pending change.
     pub(crate) fn propose(&mut self, proposal: Proposal) -> Proposal {
-        assert!(self.proposal.is_none(), "two changes at once: {:?}, {proposal:?}", self.proposal);
-        assert_eq!(proposal.partition_epoch, self.partition_epoch, "a change of what is written");
+        assert!(self.proposal.is_none(), "two ISR changes are pending: {:?}, {proposal:?}", self.proposal);
+        assert_eq!(
+            proposal.partition_epoch, self.partition_epoch,
+            "a proposal must use the current partition epoch"
+        );
         self.proposal = Some(proposal.clone());
         self.proposal.clone().expect("just proposed")
     }

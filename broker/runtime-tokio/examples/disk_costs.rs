@@ -63,7 +63,7 @@ async fn sync_many(rt: TokioRuntime, dir: PathBuf) {
                 for (strategy, took) in STRATEGIES.iter().zip(&mut took) {
                     dirty(&files, round).await;
                     let start = Instant::now();
-                    rt.disk().sync_by(*strategy, files.clone()).await.expect("a round syncs");
+                    rt.disk().sync_by(*strategy, files.clone()).await.expect("the group commit succeeds");
                     took.push(start.elapsed());
                 }
             }
@@ -124,7 +124,7 @@ impl Neighbour {
 impl Drop for Neighbour {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
-        self.1.take().expect("joined once").join().expect("the neighbour ends in order");
+        self.1.take().expect("joined once").join().expect("the neighbour thread does not panic");
     }
 }
 
@@ -158,7 +158,7 @@ async fn inline_write(dir: PathBuf) {
                 }
                 (took, cpu_time() - cpu)
             });
-            let (mut took, cpu) = run.await.expect("the task ends in order");
+            let (mut took, cpu) = run.await.expect("the task does not panic");
             took.sort();
             println!(
                 "{size:>8} B {mode:<7} {:>8.1} / {:>8.1} / {:>9.1}   {:>7.1} CPU",

@@ -34,7 +34,7 @@ impl BufferPool {
     pub(crate) fn take(&self, len: usize) -> PooledBuffer {
         let mut bytes = Vec::new();
         if (POOLED_BYTES_MIN..=POOLED_BYTES_MAX).contains(&len) {
-            let mut free = self.free.lock().expect("nothing panics while holding it");
+            let mut free = self.free.lock().expect("the lock is not poisoned");
             bytes = free.pop().unwrap_or_default();
         }
         if bytes.len() < len {
@@ -71,7 +71,7 @@ impl Drop for PooledBuffer {
         if !(POOLED_BYTES_MIN..=POOLED_BYTES_MAX).contains(&self.bytes.len()) {
             return;
         }
-        let mut free = self.pool.free.lock().expect("nothing panics while holding it");
+        let mut free = self.pool.free.lock().expect("the lock is not poisoned");
         if free.len() < IDLE_MAX {
             free.push(std::mem::take(&mut self.bytes));
         }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_buffer_is_used_again_after_its_last_reader() {
+fn buffer_is_reused_after_its_last_reference_is_dropped() {
     let buffers = BufferPool::default();
     let mut pooled = buffers.take(100_000);
     pooled.as_mut().fill(7);
@@ -11,13 +11,13 @@ fn a_buffer_is_used_again_after_its_last_reader() {
     let address = first.as_ptr();
     let part = first.slice(10..20);
     drop(first);
-    assert_ne!(buffers.take(100_000).as_ref().as_ptr(), address, "lent out twice");
+    assert_ne!(buffers.take(100_000).as_ref().as_ptr(), address, "a buffer in use was handed out again");
     drop(part);
     assert!(buffers.free.lock().unwrap().iter().any(|buffer| buffer.as_ptr() == address));
 }
 
 #[test]
-fn few_are_kept_and_neither_small_nor_huge_ones() {
+fn pool_is_bounded_and_skips_small_and_huge_buffers() {
     let buffers = BufferPool::default();
     for len in [10, POOLED_BYTES_MIN - 1, POOLED_BYTES_MAX + 1] {
         assert_eq!(buffers.take(len).as_ref().len(), len);

@@ -8,7 +8,7 @@ fn observe_request(counts: &Counts, api: i16, nanos: u64) {
 }
 
 #[test]
-fn answers_are_classed_by_how_long_they_took() {
+fn latencies_fall_into_the_right_buckets() {
     let counts = Counts::default();
     assert_eq!(counts.latencies(), []);
     for nanos in [0, 100_000, 100_001, u64::MAX >> 1] {
@@ -23,7 +23,7 @@ fn answers_are_classed_by_how_long_they_took() {
 }
 
 #[test]
-fn what_is_counted_has_a_name_and_a_sentence_of_its_own() {
+fn counters_have_unique_names_and_help_sentences() {
     let counts = Counts::default();
     counts.observe(&Event::Connected);
     let exported = counts.samples();

@@ -18,24 +18,24 @@ fn on_disk<F: Future>(main: impl FnOnce(TokioRuntime, std::path::PathBuf) -> F) 
 
 #[test]
 #[should_panic(expected = "is not a path inside the data directory")]
-fn a_path_may_not_climb_out() {
+fn path_with_parent_components_panics() {
     on_disk(|rt, _| async move { drop(rt.disk().open(Path::new("a/../../b"), OpenMode::Read).await) });
 }
 
 #[test]
 #[should_panic(expected = "is not a path inside the data directory")]
-fn a_path_may_not_be_absolute() {
+fn absolute_path_panics() {
     on_disk(|rt, _| async move { drop(rt.disk().create_dir(Path::new("/elsewhere")).await) });
 }
 
 #[test]
 #[should_panic(expected = "is not a path inside the data directory")]
-fn a_rename_may_not_lead_out() {
+fn rename_out_of_the_data_directory_panics() {
     on_disk(|rt, _| async move { drop(rt.disk().rename(Path::new("a"), Path::new("../a")).await) });
 }
 
 #[test]
-fn another_opening_of_the_lock_file_is_seen() {
+fn lock_held_through_another_descriptor_is_detected() {
     on_disk(|rt, dir| async move {
         // To the kernel, a separate descriptor that holds the lock is the same as another broker.
         let file = std::fs::File::create(dir.join(".lock")).unwrap();
@@ -48,7 +48,7 @@ fn another_opening_of_the_lock_file_is_seen() {
 }
 
 #[test]
-fn a_full_disk_is_told_apart() {
+fn full_disk_reports_no_space() {
     on_disk(|rt, dir| async move {
         std::os::unix::fs::symlink("/dev/full", dir.join("full")).unwrap();
         let file = rt.disk().open(Path::new("full"), OpenMode::Write).await.unwrap();
@@ -75,7 +75,7 @@ fn a_cold_read_comes_from_the_device() {
 }
 
 #[test]
-fn what_is_at_hand_is_opened_like_anything_else() {
+fn cached_open_behaves_like_blocking_open() {
     on_disk(|rt, dir| async move {
         std::fs::write(dir.join("file"), b"abc").unwrap();
         std::fs::create_dir(dir.join("dir")).unwrap();
@@ -94,7 +94,7 @@ fn what_is_at_hand_is_opened_like_anything_else() {
 }
 
 #[test]
-fn a_tree_of_several_file_systems_is_not_synced_at_once() {
+fn tree_spanning_file_systems_is_detected() {
     let is_single = |dir: &Path| {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY;
         is_single_file_system(rustix::fs::open(dir, flags, Mode::empty()).unwrap().as_fd()).unwrap()
@@ -109,7 +109,7 @@ fn a_tree_of_several_file_systems_is_not_synced_at_once() {
 }
 
 #[test]
-fn a_link_to_nowhere_is_not_listed() {
+fn dangling_symlink_is_not_listed() {
     on_disk(|rt, dir| async move {
         std::os::unix::fs::symlink("nowhere", dir.join("link")).unwrap();
         std::fs::write(dir.join("file"), b"abc").unwrap();
@@ -119,7 +119,7 @@ fn a_link_to_nowhere_is_not_listed() {
 }
 
 #[test]
-fn looking_for_a_parent_comes_to_an_end() {
+fn parent_chain_ends_at_the_current_directory() {
     let parent = |dir: &str| super::parent(Path::new(dir)).map(|parent| parent.display().to_string());
     assert_eq!(parent("a/b").as_deref(), Some("a"));
     assert_eq!(parent("a").as_deref(), Some("."));

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn no_space_for_a_sync_is_a_failure_of_the_disk() {
+fn no_space_during_sync_is_an_io_error() {
     let path = Path::new("t-0/00000000000000000000.log");
     for errno in [Errno::NOSPC, Errno::DQUOT] {
         assert_eq!(disk_error("write", path, errno).kind, DiskErrorKind::NoSpace);
@@ -14,7 +14,7 @@ fn no_space_for_a_sync_is_a_failure_of_the_disk() {
 }
 
 #[test]
-fn what_a_device_does_not_give_back_is_told_from_its_other_failures() {
+fn device_error_during_read_is_unreadable() {
     let path = Path::new("t-0/00000000000000000000.log");
     for errno in [Errno::IO, Errno::BADMSG] {
         assert_eq!(read_error(path, errno).kind, DiskErrorKind::Unreadable);

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn kernels_are_told_apart_by_their_names() {
+fn kernel_version_is_parsed_from_the_release() {
     for (release, expected) in [
         ("5.4.0-169-generic", Some((5, 4))),
         ("5.10.205", Some((5, 10))),
@@ -17,7 +17,7 @@ fn kernels_are_told_apart_by_their_names() {
 }
 
 #[test]
-fn a_journal_has_a_task_that_writes_it() {
+fn numeric_journal_task_means_a_journal() {
     assert!(is_journal_task("28736\n") && is_journal_task("0\n"));
     assert!(!is_journal_task("<none>\n") && !is_journal_task(""));
 }

@@ -21,7 +21,8 @@
 
 #[cfg(not(target_os = "linux"))]
 compile_error!(
-    "runtime-tokio speaks Linux: preadv2, fdatasync, syncfs and flock semantics are measured there"
+    "runtime-tokio supports only Linux: it relies on Linux's preadv2, fdatasync, syncfs and flock \
+     semantics"
 );
 
 mod buffers;
@@ -230,7 +231,7 @@ impl RandomBuffer {
             match rustix::rand::getrandom(&mut self.block[filled..], rustix::rand::GetRandomFlags::empty()) {
                 Ok(got) => filled += got,
                 Err(rustix::io::Errno::INTR) => {}
-                Err(errno) => panic!("the kernel gives no random bytes: {errno}"),
+                Err(errno) => panic!("getrandom failed: {errno}"),
             }
         }
         self.used = 0;

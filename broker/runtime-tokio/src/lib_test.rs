@@ -8,11 +8,11 @@ use tempfile::TempDir;
 /// memory, where an fsync tests nothing.
 pub(crate) fn directory() -> TempDir {
     let test = current_exe().unwrap();
-    tempfile::tempdir_in(test.parent().expect("cargo's folder of tests")).unwrap()
+    tempfile::tempdir_in(test.parent().expect("the test binary is in a directory")).unwrap()
 }
 
 #[test]
-fn it_conforms() {
+fn tokio_runtime_passes_the_conformance_suite() {
     let dir = directory();
     Threads::default().run(dir.path(), |rt| async move { runtime::conformance::all(&rt).await }).unwrap();
 }

@@ -9,14 +9,14 @@ use runtime::{Disk, DiskErrorKind, File, OpenMode, Runtime};
 use std::path::Path;
 
 #[test]
-fn small_rounds_do_not_ask_what_is_dirty() {
+fn small_group_commit_does_not_check_dirty_bytes() {
     let never = || panic!("asked");
     assert_eq!(Strategy::for_round(1, never), Strategy::InTurn);
     assert_eq!(Strategy::for_round(127, never), Strategy::AtOnce(16));
 }
 
 #[test]
-fn large_rounds_avoid_syncfs_in_bad_company() {
+fn large_group_commit_avoids_syncfs_when_much_is_dirty() {
     assert_eq!(Strategy::for_round(1000, || 16_000 << 10), Strategy::FileSystem);
     assert_eq!(Strategy::for_round(1000, || (16_000 << 10) + 1), Strategy::AtOnce(64));
     assert_eq!(Strategy::for_round(128, || u64::MAX), Strategy::AtOnce(64));
@@ -26,8 +26,8 @@ fn large_rounds_avoid_syncfs_in_bad_company() {
 fn dirty_bytes_are_read_from_meminfo() {
     let text = "MemTotal:       24576000 kB\nDirty:              1200 kB\nWriteback:            34 kB\n";
     assert_eq!(parse_dirty_bytes(text), 1234 * 1024);
-    assert_eq!(parse_dirty_bytes("MemTotal: 1 kB\n"), u64::MAX, "what is not known is not little");
-    assert!(dirty_bytes() < u64::MAX, "this kernel tells");
+    assert_eq!(parse_dirty_bytes("MemTotal: 1 kB\n"), u64::MAX, "an unknown amount counts as the maximum");
+    assert!(dirty_bytes() < u64::MAX, "this kernel reports dirty bytes");
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn every_strategy_completes_without_an_error() {
 }
 
 #[test]
-fn one_failed_file_fails_the_round() {
+fn one_failed_file_fails_the_group_commit() {
     let dir = directory();
     Threads::default()
         .run(dir.path(), |rt| async move {

@@ -7,7 +7,7 @@ use runtime::{Disk, File, OpenMode, Runtime};
 use std::path::PathBuf;
 
 #[test]
-fn tasks_that_still_write_do_not_disturb_the_end() {
+fn shutdown_succeeds_while_tasks_are_writing() {
     let dir = directory();
     for round in 0..20 {
         let ran = Threads { workers: 2, blocking_max: 2 }.run(dir.path(), |rt| async move {

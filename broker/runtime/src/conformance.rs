@@ -157,7 +157,7 @@ impl CheckDir {
     /// Creates the directory. Panics if it exists, because the suite needs an empty data directory.
     async fn new<R: Runtime>(rt: &R, name: &str) -> CheckDir {
         let made = rt.disk().create_dir(Path::new(name)).await;
-        made.unwrap_or_else(|error| panic!("the suite wants an empty data directory: {error}"));
+        made.unwrap_or_else(|error| panic!("the suite needs an empty data directory: {error}"));
         CheckDir(PathBuf::from(name))
     }
 

@@ -170,12 +170,7 @@ impl<R: Runtime> Broker<R> {
         let connections_max = descriptors.connections_max.min(Semaphore::MAX_PERMITS as u32);
         let mut broker = Broker {
             rt,
-            addr: clients
-                .iter()
-                .chain(&controllers)
-                .next()
-                .expect("a node has a role, and a role a listener")
-                .1,
+            addr: clients.iter().chain(&controllers).next().expect("every node has at least one listener").1,
             epoch: Arc::new(Snapshot::new(BrokerEpoch(-1))),
             leaving: None,
             context,
@@ -251,7 +246,7 @@ impl<R: Runtime> Broker<R> {
         tokio::select! { biased;
             why = self.dir_failure.wait() => {
                 self.wait_marked_unclean().await;
-                return Err(StartError::Metadata(format!("the data directory is fenced: {why:?}")));
+                return Err(StartError::Metadata(format!("the data directory has failed: {why:?}")));
             }
             joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
         }
@@ -321,7 +316,7 @@ impl<R: Runtime> Broker<R> {
         tokio::select! { biased;
             () = drained => {}
             () = self.rt.sleep_until(self.rt.now() + DRAIN_TIMEOUT) => {
-                warn!("connections cut off");
+                warn!("closing the remaining connections: they did not drain in time");
                 let _ = self.force_close.set(());
                 // Each connection ends at its next poll. After that no requests can arrive.
                 for acceptor in acceptors {
@@ -362,7 +357,7 @@ impl<R: Runtime> Broker<R> {
         tokio::select! { biased;
             _ = left => {}
             () = self.rt.sleep_until(self.rt.now() + CONTROLLED_SHUTDOWN_TIMEOUT) => {
-                warn!("the controller has not let this broker go: it stops all the same");
+                warn!("controlled shutdown timed out; stopping anyway");
             }
         }
     }
@@ -404,7 +399,7 @@ impl<L: Listener> Listeners<L> {
 }
 
 async fn bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<(R::Listener, SocketAddr), StartError> {
-    let mut failed = StartError::Settings(format!("listeners: {endpoint} stands for no address"));
+    let mut failed = StartError::Settings(format!("listeners: {endpoint} resolves to no address"));
     for addr in listeners::to_bind(rt, endpoint).await.map_err(StartError::Settings)? {
         let listening = async {
             let listener = rt.listen(addr).await?;

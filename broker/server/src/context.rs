@@ -285,7 +285,7 @@ impl Default for ColdReads {
 impl ColdReads {
     /// Waits for a permit to open one more segment.
     pub async fn acquire(&self) -> SemaphorePermit<'_> {
-        self.0.acquire().await.expect("nobody closes this semaphore")
+        self.0.acquire().await.expect("the semaphore is never closed")
     }
 }
 

@@ -56,7 +56,7 @@ pub fn invalid_settings(settings: &BrokerSettings) -> Vec<String> {
         (settings.shards == 0, "tidemark.shards must be at least 1"),
         (
             voters.is_empty() && !roles.controller,
-            "controller.quorum.voters must name the controllers of a node that is none itself",
+            "controller.quorum.voters must list the controllers when this node is not a controller",
         ),
         (
             roles.controller
@@ -66,11 +66,13 @@ pub fn invalid_settings(settings: &BrokerSettings) -> Vec<String> {
         ),
         (
             unnamed_voters,
-            "controller.quorum.bootstrap.servers names several controllers: controller.quorum.voters has to say which node each of them is",
+            "controller.quorum.bootstrap.servers lists several controllers: set \
+             controller.quorum.voters to give their node IDs",
         ),
         (
             !unnamed_voters && !settings.quorum_bootstrap_servers.iter().all(known),
-            "controller.quorum.bootstrap.servers must be among controller.quorum.voters: the voters are configured",
+            "controller.quorum.bootstrap.servers must be among controller.quorum.voters: only static \
+             quorums are supported",
         ),
     ];
     let mut errors: Vec<String> =

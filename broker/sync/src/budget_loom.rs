@@ -27,13 +27,13 @@ fn two_charges_never_exceed_the_limit_together() {
             })
             .collect();
         let done: Vec<bool> = tasks.into_iter().map(|task| task.join().unwrap()).collect();
-        assert!(done.contains(&true), "a charge that fits alone was refused to both");
+        assert!(done.contains(&true), "both charges were rejected although each fits alone");
         assert_eq!(budget.used(), 0);
     });
 }
 
 #[test]
-fn what_is_released_can_be_charged_again() {
+fn released_amount_can_be_charged_again() {
     loom::model(|| {
         let budget = Arc::new(Budget::new(1));
         assert!(budget.try_charge(1));

@@ -4,7 +4,7 @@ use super::Budget;
 use proptest::prelude::*;
 
 #[test]
-fn a_charge_that_does_not_fit_is_refused_whole() {
+fn charge_that_does_not_fit_is_rejected_in_full() {
     let budget = Budget::new(10);
     assert!(budget.try_charge(7));
     assert!(!budget.try_charge(4));
@@ -16,7 +16,7 @@ fn a_charge_that_does_not_fit_is_refused_whole() {
 }
 
 #[test]
-fn an_absurd_charge_does_not_wrap() {
+fn huge_charge_does_not_overflow() {
     let budget = Budget::new(u64::MAX - 1);
     assert!(budget.try_charge(5));
     assert!(!budget.try_charge(u64::MAX));
@@ -25,7 +25,7 @@ fn an_absurd_charge_does_not_wrap() {
 
 #[test]
 #[should_panic(expected = "released 2 of a budget with 1 charged")]
-fn giving_back_more_than_was_taken_is_a_bug() {
+fn releasing_more_than_charged_panics() {
     let budget = Budget::new(10);
     assert!(budget.try_charge(1));
     budget.release(2);
@@ -33,7 +33,7 @@ fn giving_back_more_than_was_taken_is_a_bug() {
 
 proptest! {
     #[test]
-    fn it_agrees_with_a_list_of_charges(limit in 0u64..100, amounts in prop::collection::vec((any::<bool>(), 0u64..60), 0..60)) {
+    fn budget_matches_a_list_of_charges(limit in 0u64..100, amounts in prop::collection::vec((any::<bool>(), 0u64..60), 0..60)) {
         let budget = Budget::new(limit);
         let mut held: Vec<u64> = Vec::new();
         for (charge, amount) in amounts {

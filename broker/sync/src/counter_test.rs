@@ -3,7 +3,7 @@
 use super::Counter;
 
 #[test]
-fn it_sums() {
+fn counter_sums_additions() {
     let counter = Counter::default();
     counter.add(3);
     counter.add(4);

@@ -17,7 +17,7 @@ pub struct Spares<T> {
 impl<T> Spares<T> {
     /// Creates an empty cache for at most `kept_max` objects, which must not be 0.
     pub fn new(kept_max: usize) -> Spares<T> {
-        assert!(kept_max > 0, "spares that are never kept");
+        assert!(kept_max > 0, "kept_max must not be 0");
         Spares { kept: Mutex::new(Vec::with_capacity(kept_max)), kept_max }
     }
 

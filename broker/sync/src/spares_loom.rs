@@ -5,7 +5,7 @@ use loom::sync::Arc;
 use loom::thread;
 
 #[test]
-fn nobody_takes_what_another_one_has() {
+fn object_is_taken_by_only_one_thread() {
     loom::model(|| {
         let spares = Arc::new(Spares::new(1));
         spares.leave(7);
@@ -16,13 +16,17 @@ fn nobody_takes_what_another_one_has() {
             })
             .collect();
         let taken: Vec<bool> = tasks.into_iter().map(|task| task.join().unwrap()).collect();
-        assert_eq!(taken.iter().filter(|taken| **taken).count(), 1, "one thing for two tasks");
+        assert_eq!(
+            taken.iter().filter(|taken| **taken).count(),
+            1,
+            "exactly one thread should get the object"
+        );
         assert_eq!(spares.take(|_| true), None);
     });
 }
 
 #[test]
-fn no_more_than_the_bound_is_kept_whoever_leaves_at_the_same_time() {
+fn concurrent_additions_respect_the_bound() {
     loom::model(|| {
         let spares = Arc::new(Spares::new(1));
         let other = {

@@ -3,7 +3,7 @@
 use super::Spares;
 
 #[test]
-fn the_latest_that_suits_is_taken_once() {
+fn newest_matching_object_is_taken_once() {
     let spares = Spares::new(3);
     [1, 20, 21].into_iter().for_each(|object| spares.leave(object));
     let large = || spares.take(|object| *object >= 20);
@@ -12,7 +12,7 @@ fn the_latest_that_suits_is_taken_once() {
 }
 
 #[test]
-fn what_was_left_first_goes_when_there_are_enough() {
+fn oldest_object_is_dropped_when_full() {
     let spares = Spares::new(2);
     (1..=3).for_each(|object| spares.leave(object));
     let any = || spares.take(|_| true);

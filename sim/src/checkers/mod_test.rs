@@ -4,7 +4,7 @@ use super::*;
 use std::path::Path;
 
 #[test]
-fn nobody_misses_an_event() {
+fn checkers_that_match_events_receive_them() {
     let budget = Usage { memory_bytes: 1, descriptors: 1, tasks: 1, disk_bytes: 1 };
     let all = Checkers::of_simulation(&Expected { budget, voters: 3, calm: true, sound: true });
     for RegisteredChecker { checker, wants_events: heeds_events } in all.checkers {

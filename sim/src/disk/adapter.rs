@@ -49,7 +49,7 @@ impl Disk for SimDisk {
             DiskResponse::File(file) => {
                 Ok(SimFile { process: self.process.clone(), file, writable: mode != OpenMode::Read })
             }
-            _ => unreachable!("an open gives a file"),
+            _ => unreachable!("open returns a file"),
         }
     }
 
@@ -58,7 +58,7 @@ impl Disk for SimDisk {
             DiskResponse::Lock { inode, number } => {
                 Ok(SimLock { process: self.process.clone(), inode, number })
             }
-            _ => unreachable!("a lock gives a lock"),
+            _ => unreachable!("lock returns a lock"),
         }
     }
 
@@ -69,7 +69,7 @@ impl Disk for SimDisk {
     async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
         match DiskCall::new(&self.process, DiskRequest::List { path: path.to_owned() }).await? {
             DiskResponse::Entries(entries) => Ok(entries),
-            _ => unreachable!("a list gives entries"),
+            _ => unreachable!("list returns entries"),
         }
     }
 
@@ -102,7 +102,7 @@ impl Disk for SimDisk {
     async fn free(&self) -> Result<u64, DiskError> {
         match DiskCall::new(&self.process, DiskRequest::Free).await? {
             DiskResponse::Free(bytes) => Ok(bytes),
-            _ => unreachable!("free space is told in bytes"),
+            _ => unreachable!("free returns a byte count"),
         }
     }
 }
@@ -132,21 +132,21 @@ impl File for SimFile {
         match DiskCall::new(&self.process, DiskRequest::Read { file: self.file.clone(), offset, len }).await?
         {
             DiskResponse::Data(data) => Ok(data),
-            _ => unreachable!("a read gives data"),
+            _ => unreachable!("read returns data"),
         }
     }
 
     async fn len(&self) -> Result<u64, DiskError> {
         match DiskCall::new(&self.process, DiskRequest::Len { file: self.file.clone() }).await? {
             DiskResponse::Len(len) => Ok(len),
-            _ => unreachable!("a length is asked for"),
+            _ => unreachable!("len returns a length"),
         }
     }
 
     async fn modified(&self) -> Result<i64, DiskError> {
         match DiskCall::new(&self.process, DiskRequest::Modified { file: self.file.clone() }).await? {
             DiskResponse::Modified(at_ms) => Ok(at_ms),
-            _ => unreachable!("a time is asked for"),
+            _ => unreachable!("modified returns a time"),
         }
     }
 

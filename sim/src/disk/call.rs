@@ -69,6 +69,6 @@ impl Drop for DiskCall {
 
 impl DiskResponse {
     pub(super) fn nothing(self) {
-        assert!(matches!(self, DiskResponse::Nothing), "an operation without a result");
+        assert!(matches!(self, DiskResponse::Nothing), "the operation should return no value");
     }
 }

@@ -105,7 +105,7 @@ impl DiskControl {
     pub fn load(&self, snapshot: &Snapshot) {
         let mut state = self.world.shared.lock();
         let machine = state.machine_mut(self.node);
-        assert!(!machine.alive, "{} runs", machine.name);
+        assert!(!machine.alive, "cannot replace the disk while {} is running", machine.name);
         let mut tree = Tree::new();
         for dir in snapshot.dirs.iter().filter(|dir| !dir.as_os_str().is_empty()) {
             tree.load_dir(dir);
@@ -183,6 +183,6 @@ impl fmt::Debug for Snapshot {
 
 impl fmt::Display for Rot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "bit {} of byte {} of {} rotted", self.bit, self.offset, self.path.display())
+        write!(f, "flipped bit {} of byte {} of {}", self.bit, self.offset, self.path.display())
     }
 }

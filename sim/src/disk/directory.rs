@@ -93,7 +93,7 @@ pub(super) fn apply(names: &mut Names, change: &NameChange) {
         }
         NameChange::Unlink { name, inode } => {
             let removed = names.remove(name);
-            assert_eq!(removed, Some(*inode), "changes of one name keep their order");
+            assert_eq!(removed, Some(*inode), "changes to one name are applied in order");
         }
         NameChange::Rename { from, to, inode } => {
             names.remove(from);

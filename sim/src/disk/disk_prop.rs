@@ -99,24 +99,31 @@ impl Model {
         for (name, content) in found {
             let id = u64::from_le_bytes(content[..8].try_into().unwrap());
             assert!(seen.insert(id), "{id} has two names");
-            assert!(self.names.iter().any(|names| names.get(name) == Some(&id)), "{name} was never {id}");
+            assert!(
+                self.names.iter().any(|names| names.get(name) == Some(&id)),
+                "{name} never referred to file {id}"
+            );
             self.check_content(id, content);
         }
         // A name that existed in every version must exist, and a file that always had a name must have one.
         for name in self.names[0].keys() {
             let always = self.names.iter().all(|names| names.contains_key(name));
-            assert!(!always || found.contains_key(name), "{name} is gone");
+            assert!(!always || found.contains_key(name), "name {name} was lost");
         }
         for id in self.names[0].values() {
             let always = self.names.iter().all(|names| names.values().any(|other| other == id));
-            assert!(!always || seen.contains(id), "{id} is gone");
+            assert!(!always || seen.contains(id), "file {id} was lost");
         }
     }
 
     fn check_content(&self, id: u64, content: &[u8]) {
         let versions = &self.files[&id];
         let lens: Vec<usize> = versions.iter().map(Vec::len).collect();
-        assert!(lens.contains(&content.len()), "{id} has {} bytes, never {lens:?}", content.len());
+        assert!(
+            lens.contains(&content.len()),
+            "file {id} has {} bytes; allowed lengths are {lens:?}",
+            content.len()
+        );
         for (at, byte) in content.iter().enumerate() {
             let allowed = versions.iter().map(|version| version.get(at).copied().unwrap_or(0));
             assert!(allowed.clone().any(|one| one == *byte), "byte {at} of {id} was never {byte}");
@@ -224,7 +231,11 @@ impl Fixture {
             Step::PowerLoss => {
                 self.node.power_loss();
                 let found = self.contents(&self.node.disk().durable());
-                assert_eq!(found, self.contents(&self.node.disk().live()), "it is all on the device now");
+                assert_eq!(
+                    found,
+                    self.contents(&self.node.disk().live()),
+                    "all data is durable after a power loss"
+                );
                 self.model.check(&found);
                 self.model.restart(&found);
                 self.rt = boot(&self.node);
@@ -272,7 +283,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_crash_leaves_what_the_contract_allows(seed in any::<u64>(), steps in steps()) {
+    fn crash_leaves_only_states_allowed_by_contract(seed in any::<u64>(), steps in steps()) {
         let mut params = WorldParams::default();
         // Small enough that the kernel sometimes writes back on its own.
         params.disk.dirty_bytes = 5000;

@@ -88,7 +88,7 @@ fn unsynced_sectors_are_kept_dropped_and_torn_in_every_way() {
 }
 
 #[test]
-fn versions_of_a_sector_are_old_middle_or_new() {
+fn sector_may_survive_at_any_version() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", &[b'a'; 512]).await;
         write(&file, 0, &[b'b'; 512]).await;
@@ -99,7 +99,7 @@ fn versions_of_a_sector_are_old_middle_or_new() {
 }
 
 #[test]
-fn a_length_may_be_kept_without_its_data_and_truncated_data_may_come_back() {
+fn length_and_data_survive_independently() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", &[b'a'; 512]).await;
         write(&file, 512, &[b'b'; 512]).await;
@@ -123,13 +123,13 @@ fn a_length_may_be_kept_without_its_data_and_truncated_data_may_come_back() {
 }
 
 #[test]
-fn names_come_undone_in_every_way() {
+fn unsynced_name_changes_may_be_undone() {
     let seen = outcomes(|node, rt| async move {
         let file = create(&rt, "f", b"a").await;
         file.sync().await.unwrap();
         sectors(&node, "f")
     });
-    assert_eq!(seen, set(&["-", "a"]), "a synced file's name is another matter");
+    assert_eq!(seen, set(&["-", "a"]), "an fsync of a file does not make its name durable");
     let seen = outcomes(|node, rt| async move {
         durable(&rt, "old", b"a").await;
         durable(&rt, "new", b"b").await;
@@ -150,17 +150,17 @@ fn names_come_undone_in_every_way() {
         rt.disk().sync_dir(path("d")).await.unwrap();
         sectors(&node, "d/f")
     });
-    assert_eq!(seen, set(&["-", "a"]), "a directory without a name takes its files along");
+    assert_eq!(seen, set(&["-", "a"]), "files are lost with their directory's name");
 }
 
 #[test]
-fn nothing_of_a_failed_sync_is_trusted_even_after_one_that_succeeds() {
+fn data_of_failed_fsync_may_be_lost_after_later_successful_fsync() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", &[b'a'; 512]).await;
         write(&file, 0, &[b'b'; 512]).await;
         node.disk().fail_next(NextFailure { op: DiskOp::Sync, path_contains: String::new() });
         file.sync().await.unwrap_err();
-        assert_eq!(file.read_at(0, 1).await.unwrap(), "b", "it reads back fine");
+        assert_eq!(file.read_at(0, 1).await.unwrap(), "b", "the data is still readable from the page cache");
         write(&file, 512, &[b'c'; 512]).await;
         file.sync().await.unwrap();
         sectors(&node, "f")
@@ -169,7 +169,7 @@ fn nothing_of_a_failed_sync_is_trusted_even_after_one_that_succeeds() {
 }
 
 #[test]
-fn a_failed_sync_may_say_that_the_disk_is_full_and_loses_no_less() {
+fn fsync_failing_with_no_space_may_also_lose_data() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         write(&file, 0, b"b").await;
@@ -182,7 +182,7 @@ fn a_failed_sync_may_say_that_the_disk_is_full_and_loses_no_less() {
 }
 
 #[test]
-fn a_failed_round_fails_for_every_file() {
+fn failed_sync_many_affects_every_file() {
     let seen = outcomes(|node, rt| async move {
         let (f, g) = (durable(&rt, "f", b"a").await, durable(&rt, "g", b"a").await);
         write(&f, 0, b"b").await;
@@ -196,7 +196,7 @@ fn a_failed_round_fails_for_every_file() {
 }
 
 #[test]
-fn a_failure_that_is_taken_back_does_not_come() {
+fn cancelled_failure_is_not_injected() {
     run(1, |_, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         let next = |path: &str| NextFailure { op: DiskOp::Sync, path_contains: path.to_owned() };
@@ -211,7 +211,7 @@ fn a_failure_that_is_taken_back_does_not_come() {
 }
 
 #[test]
-fn a_write_that_a_sync_did_not_cover_is_not_durable() {
+fn write_after_fsync_started_is_not_durable() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", &[b'a'; 512]).await;
         let syncing = {
@@ -227,7 +227,7 @@ fn a_write_that_a_sync_did_not_cover_is_not_durable() {
 }
 
 #[test]
-fn what_a_dying_process_asked_for_is_done_wholly_partly_or_not() {
+fn write_of_killed_process_is_complete_partial_or_absent() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", b"").await;
         node.disk().adjust(|params| {
@@ -249,7 +249,7 @@ fn what_a_dying_process_asked_for_is_done_wholly_partly_or_not() {
 }
 
 #[test]
-fn a_call_that_nobody_awaits_goes_on() {
+fn dropped_operation_still_completes() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         node.disk().adjust(|params| params.instant_ppm = 0);
@@ -263,9 +263,9 @@ fn a_call_that_nobody_awaits_goes_on() {
 }
 
 #[test]
-fn a_full_disk_takes_a_part_and_gives_it_back_when_files_go() {
+fn full_disk_writes_partially_and_frees_space_on_delete() {
     run(1, |_, node, rt| async move {
-        assert_eq!(rt.disk().free().await, Ok(u64::MAX), "no bound");
+        assert_eq!(rt.disk().free().await, Ok(u64::MAX), "the capacity is unlimited");
         node.disk().adjust(|params| params.capacity_bytes = 1000);
         let file = create(&rt, "f", &[1; 600]).await;
         assert_eq!(rt.disk().free().await, Ok(400));
@@ -275,7 +275,7 @@ fn a_full_disk_takes_a_part_and_gives_it_back_when_files_go() {
         write(&file, 0, &[3; 600]).await;
         rt.disk().remove_file(path("f")).await.unwrap();
         rt.disk().sync_dir(path("")).await.unwrap();
-        assert!(node.disk().used_bytes() > 0, "it is still open");
+        assert!(node.disk().used_bytes() > 0, "the file is still open");
         drop(file);
         create(&rt, "g", b"").await;
         rt.disk().sync_dir(path("")).await.unwrap();
@@ -284,7 +284,7 @@ fn a_full_disk_takes_a_part_and_gives_it_back_when_files_go() {
 }
 
 #[test]
-fn a_full_disk_refuses_new_names_too_now_and_then() {
+fn full_disk_sometimes_rejects_new_names() {
     run(1, |_, node, rt| async move {
         let file = create(&rt, "f", &[1; 600]).await;
         node.disk().adjust(|params| params.capacity_bytes = 1000);
@@ -299,7 +299,7 @@ fn a_full_disk_refuses_new_names_too_now_and_then() {
                 assert_eq!(error.kind, DiskErrorKind::NoSpace);
                 rejected[n % 2] += 1;
             }
-            rt.disk().open(path("f"), OpenMode::Write).await.expect("what is there can be opened");
+            rt.disk().open(path("f"), OpenMode::Write).await.expect("an existing file can be opened");
         }
         assert!(rejected.iter().all(|times| (1..20).contains(times)), "{rejected:?}");
         file.set_len(100).await.unwrap();
@@ -308,7 +308,7 @@ fn a_full_disk_refuses_new_names_too_now_and_then() {
 }
 
 #[test]
-fn a_hung_sync_comes_back_when_the_disk_does() {
+fn hung_fsync_completes_when_fault_clears() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         node.disk().adjust(|params| params.hung_sync = true);
@@ -331,7 +331,7 @@ fn a_hung_sync_comes_back_when_the_disk_does() {
 }
 
 #[test]
-fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_time() {
+fn lying_disk_persists_data_only_when_fault_clears() {
     run(1, |_, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         node.disk().adjust(|params| params.lies = true);
@@ -350,7 +350,7 @@ fn a_disk_that_lies_confirms_what_a_power_loss_takes_and_stores_it_in_its_own_ti
 }
 
 #[test]
-fn a_hung_write_comes_back_when_the_disk_does_and_holds_no_sync_up() {
+fn hung_write_completes_when_fault_clears_and_does_not_block_fsync() {
     run(1, |world, node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         node.disk().adjust(|params| params.hung_write = true);
@@ -371,7 +371,7 @@ fn a_hung_write_comes_back_when_the_disk_does_and_holds_no_sync_up() {
 }
 
 #[test]
-fn a_slow_disk_is_slow() {
+fn slow_disk_multiplies_latency() {
     run(1, |world, node, rt| async move {
         let file = create(&rt, "f", b"a").await;
         node.disk().adjust(|params| {
@@ -385,7 +385,7 @@ fn a_slow_disk_is_slow() {
 }
 
 #[test]
-fn operations_fail_as_often_as_they_are_told_to() {
+fn operations_fail_at_configured_rate() {
     run(1, |_, node, rt| async move {
         let file = create(&rt, "f", &[1; 1000]).await;
         node.disk().adjust(|params| {
@@ -420,7 +420,7 @@ fn rot_inverts_one_bit() {
 }
 
 #[test]
-fn a_misdirected_write_is_missing_here_and_too_much_there() {
+fn misdirected_write_is_lost_and_overwrites_another_sector() {
     let seen = outcomes(|node, rt| async move {
         durable(&rt, "victim", &[b'v'; 1024]).await;
         let file = durable(&rt, "f", &[b'a'; 512]).await;
@@ -434,7 +434,7 @@ fn a_misdirected_write_is_missing_here_and_too_much_there() {
 }
 
 #[test]
-fn a_lock_dies_with_its_process() {
+fn lock_is_released_when_process_dies() {
     run(1, |_, node, rt| async move {
         let _lock = rt.disk().lock(path(".lock")).await.unwrap();
         let again = rt.disk().lock(path(".lock")).await.err().unwrap();
@@ -446,7 +446,7 @@ fn a_lock_dies_with_its_process() {
 }
 
 #[test]
-fn a_disk_can_be_wiped_and_put_elsewhere() {
+fn disk_can_be_wiped_and_copied_to_another_node() {
     run(1, |world, node, rt| async move {
         rt.disk().create_dir(path("d")).await.unwrap();
         rt.disk().sync_dir(path("")).await.unwrap();
@@ -468,7 +468,7 @@ fn a_disk_can_be_wiped_and_put_elsewhere() {
 }
 
 #[test]
-fn a_power_loss_after_a_kill_takes_the_page_cache_all_the_same() {
+fn power_loss_after_kill_still_discards_page_cache() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", b"a").await;
         write(&file, 0, b"b").await;
@@ -480,7 +480,7 @@ fn a_power_loss_after_a_kill_takes_the_page_cache_all_the_same() {
 }
 
 #[test]
-fn a_sync_of_everything_covers_files_and_names_or_says_that_it_does_not() {
+fn sync_all_persists_files_and_names_or_returns_false() {
     let found = outcomes(|node, rt| async move {
         create(&rt, "a", b"A").await;
         rt.disk().create_dir(path("d")).await.unwrap();
@@ -492,5 +492,5 @@ fn a_sync_of_everything_covers_files_and_names_or_says_that_it_does_not() {
         format!("{synced}, {}", is("a", b"A") && is("d/b", b"B"))
     });
     assert!(found.contains("true, true") && found.contains("false, false"), "{found:?}");
-    assert!(!found.contains("true, false"), "said to be there, and gone");
+    assert!(!found.contains("true, false"), "sync_all returned true but data was lost");
 }

@@ -343,7 +343,7 @@ impl State {
             DiskRequest::Rename { from, to } => tree.rename(from, to)?,
             DiskRequest::RemoveFile { path } => tree.remove_file(path)?,
             DiskRequest::RemoveDir { path } => tree.remove_dir(path)?,
-            _ => unreachable!("not about names"),
+            _ => unreachable!("not a name operation"),
         }
         Ok(DiskResponse::Nothing)
     }

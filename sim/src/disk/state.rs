@@ -132,7 +132,7 @@ impl State {
     /// Takes an operation's outcome, or registers `waker` if the operation is still in flight.
     pub(super) fn disk_poll(&mut self, node: NodeId, number: u64, waker: &Waker) -> Option<Outcome> {
         let ops = &mut self.machine_mut(node).disk.ops;
-        let op = ops.get_mut(&number).expect("polled until its outcome is taken");
+        let op = ops.get_mut(&number).expect("an operation exists until its outcome is taken");
         if op.outcome.is_none() {
             op.waker = Some(waker.clone());
             return None;
@@ -154,7 +154,7 @@ impl State {
     pub(crate) fn disk_due(&mut self, node: NodeId, number: u64) {
         let disk = &mut self.machine_mut(node).disk;
         let Some(op) = disk.ops.get_mut(&number) else { return };
-        let request = op.request.take().expect("due once");
+        let request = op.request.take().expect("an operation is due only once");
         let kind = request.op();
         if disk.params.hangs(kind) {
             op.request = Some(request);
@@ -163,7 +163,7 @@ impl State {
         }
         let outcome = self.disk_perform(node, request);
         let ops = &mut self.machine_mut(node).disk.ops;
-        let op = ops.get_mut(&number).expect("still under way");
+        let op = ops.get_mut(&number).expect("the operation is still in flight");
         if op.abandoned {
             ops.remove(&number);
             return;

@@ -48,7 +48,7 @@ impl Tree {
     pub(super) fn file(&mut self, inode: Inode) -> &mut FileNode {
         match self.nodes.get_mut(&inode) {
             Some(Node::File(file)) => file,
-            _ => panic!("an open file is kept: {inode}"),
+            _ => panic!("an open file must exist: {inode}"),
         }
     }
 
@@ -98,12 +98,12 @@ impl Tree {
 
     /// Creates a file with these contents. Its parent directory must exist.
     pub(super) fn load_file(&mut self, path: &Path, image: Image) {
-        self.create(path, Node::File(FileNode::from_image(image))).expect("planted once");
+        self.create(path, Node::File(FileNode::from_image(image))).expect("each file is loaded once");
     }
 
     /// Creates a directory. Its parent must exist.
     pub(super) fn load_dir(&mut self, path: &Path) {
-        self.create_dir(path).expect("planted once, after its parent");
+        self.create_dir(path).expect("each directory is loaded once, after its parent");
     }
 
     /// Makes every name durable.
@@ -127,7 +127,7 @@ impl Tree {
 
     /// The live entries of a directory, by name.
     pub(super) fn list(&self, path: &Path) -> Result<Vec<Entry>, NameError> {
-        let dir = self.as_dir(self.find_dir(path)?).expect("found as one");
+        let dir = self.as_dir(self.find_dir(path)?).expect("find_dir returns a directory");
         let entry = |(name, inode): (&String, &Inode)| {
             let kind = match &self.nodes[inode] {
                 Node::File(file) => EntryKind::File { len: file.live.len() },
@@ -174,7 +174,7 @@ impl Tree {
     /// Removes an empty directory.
     pub(super) fn remove_dir(&mut self, path: &Path) -> Result<(), NameError> {
         let inode = self.find_dir(path)?;
-        if !self.as_dir(inode).expect("found as one").live.is_empty() {
+        if !self.as_dir(inode).expect("find_dir returns a directory").live.is_empty() {
             return Err(NOT_EMPTY);
         }
         self.unlink(path, inode)
@@ -344,7 +344,7 @@ fn is_open(node: &Node) -> bool {
 fn components(path: &Path) -> impl Iterator<Item = &str> {
     path.components().filter(|component| *component != Component::CurDir).map(
         move |component| match component {
-            Component::Normal(name) => name.to_str().expect("a path in Unicode"),
+            Component::Normal(name) => name.to_str().expect("paths are valid Unicode"),
             _ => panic!("{} leaves the data directory", path.display()),
         },
     )

@@ -259,7 +259,10 @@ impl Broker {
         self.inner.world.spawn(async move {
             broker.inner.world.sleep(Duration::from_millis(STOP_MS)).await;
             if broker.node.is_up() && broker.node.incarnation() == incarnation {
-                broker.inner.recorder.remark(format!("b{} does not stop: killed", broker.id));
+                broker
+                    .inner
+                    .recorder
+                    .remark(format!("b{} did not shut down in time and was killed", broker.id));
                 broker.node.kill();
             }
         });
@@ -321,7 +324,7 @@ impl Broker {
         }
         self.node.boot(move |runtime| async move {
             if let Err(why) = main(runtime, spec, Stop(stop_requested)).await {
-                broker.inner.recorder.remark(format!("b{} gave up: {why}", broker.id));
+                broker.inner.recorder.remark(format!("b{} exited with an error: {why}", broker.id));
                 broker.lock().exited_with_error = true;
             }
         });

@@ -145,7 +145,7 @@ impl Chaos {
                 let duration = Duration::from_millis(*for_ms);
                 self.world.spawn(async move {
                     chaos.world.sleep(duration).await;
-                    chaos.recorder.remark(format!("fault {name} heals"));
+                    chaos.recorder.remark(format!("fault {name} healed"));
                     chaos.set(&name, None, &broker);
                     chaos.recorder.healed(&name);
                 });

@@ -97,20 +97,20 @@ async fn settle_one(
         member.await.map_err(|_| "a member was stopped")??;
     }
     let fetched = fetch_all_committed(&mut named(MEMBERS + 1), group).await;
-    if fetched { Ok(()) } else { Err("nobody tells what it has committed".to_string()) }
+    if fetched { Ok(()) } else { Err("cannot fetch the group's committed offsets".to_string()) }
 }
 
 /// The current end offsets of the partitions that groups read.
 async fn ends(client: &mut Client) -> Result<BTreeMap<TopicPartition, i64>, String> {
     let mut ends = BTreeMap::new();
-    let mut session = Session::open(client).await.ok_or("no session with a broker")?;
+    let mut session = Session::open(client).await.ok_or("cannot connect to any broker")?;
     for spec in durable(client) {
         for partition in 0..spec.partitions {
             let end = loop {
                 if session.is_lost(&spec.name, partition) {
                     break None;
                 }
-                let why = || format!("the end of {}-{partition} is not known", spec.name);
+                let why = || format!("cannot get the end offset of {}-{partition}", spec.name);
                 session = session.with_leader(client, &spec.name, partition).await.ok_or_else(why)?;
                 if let Some(topic) = session.topic(&spec.name).cloned()
                     && let Some(end) = session.offset(client, &topic, partition, LATEST).await
@@ -150,7 +150,7 @@ async fn read(
         if client.over() {
             let positions: Vec<_> =
                 reading.next.iter().map(|((topic, at), next)| format!("{topic}-{at} at {next}")).collect();
-            return Err(format!("{} has read {}", client.name(), positions.join(", ")));
+            return Err(format!("{} timed out after reading {}", client.name(), positions.join(", ")));
         }
         match member.poll(client.after_ms(POLL_MS)).await {
             Ok(Polled::Records(records)) => reading.read(&client, records),

@@ -81,7 +81,7 @@ pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
     let run = Run::new(world, recorder, scenario, main);
     if run.play(timed).await.is_err() {
-        run.world.note("the run ends early");
+        run.world.note("the run ended early");
     }
     Outcome {
         violations: run.recorder.violations(),
@@ -151,7 +151,7 @@ impl Run {
         self.read_all(1).await?;
         self.wait_for_reassignments().await?;
         self.idle().await;
-        self.world.note("the power goes everywhere");
+        self.world.note("cutting power on all brokers");
         self.brokers.iter().for_each(Broker::power_off);
         self.start_brokers();
         self.read_all(2).await?;
@@ -185,7 +185,7 @@ impl Run {
     }
 
     async fn create_topics(&self) -> Result<(), PhaseFailed> {
-        self.world.note("the topics are created");
+        self.world.note("creating topics");
         let context = self.quiesce_context();
         let until = context.until;
         let topics = self.scenario.topology.topics.clone();
@@ -230,7 +230,7 @@ impl Run {
         }
         self.world.sleep_until(end).await;
         self.recorder.disarm();
-        self.world.note("everything heals");
+        self.world.note("healing all faults");
         chaos.heal();
         let deadline = self.world.now_nanos() + CLIENT_GRACE_PERIOD.as_nanos() as u64;
         while self.clients.iter().any(NodeHandle::is_up) && self.world.now_nanos() < deadline {
@@ -252,10 +252,10 @@ impl Run {
     }
 
     async fn read_all(&self, round: u32) -> Result<(), PhaseFailed> {
-        self.world.note(format!("everything is read, round {round}"));
+        self.world.note(format!("starting read-back {round}"));
         let failed = |why| {
             let limit_s = self.scenario.quiesce_ms / 1000;
-            self.recorder.stuck(&format!("not within {limit_s} s, round {round}: {why}"));
+            self.recorder.stuck(&format!("read-back {round} did not finish within {limit_s} s: {why}"));
             PhaseFailed
         };
         readback::read_all(&self.harness, &self.quiesce_context(), round).await.map_err(failed)?;
@@ -298,7 +298,7 @@ impl Run {
             self.brokers.iter().partition(|broker| voters.contains(&broker.id));
         for broker in first.into_iter().chain(last) {
             if !broker.stopped().await {
-                self.recorder.stuck(&format!("broker {} did not stop", broker.id));
+                self.recorder.stuck(&format!("broker {} did not shut down", broker.id));
                 return Err(PhaseFailed);
             }
             self.recorder.scrubbed(broker.id, &data_dir::scrub(&broker.files()));

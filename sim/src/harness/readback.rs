@@ -26,7 +26,7 @@ const READERS_MAX: usize = 50;
 /// Runs read-back `round` on machine `node`. Returns an error if it does not finish before `around.until`.
 pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) -> Result<(), String> {
     context.hub.note(Note::ReadAll { round });
-    let result = Arc::new(Mutex::new(Err("the reader never began".to_string())));
+    let result = Arc::new(Mutex::new(Err("the reader did not start".to_string())));
     let (into, around_process) = (result.clone(), context.clone());
     node.boot(move |runtime| async move {
         let read = read_topics(&around_process, &runtime, round).await;
@@ -54,7 +54,7 @@ async fn read_topics(context: &ClientContext, runtime: &SimRuntime, round: u32) 
             (format!("{reader}.{}", n + 1), context.clone(), runtime.clone());
         readers.push(runtime.spawn("reader", async move {
             let mut client = Client::of_harness(&name, context, reader_runtime);
-            let session = Session::open(&mut client).await.ok_or("no session with a broker")?;
+            let session = Session::open(&mut client).await.ok_or("cannot connect to any broker")?;
             read_partitions(&mut client, session, places).await
         }));
     }
@@ -78,9 +78,9 @@ fn assign_to_readers(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(
 /// Waits until all brokers are available and every replica is in sync, then returns the partitions to read.
 async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec<(String, i32)>), String> {
     let marker = marker(client, round).await?;
-    let mut session = Session::open(client).await.ok_or("no session with a broker")?;
+    let mut session = Session::open(client).await.ok_or("cannot connect to any broker")?;
     loop {
-        let mut why = "the topics can't be listed";
+        let mut why = "cannot list the topics";
         let op = client.invoke(Call::Metadata);
         let listed = session.refresh(client).await;
         let partitions =
@@ -149,7 +149,7 @@ async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, Strin
     }
     let name = format!("read-{round}");
     loop {
-        let why = "no topic can be created";
+        let why = "cannot create the marker topic";
         let mut session = Session::open(client).await.ok_or(why)?;
         match create(client, &mut session, &TopicSpec::plain(&name, 1, true)).await {
             Created::Yes | Created::Exists => return Ok(Some(name)),
@@ -180,8 +180,8 @@ async fn read_partition(
 ) -> Result<Session, String> {
     let (mut next, mut end, mut moved) = (None, None, false);
     loop {
-        let at = next.map_or("not at all".to_string(), |n| format!("up to {n} only"));
-        let why = format!("{name}-{partition} can be read {at}");
+        let at = next.map_or("at all".to_string(), |n| format!("beyond offset {n}"));
+        let why = format!("cannot read {name}-{partition} {at}");
         if session.is_lost(name, partition) {
             return Ok(session);
         }

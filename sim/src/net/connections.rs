@@ -75,6 +75,6 @@ impl Index<u64> for Connections {
     type Output = Connection;
 
     fn index(&self, id: u64) -> &Connection {
-        self.get(id).expect("a connection that is not over")
+        self.get(id).expect("the connection should still exist")
     }
 }

@@ -36,7 +36,7 @@ impl NetControl {
 
     /// Blocks all traffic from `from` to `to`, including segments already in flight.
     pub fn block(&self, from: NodeId, to: NodeId) {
-        assert_ne!(from, to, "the loopback can't be cut");
+        assert_ne!(from, to, "cannot block the loopback link");
         self.world.shared.lock().link(from, to).blocked = true;
     }
 

@@ -151,7 +151,8 @@ impl State {
 
     /// The handshake's last ACK reaches the listener's kernel, which owns the connection from here on.
     pub(super) fn open_arrives(&mut self, id: u64) {
-        let connection = self.net.connections.get_mut(id).expect("it carried a segment");
+        let connection =
+            self.net.connections.get_mut(id).expect("a connection with a segment in flight exists");
         let (node, port) = (connection.ends[1].node, connection.ends[1].addr.port());
         match self.net.listeners.get_mut(&(node, port)) {
             Some(listening) => {

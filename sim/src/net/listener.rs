@@ -53,8 +53,12 @@ impl SimListener {
             return Poll::Pending;
         }
         let error_ppm = state.net.params.accept_error_ppm;
-        let listening = state.net.listeners.get_mut(&(node, self.addr.port())).expect("bound while it lives");
-        assert_eq!(listening.incarnation, incarnation, "a listener of another process");
+        let listening = state
+            .net
+            .listeners
+            .get_mut(&(node, self.addr.port()))
+            .expect("the port stays bound while the listener exists");
+        assert_eq!(listening.incarnation, incarnation, "the listener belongs to another process");
         let Some(id) = listening.queue.front().copied() else {
             listening.waker = Some(cx.waker().clone());
             return Poll::Pending;

@@ -4,7 +4,7 @@ use super::{read, with_pair, write};
 use std::io::ErrorKind;
 
 #[test]
-fn a_reset_on_demand_hits_both_ends() {
+fn injected_reset_fails_both_ends() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -21,7 +21,7 @@ fn a_reset_on_demand_hits_both_ends() {
 }
 
 #[test]
-fn where_connections_break_the_first_bytes_end_them() {
+fn breaking_link_resets_connection_on_first_data() {
     with_pair(
         |params| params.link.breaks = true,
         |pair| async move {
@@ -34,7 +34,7 @@ fn where_connections_break_the_first_bytes_end_them() {
 }
 
 #[test]
-fn a_forgotten_connection_is_half_open_and_new_ones_work() {
+fn forgotten_connection_is_half_open_and_new_connections_work() {
     with_pair(
         |_| {},
         |pair| async move {

@@ -117,7 +117,7 @@ fn connecting_takes_a_round_trip() {
 }
 
 #[test]
-fn connecting_to_nobody_is_refused_after_a_round_trip() {
+fn connect_to_closed_port_is_refused_after_round_trip() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -135,7 +135,7 @@ fn connecting_to_nobody_is_refused_after_a_round_trip() {
 }
 
 #[test]
-fn connecting_into_a_void_hangs_for_127_seconds() {
+fn connect_to_unreachable_host_times_out_after_127_seconds() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -161,7 +161,7 @@ fn connecting_into_a_void_hangs_for_127_seconds() {
 }
 
 #[test]
-fn a_connect_that_hangs_goes_through_with_the_first_syn_after_healing() {
+fn blocked_connect_succeeds_on_first_syn_after_healing() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -196,7 +196,7 @@ fn a_full_backlog_makes_connects_wait() {
 }
 
 #[test]
-fn addresses_are_a_machines_own() {
+fn listener_binds_only_local_addresses() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -230,7 +230,7 @@ fn loss_delays_and_leaves_no_gap() {
 }
 
 #[test]
-fn a_stream_keeps_its_order_whatever_the_latencies() {
+fn stream_keeps_order_under_variable_latency() {
     with_pair(
         |params| params.link.latency = Latency::uniform(1, 50_000),
         |pair| async move {
@@ -265,7 +265,7 @@ fn bandwidth_is_shared_by_a_link() {
 }
 
 #[test]
-fn a_reader_that_waits_stops_the_writer_at_the_window() {
+fn writer_blocks_when_window_is_full() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -306,7 +306,7 @@ fn reads_and_writes_may_be_partial() {
 }
 
 #[test]
-fn a_dropped_stream_is_the_end_of_file_after_its_data() {
+fn dropped_stream_delivers_data_then_eof() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -326,7 +326,7 @@ fn a_dropped_stream_is_the_end_of_file_after_its_data() {
 }
 
 #[test]
-fn a_shut_down_direction_leaves_the_other_open() {
+fn shutdown_leaves_other_direction_open() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -360,7 +360,7 @@ fn closing_with_unread_data_resets() {
 }
 
 #[test]
-fn a_listener_that_goes_resets_what_it_had_not_accepted() {
+fn dropped_listener_resets_unaccepted_connections() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -375,7 +375,7 @@ fn a_listener_that_goes_resets_what_it_had_not_accepted() {
 }
 
 #[test]
-fn a_killed_peer_resets_after_what_it_had_sent() {
+fn killed_peer_resets_after_sent_data_arrives() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -394,7 +394,7 @@ fn a_killed_peer_resets_after_what_it_had_sent() {
 }
 
 #[test]
-fn an_exited_peer_closes_in_order() {
+fn exited_peer_closes_gracefully() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -420,7 +420,7 @@ fn an_exited_peer_closes_in_order() {
 }
 
 #[test]
-fn a_peer_without_power_is_silent_until_it_boots_again() {
+fn peer_without_power_is_silent_until_reboot() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -439,7 +439,7 @@ fn a_peer_without_power_is_silent_until_it_boots_again() {
 }
 
 #[test]
-fn data_into_a_void_times_out_in_the_end() {
+fn write_to_unreachable_peer_times_out() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -455,7 +455,7 @@ fn data_into_a_void_times_out_in_the_end() {
 }
 
 #[test]
-fn a_partition_hides_a_death_and_healing_reveals_it() {
+fn peer_death_during_partition_is_detected_by_write_after_healing() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -472,7 +472,7 @@ fn a_partition_hides_a_death_and_healing_reveals_it() {
 }
 
 #[test]
-fn what_a_dead_process_had_not_sent_is_never_sent() {
+fn unsent_data_of_dead_process_is_discarded() {
     for power in [false, true] {
         with_pair(
             |_| {},
@@ -495,7 +495,7 @@ fn what_a_dead_process_had_not_sent_is_never_sent() {
 }
 
 #[test]
-fn what_was_held_up_by_a_partition_arrives_after_it() {
+fn data_blocked_by_partition_arrives_after_healing() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -519,7 +519,7 @@ fn what_was_held_up_by_a_partition_arrives_after_it() {
 }
 
 #[test]
-fn the_kernel_of_a_paused_process_goes_on() {
+fn kernel_accepts_connections_and_data_while_process_is_paused() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -533,7 +533,7 @@ fn the_kernel_of_a_paused_process_goes_on() {
 }
 
 #[test]
-fn a_given_up_connect_leaves_nothing_behind() {
+fn cancelled_connect_leaves_no_connection() {
     with_pair(
         |_| {},
         |pair| async move {
@@ -548,7 +548,7 @@ fn a_given_up_connect_leaves_nothing_behind() {
 }
 
 #[test]
-fn accept_may_fail_and_loses_no_connection() {
+fn failed_accept_loses_no_connection() {
     with_pair(
         |params| params.accept_error_ppm = 500_000,
         |pair| async move {

@@ -64,7 +64,8 @@ impl State {
         };
         self.trace_segment(id, side, segment.bytes(), status);
         let now = self.queue.now();
-        let pipe = &mut self.net.connections.get_mut(id).expect("just looked at").pipes[side];
+        let pipe =
+            &mut self.net.connections.get_mut(id).expect("the connection was looked up above").pipes[side];
         match trip {
             Some(wait) => {
                 let arrival = (now + wait).max(pipe.last_arrival);
@@ -84,7 +85,7 @@ impl State {
     /// Handles a lost transmission: starts the retransmission timer, or aborts after too many tries.
     fn lost(&mut self, id: u64, side: Side) {
         let params = self.net.params;
-        let connection = self.net.connections.get_mut(id).expect("it lost a segment");
+        let connection = self.net.connections.get_mut(id).expect("a connection that lost a segment exists");
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
         let pipe = &mut connection.pipes[side];
         if pipe.timer {
@@ -124,7 +125,7 @@ impl State {
         let forgotten = connection.forgotten;
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
         let blocked = forgotten || self.is_blocked(from, to) || !self.machine(to).powered;
-        let connection = self.net.connections.get_mut(id).expect("just looked at");
+        let connection = self.net.connections.get_mut(id).expect("the connection was looked up above");
         if blocked {
             let dead = connection.ends[side].kernel == SocketState::Absent;
             let pipe = &mut connection.pipes[side];
@@ -143,7 +144,7 @@ impl State {
             self.trace_segment(id, side, 0, SegmentStatus::Reset);
             return self.reset_both_ends(id);
         }
-        let connection = self.net.connections.get_mut(id).expect("just looked at");
+        let connection = self.net.connections.get_mut(id).expect("the connection was looked up above");
         let pipe = &mut connection.pipes[side];
         pipe.tries = 0;
         let segment = pipe.in_flight.pop_front().expect("an arrival has a segment");
@@ -155,7 +156,8 @@ impl State {
     /// A segment that `side` sent reaches the other end's kernel.
     fn deliver(&mut self, id: u64, side: Side, segment: Segment) {
         let other = side ^ 1;
-        let connection = self.net.connections.get_mut(id).expect("it carried a segment");
+        let connection =
+            self.net.connections.get_mut(id).expect("a connection with a segment in flight exists");
         let kernel = connection.ends[other].kernel;
         match (segment, kernel) {
             (Segment::Open, _) => self.open_arrives(id),
@@ -203,7 +205,7 @@ impl State {
     /// the acknowledgement.
     pub(super) fn consumed(&mut self, id: u64, side: Side, bytes: usize) {
         let window = self.net.params.window_bytes;
-        let connection = self.net.connections.get_mut(id).expect("it was just read");
+        let connection = self.net.connections.get_mut(id).expect("a connection that was just read exists");
         let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
         let pipe = &mut connection.pipes[side];
         if pipe.returning == 0 && pipe.outstanding <= window / 2 {
@@ -226,7 +228,7 @@ impl State {
             let again = self.net.params.rto_min_us * 1000;
             return self.net_after(again, NetDue::Window { connection: id, side });
         }
-        let connection = self.net.connections.get_mut(id).expect("just looked at");
+        let connection = self.net.connections.get_mut(id).expect("the connection was looked up above");
         let pipe = &mut connection.pipes[side];
         pipe.outstanding -= std::mem::take(&mut pipe.returning);
         self.wakes.extend(connection.ends[side].writer.take());

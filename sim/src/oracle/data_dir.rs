@@ -169,7 +169,7 @@ pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
     }
     for (path, bytes) in files {
         if start_over_marker(path).is_some() {
-            found.push(inconsistent(path, "a log was to be replaced, and was not"));
+            found.push(inconsistent(path, "a log replacement was left unfinished"));
         }
         if path.ends_with(".checkpoint")
             && let Err(why) = metadata::snapshot(bytes)
@@ -181,7 +181,7 @@ pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
         let ends = files.keys().filter_map(|path| snapshot_end(path, log.dir));
         let first = ends.min();
         if first != Some(log.start) {
-            let why = format!("the log begins at {}, the first snapshot ends at {first:?}", log.start);
+            let why = format!("the log starts at {}, but the first snapshot ends at {first:?}", log.start);
             found.push(inconsistent(log.dir, why));
         }
     }
@@ -190,10 +190,11 @@ pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
         for (dir, offset) in checkpoint(files, name) {
             match ends.get(dir.as_str()) {
                 Some(end) if (0..=*end).contains(&offset) => {}
-                Some(end) => {
-                    found.push(inconsistent(name, format!("{dir} is at {offset}, its log ends at {end}")))
-                }
-                None => found.push(inconsistent(name, format!("{dir} is not there"))),
+                Some(end) => found.push(inconsistent(
+                    name,
+                    format!("the checkpoint of {dir} is {offset}, but its log ends at {end}"),
+                )),
+                None => found.push(inconsistent(name, format!("{dir} has a checkpoint but no log"))),
             }
         }
     }
@@ -355,7 +356,8 @@ fn batch_at(bytes: &[u8]) -> Option<(BatchHeader, usize)> {
 fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
     for segment in &log.segments {
         if segment.rest > 0 {
-            let why = format!("{} bytes are no part of the log, which ends at {}", segment.rest, log.end);
+            let why =
+                format!("{} trailing bytes are not part of the log, which ends at {}", segment.rest, log.end);
             found.push(inconsistent(format!("{}.log", segment.stem), why));
         }
         let path = format!("{}.index", segment.stem);
@@ -386,7 +388,7 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFil
         let below: Vec<ProducerEntry> =
             batches.filter(|batch| batch.last < at).filter_map(|batch| batch.producer).collect();
         if at > log.end {
-            found.push(inconsistent(path, format!("of a log that ends beyond {}", log.end)));
+            found.push(inconsistent(path, format!("the snapshot is beyond the log end offset {}", log.end)));
         } else if is_compacted(log.dir) {
             // Earlier snapshots may refer to batches that compaction removed. Each producer's last batch is
             // always kept.
@@ -404,14 +406,14 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFil
 /// position must contain the offset.
 fn check_offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(8) {
-        return Some(format!("{} bytes are not entries of 8", bytes.len()));
+        return Some(format!("length {} is not a multiple of the 8-byte entry size", bytes.len()));
     }
     let mut before = None;
     for entry in bytes.chunks_exact(8) {
         let offset = segment.base + i64::from(u32::from_be_bytes(entry[..4].try_into().expect("4 bytes")));
         let position = u64::from(u32::from_be_bytes(entry[4..].try_into().expect("4 bytes")));
         if before.is_some_and(|(o, p)| offset <= o || position <= p) {
-            return Some(format!("offset {offset} at {position} does not ascend"));
+            return Some(format!("the entry for offset {offset} at position {position} is out of order"));
         }
         before = Some((offset, position));
         let at = segment.batches.binary_search_by_key(&position, |b| b.position);
@@ -426,14 +428,14 @@ fn check_offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
 /// must have that maximum timestamp, and no earlier batch may have a later one.
 fn check_time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
     if !bytes.len().is_multiple_of(12) {
-        return Some(format!("{} bytes are not entries of 12", bytes.len()));
+        return Some(format!("length {} is not a multiple of the 12-byte entry size", bytes.len()));
     }
     let mut before = None;
     for entry in bytes.chunks_exact(12) {
         let timestamp = i64::from_be_bytes(entry[..8].try_into().expect("8 bytes"));
         let offset = segment.base + i64::from(u32::from_be_bytes(entry[8..].try_into().expect("4 bytes")));
         if before.is_some_and(|(t, o)| timestamp <= t || offset < o) {
-            return Some(format!("timestamp {timestamp} at {offset} does not ascend"));
+            return Some(format!("the entry for timestamp {timestamp} at offset {offset} is out of order"));
         }
         before = Some((timestamp, offset));
         let Some(at) = segment.batches.iter().position(|b| (b.base..=b.last).contains(&offset)) else {
@@ -442,7 +444,8 @@ fn check_time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
         let max_so_far = segment.batches[..=at].iter().map(|b| b.max_timestamp).max().unwrap_or(-1);
         if segment.batches[at].max_timestamp != timestamp || max_so_far != timestamp {
             return Some(format!(
-                "offset {offset} is told to have timestamp {timestamp}; its batch has {}, the youngest so far {max_so_far}",
+                "offset {offset} is indexed with timestamp {timestamp}, but its batch has {} and the \
+                 maximum so far is {max_so_far}",
                 segment.batches[at].max_timestamp
             ));
         }
@@ -479,7 +482,8 @@ fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
     };
     if wrong || unwritten.iter().any(|(_, start)| *start > log.end) || unwritten.len() > 1 {
         return Some(format!(
-            "epochs {checkpointed:?} where the batches have {derived:?} and the log ends at {}",
+            "the checkpoint has epochs {checkpointed:?}, but the batches have {derived:?} and the log \
+             ends at {}",
             log.end
         ));
     }

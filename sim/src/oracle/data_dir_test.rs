@@ -44,14 +44,14 @@ fn end(files: &Files) -> i64 {
 }
 
 #[test]
-fn a_sound_directory_is_replayed_whole_and_clean() {
+fn valid_directory_replays_fully_and_scrubs_clean() {
     let files = valid();
     assert_eq!(end(&files), 7);
     assert_eq!(scrub(&files), []);
 }
 
 #[test]
-fn a_torn_batch_ends_the_log_and_everything_behind_it() {
+fn torn_batch_ends_the_log() {
     let mut files = valid();
     let path = "t-0/00000000000000000000.log";
     let mut bytes = files[path].to_vec();
@@ -66,7 +66,7 @@ fn a_torn_batch_ends_the_log_and_everything_behind_it() {
 }
 
 #[test]
-fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() {
+fn bytes_beyond_next_segment_base_are_stale() {
     let mut files = valid();
     let path = "t-0/00000000000000000000.log";
     // An interrupted recovery copied this batch to the next segment but did not truncate it here. It may be
@@ -86,7 +86,7 @@ fn a_segment_ends_where_the_next_one_begins_and_what_it_has_beyond_is_rubbish() 
 }
 
 #[test]
-fn a_cut_that_a_power_cut_took_back_counts_where_the_log_went_on_elsewhere() {
+fn undone_truncation_applies_when_log_continued_in_new_segment() {
     let mut files = valid();
     let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), batch(4, 2, 1, 25)].concat();
     files.insert("t-0/00000000000000000000.log".into(), bytes.into());
@@ -111,7 +111,7 @@ fn a_missing_segment_ends_the_log() {
 }
 
 #[test]
-fn a_log_that_lost_its_beginning_starts_at_its_first_segment() {
+fn log_without_first_segment_starts_at_next_one() {
     let mut files = valid();
     files.remove("t-0/00000000000000000000.log");
     let log = replay(&files).logs.pop_first().unwrap().1;
@@ -119,7 +119,7 @@ fn a_log_that_lost_its_beginning_starts_at_its_first_segment() {
 }
 
 #[test]
-fn the_metadata_logs_batches_are_told_from_its_start() {
+fn metadata_batches_are_listed_from_log_start_offset() {
     let metadata = |(path, bytes): (String, Bytes)| (path.replace("t-0/", "__cluster_metadata-0/"), bytes);
     let mut files: Files = valid().into_iter().map(metadata).collect();
     let listed = |files: &Files| -> Vec<(i64, i64, i32)> {
@@ -134,7 +134,7 @@ fn the_metadata_logs_batches_are_told_from_its_start() {
 }
 
 #[test]
-fn what_was_written_since_the_recovery_point_may_rot_below_its_checksums() {
+fn only_checksummed_bytes_after_recovery_point_may_be_corrupted() {
     let mut files = valid();
     assert!(unproven(&files).is_empty());
     files.insert("recovery-point-offset-checkpoint".into(), Bytes::from_static(b"0\n1\nt 0 2\n"));
@@ -157,7 +157,7 @@ fn corrupt(path: &str, bytes: Vec<u8>) {
 }
 
 #[test]
-fn derived_files_that_say_something_else_are_found() {
+fn inconsistent_derived_files_are_found() {
     corrupt("t-0/00000000000000000000.index", [3u32.to_be_bytes(), 5u32.to_be_bytes()].concat());
     corrupt("t-0/00000000000000000000.index", [9u32.to_be_bytes(), 0u32.to_be_bytes()].concat());
     corrupt("t-0/00000000000000000000.index", vec![0; 7]);
@@ -184,7 +184,7 @@ fn snapshot(entries: &[(i64, i16, i32, i64)]) -> Vec<u8> {
 }
 
 #[test]
-fn snapshots_of_producers_that_say_something_else_are_found() {
+fn inconsistent_producer_snapshots_are_found() {
     let path = |at: i64| format!("t-0/{at:020}.snapshot");
     let mut files = valid();
     // Append a batch from producer 5 that starts at sequence 2.
@@ -223,7 +223,7 @@ fn snapshots_of_producers_that_say_something_else_are_found() {
 }
 
 #[test]
-fn an_epoch_that_has_not_written_yet_is_fine() {
+fn epoch_without_batches_passes() {
     let mut files = valid();
     files.insert("t-0/leader-epoch-checkpoint".into(), Bytes::from_static(b"0\n3\n0 0\n2 4\n3 7\n"));
     assert_eq!(scrub(&files), []);
@@ -250,7 +250,7 @@ fn with_snapshot() -> Files {
 }
 
 #[test]
-fn a_metadata_log_begins_with_a_whole_snapshot() {
+fn metadata_log_must_start_at_complete_snapshot() {
     let files = with_snapshot();
     assert_eq!(scrub(&files), []);
     let path = files.keys().find(|path| path.ends_with(".checkpoint")).expect("the snapshot").clone();
@@ -275,7 +275,7 @@ fn a_metadata_log_begins_with_a_whole_snapshot() {
 }
 
 #[test]
-fn a_log_that_is_to_be_replaced_is_empty_and_is_rubbish_when_it_stays() {
+fn start_over_marker_empties_log_and_fails_scrub() {
     let mut files = valid();
     let path = "t-0/00000000000000000009.start-over";
     files.insert(path.into(), Bytes::new());
@@ -285,7 +285,7 @@ fn a_log_that_is_to_be_replaced_is_empty_and_is_rubbish_when_it_stays() {
 }
 
 #[test]
-fn only_a_compacted_log_has_gaps_between_its_batches() {
+fn only_compacted_log_may_have_gaps_between_batches() {
     let path = "t-0/00000000000000000004.log";
     let mut files = valid();
     files.insert(path.into(), Bytes::from([batch(4, 1, 2, 30), batch(6, 1, 2, 30)].concat()));

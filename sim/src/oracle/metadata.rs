@@ -54,7 +54,7 @@ pub(crate) fn snapshot_id(name: &str) -> Option<(Offset, LeaderEpoch)> {
 
 /// The records of the batch that these bytes begin with.
 fn records_of(bytes: Bytes) -> Vec<MetadataRecord> {
-    let header = BatchHeader::parse(&bytes).expect("a batch that was replayed");
+    let header = BatchHeader::parse(&bytes).expect("the batch was already parsed by the replay");
     if header.is_control() {
         return Vec::new();
     }

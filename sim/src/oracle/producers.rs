@@ -30,7 +30,7 @@ pub(crate) fn signature(header: &BatchHeader) -> Option<ProducerEntry> {
     })
 }
 
-const INVALID_SNAPSHOT: &str = "not a snapshot of producers";
+const INVALID_SNAPSHOT: &str = "invalid producer snapshot";
 
 /// Describes the first producer whose entry does not match its last batch in `below`.
 pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerEntry]) -> Option<String> {
@@ -39,7 +39,10 @@ pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerEntry]) -> Optio
     let (in_snapshot, in_log) = (last(&entries), last(below));
     let mismatch = in_log.iter().find(|(id, signature)| in_snapshot.get(id) != Some(signature));
     mismatch.map(|(id, signature)| {
-        format!("producer {id} is told to be at {:?}; it is at {signature:?}", in_snapshot.get(id))
+        format!(
+            "the entry of producer {id} is {:?}, but its last batch is {signature:?}",
+            in_snapshot.get(id)
+        )
     })
 }
 
@@ -51,7 +54,7 @@ pub(crate) fn check_snapshot(bytes: &[u8], first: i64, below: &[ProducerEntry]) 
         return Some(why);
     }
     let unmatched = |entry: &&ProducerEntry| entry.last_offset >= first && !below.contains(entry);
-    entries.iter().find(unmatched).map(|entry| format!("there is no batch of {entry:?}"))
+    entries.iter().find(unmatched).map(|entry| format!("no batch matches entry {entry:?}"))
 }
 
 fn entries(bytes: &[u8]) -> Option<Vec<ProducerEntry>> {

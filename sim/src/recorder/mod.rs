@@ -175,7 +175,7 @@ impl Recorder {
                 inner.deletions.remove(&op);
             }
             Step::Info { .. } => inner.completions.info += 1,
-            Step::Invoke { .. } | Step::Note { .. } => unreachable!("not an end"),
+            Step::Invoke { .. } | Step::Note { .. } => unreachable!("the step is not a completion"),
         }
         inner.entry(Entry { time, client: client.to_string(), op, step });
     }

@@ -23,7 +23,7 @@ fn names(faults: Vec<Fault>) -> Vec<String> {
 }
 
 #[test]
-fn the_nth_event_of_the_broker_fires_once() {
+fn fault_triggers_once_on_nth_event_of_its_broker() {
     let (mut triggers, timed) = Triggers::new(&[fault("a", None, 2)]);
     assert!(timed.is_empty());
     assert!(triggers.event(1, EventKind::Synced, 4).is_empty());
@@ -35,7 +35,7 @@ fn the_nth_event_of_the_broker_fires_once() {
 }
 
 #[test]
-fn what_follows_counts_from_the_healing() {
+fn since_trigger_counts_events_after_healing() {
     let (mut triggers, _) = Triggers::new(&[fault("a", None, 1), fault("b", Some("a"), 1)]);
     assert_eq!(names(triggers.event(1, EventKind::Synced, 7)), ["a"]);
     assert!(triggers.event(1, EventKind::Synced, 7).is_empty());
@@ -44,20 +44,23 @@ fn what_follows_counts_from_the_healing() {
 }
 
 #[test]
-fn what_happens_meanwhile_counts_from_the_strike() {
+fn during_trigger_counts_events_after_injection() {
     let mut during = fault("b", None, 1);
     if let Trigger::Event { during, .. } = &mut during.trigger {
         *during = Some("a".into());
     }
     let (mut triggers, _) = Triggers::new(&[fault("a", None, 1), during]);
     assert_eq!(names(triggers.event(1, EventKind::Synced, 7)), ["a"]);
-    assert!(triggers.event(1, EventKind::Synced, 7).is_empty(), "due is not yet struck");
+    assert!(
+        triggers.event(1, EventKind::Synced, 7).is_empty(),
+        "the first fault is due but not yet injected"
+    );
     triggers.injected("a", 1);
     assert_eq!(names(triggers.event(1, EventKind::Synced, 7)), ["b"]);
 }
 
 #[test]
-fn whoever_tells_the_event_is_struck() {
+fn any_broker_trigger_targets_emitting_broker() {
     let mut any = fault("a", None, 3);
     if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
         *any_broker = true;
@@ -71,7 +74,7 @@ fn whoever_tells_the_event_is_struck() {
 }
 
 #[test]
-fn one_event_strikes_all_who_wait_for_its_teller() {
+fn one_event_triggers_all_faults_watching_its_broker() {
     let fault_for = |broker| {
         let mut fault = Fault { broker, ..fault("a", None, 1) };
         if let Trigger::Event { teller, .. } = &mut fault.trigger {
@@ -86,7 +89,7 @@ fn one_event_strikes_all_who_wait_for_its_teller() {
 }
 
 #[test]
-fn what_follows_strikes_whom_the_first_one_struck() {
+fn dependent_fault_targets_same_broker() {
     let mut any = fault("a", None, 1);
     if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
         *any_broker = true;

@@ -11,15 +11,15 @@ const USAGE: &str = "usage: tidemark-sim COMMAND
 
   run NAME|all [--seeds A..B | --minutes M] [--from A] [--jobs N] [--twice] [--hashes] [--ledger]
                [--until-failure [--invariant ID]…] [--keep DIR]
-                            many seeds of a scenario, or of all that are not heavy and the regressions
-  run regressions [--twice] the concrete scenarios of scenarios/regressions
-  run NAME --seed S         one seed, with its story
-  run FILE.json             one concrete scenario, with its story
-  print NAME --seed S       the scenario that a seed stands for, as JSON
+                            run many seeds of a scenario; `all` is every non-heavy one and the regressions
+  run regressions [--twice] run the concrete scenarios in scenarios/regressions
+  run NAME --seed S         run one seed and print its timeline
+  run FILE.json             run one concrete scenario and print its timeline
+  print NAME --seed S       print a seed's concrete scenario as JSON
   shrink NAME --seed S | FILE.json [--invariant ID] [--attempts N] [--minutes M] [--name NAME] [--story TEXT]
-                            a small scenario that breaks the same invariant, kept in scenarios/regressions
-  check-history FILE        judges a history of JSON lines, whoever wrote it
-  worker                    scenarios in, results out: for `run`
+                            minimize a failing scenario and save it in scenarios/regressions
+  check-history FILE        check a history of JSON lines written by any program
+  worker                    read scenarios from stdin and write results to stdout (used by `run`)
 ";
 
 /// The parsed command-line arguments.
@@ -72,7 +72,7 @@ impl Arguments {
                 "--seed" => arguments.seed = Some(number(&value()?)?),
                 "--seeds" => {
                     let range = value()?;
-                    let (from, to) = range.split_once("..").ok_or("seeds are a range A..B")?;
+                    let (from, to) = range.split_once("..").ok_or("--seeds expects a range A..B")?;
                     arguments.seeds = Some((number(from)?, number(to)?));
                 }
                 "--from" => arguments.from = number(&value()?)?,
@@ -87,7 +87,7 @@ impl Arguments {
                 name if !name.starts_with('-') && arguments.name.is_empty() => {
                     arguments.name = name.to_string()
                 }
-                other => return Err(format!("{other} is not understood\n\n{USAGE}")),
+                other => return Err(format!("unexpected argument: {other}\n\n{USAGE}")),
             }
         }
         if arguments.name.is_empty() { Err(USAGE.to_string()) } else { Ok(arguments) }
@@ -154,9 +154,9 @@ fn summary(name: &str, sum: &Totals) -> String {
     let (ok, fail, info) = sum.operations;
     let (cpu_s, sim_s) = (sum.cpu_nanos as f64 / 1e9, sum.sim_nanos as f64 / 1e9);
     format!(
-        "{name}: {} seeds in {:.1} s ({:.1} seeds/s), {:.2} core-minutes; {sim_s:.0} simulated s, {:.1} a second and core; \
-         {} operations ({ok} ok, {fail} fail, {info} info); at most {} MB, {} descriptors, {} tasks, {} MB on disk; \
-         {} failed",
+        "{name}: {} seeds in {:.1} s ({:.1} seeds/s), {:.2} core-minutes; {sim_s:.0} simulated s, \
+         {:.1} per core-second; {} operations ({ok} ok, {fail} fail, {info} info); peak {} MB, {} \
+         descriptors, {} tasks, {} MB on disk; {} failed",
         sum.seeds,
         sum.wall_s,
         sum.seeds as f64 / sum.wall_s.max(1e-9),
@@ -183,7 +183,7 @@ fn replay(scenario: &Scenario) -> Result<(), String> {
     let result = one::run(scenario, Some(Timeline::new(|line| println!("{line}"))));
     println!("hash {}", result.hash);
     println!(
-        "{:.1} simulated s in {:.2} s of a core; {} ok, {} fail, {} info",
+        "{:.1} simulated s in {:.2} CPU s; {} ok, {} fail, {} info",
         result.sim_nanos as f64 / 1e9,
         result.cpu_nanos as f64 / 1e9,
         result.ok,
@@ -198,7 +198,7 @@ fn replay(scenario: &Scenario) -> Result<(), String> {
 }
 
 fn print(arguments: Arguments) -> Result<(), String> {
-    let seed = arguments.seed.ok_or("which seed? --seed S")?;
+    let seed = arguments.seed.ok_or("missing --seed S")?;
     println!("{}", distribution(&arguments.name)?.sample(seed).to_json());
     Ok(())
 }
@@ -210,12 +210,12 @@ fn run_shrink(arguments: Arguments) -> Result<(), String> {
             (regressions::read(Path::new(&arguments.name))?, format!("{stem}_shrunk"))
         }
         None => {
-            let seed = arguments.seed.ok_or("which seed? --seed S")?;
+            let seed = arguments.seed.ok_or("missing --seed S")?;
             (distribution(&arguments.name)?.sample(seed), format!("{}_{seed}", arguments.name))
         }
     };
     let ([] | [_]) = &arguments.invariants[..] else {
-        return Err("one invariant at a time".to_string());
+        return Err("shrink accepts at most one --invariant".to_string());
     };
     shrink::run(&shrink::Task {
         scenario,

@@ -29,7 +29,7 @@ pub fn add(name: &str, sum: &Totals) -> Result<(), String> {
 fn row(commit: &str, name: &str, sum: &Totals) -> String {
     let mut found = String::new();
     for (seed, invariant) in sum.failed.iter().take(5) {
-        write!(found, "{invariant} at {seed} ").expect("a string takes anything");
+        write!(found, "{invariant} at {seed} ").expect("writing to a String cannot fail");
     }
     let (ok, fail, info) = sum.operations;
     format!(

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_row_has_the_columns_of_the_head() {
+fn row_matches_header_columns() {
     let sum = Totals {
         seeds: 10,
         failed: vec![(3, "I1".into()), (5, "I2".into())],
@@ -19,9 +19,9 @@ fn a_row_has_the_columns_of_the_head() {
 
 /// Rows are appended to the file, so their table must come last.
 #[test]
-fn the_ledger_ends_with_its_runs() {
+fn ledger_ends_with_runs_table() {
     let text = std::fs::read_to_string(super::super::scenarios_dir().join("LEDGER.md")).unwrap();
-    let (_, runs) = text.split_once("\n## Runs\n\n").expect("a heading of its own");
+    let (_, runs) = text.split_once("\n## Runs\n\n").expect("the ledger has a Runs heading");
     let columns = HEAD.lines().last().unwrap();
     assert!(runs.ends_with("|\n") && HEAD.ends_with(&format!("{columns}\n")));
     for line in runs.lines() {

@@ -100,7 +100,10 @@ fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) ->
         if plan.twice {
             let again = second.run(&scenario)?;
             if again.hash != ran.hash {
-                let what = format!("two processes disagree: {} and {}", ran.hash, again.hash);
+                let what = format!(
+                    "nondeterministic run: hashes {} and {} differ between two processes",
+                    ran.hash, again.hash
+                );
                 ran.violations.push(super::one::panicked(what));
             }
             ran.cpu_nanos += again.cpu_nanos;

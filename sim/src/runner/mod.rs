@@ -23,10 +23,14 @@ fn scenarios_dir() -> PathBuf {
 fn distribution(name: &str) -> Result<Distribution, String> {
     let path = scenarios_dir().join(format!("{name}.toml"));
     let text = std::fs::read_to_string(&path)
-        .map_err(|e| format!("{}: {e}; there are: {}", path.display(), names().join(", ")))?;
+        .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;
     let distribution = Distribution::from_toml(&text).map_err(|e| format!("{}: {e}", path.display()))?;
     if distribution.name != name {
-        return Err(format!("{} calls itself {}", path.display(), distribution.name));
+        return Err(format!(
+            "{} has name = {}, which does not match its file name",
+            path.display(),
+            distribution.name
+        ));
     }
     Ok(distribution)
 }

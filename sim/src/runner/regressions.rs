@@ -46,7 +46,10 @@ pub fn run(twice: bool) -> Result<usize, String> {
         if twice {
             let again = lasting.run(&scenario)?;
             if again.hash != result.hash {
-                let what = format!("two processes disagree: {} and {}", result.hash, again.hash);
+                let what = format!(
+                    "nondeterministic run: hashes {} and {} differ between two processes",
+                    result.hash, again.hash
+                );
                 result.violations.push(panicked(what));
             }
         }
@@ -70,7 +73,7 @@ fn problems(scenario: &Scenario, result: &SeedResult) -> Vec<String> {
         .map(|v| format!("{} ({}) at {:.6}: {}", v.invariant, v.checker, v.time as f64 / 1e9, v.what))
         .collect();
     let fixed = scenario.expected.iter().filter(|id| result.violations.iter().all(|v| v.invariant != **id));
-    problems.extend(fixed.map(|id| format!("{id} is expected to break, and holds")));
+    problems.extend(fixed.map(|id| format!("{id} is expected to be violated, but it holds")));
     problems
 }
 

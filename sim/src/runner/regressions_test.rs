@@ -9,7 +9,7 @@ fn scenario() -> Scenario {
 }
 
 #[test]
-fn a_story_stands_above_the_scenario() {
+fn leading_description_is_skipped() {
     let json = scenario().to_json();
     let described = format!("// Lost a name.\n//\n// I1, fixed since.\n{json}");
     assert_eq!(Scenario::from_json(strip_description(&described)), Ok(scenario()));
@@ -18,16 +18,16 @@ fn a_story_stands_above_the_scenario() {
 }
 
 #[test]
-fn every_regression_of_the_project_has_a_story_and_is_a_scenario() {
+fn every_regression_has_description_and_parses() {
     for path in files() {
         let text = std::fs::read_to_string(&path).unwrap();
-        assert!(text.starts_with("// "), "{} has no story", path.display());
+        assert!(text.starts_with("// "), "{} has no description", path.display());
         read(&path).unwrap();
     }
 }
 
 #[test]
-fn what_is_known_to_break_must_break_and_nothing_else_may() {
+fn violations_must_match_expected_list() {
     let violation = |invariant: &str| Violation {
         invariant: invariant.into(),
         checker: "some_checker".into(),
@@ -43,6 +43,6 @@ fn what_is_known_to_break_must_break_and_nothing_else_may() {
     assert_eq!(problems(&fixed, &ran(&["I1"])), ["I1 (some_checker) at 0.000000: it broke"]);
     let known = Scenario { expected: vec!["I1".into()], ..scenario() };
     assert_eq!(problems(&known, &ran(&["I1"])), [""; 0]);
-    assert_eq!(problems(&known, &ran(&[])), ["I1 is expected to break, and holds"]);
+    assert_eq!(problems(&known, &ran(&[])), ["I1 is expected to be violated, but it holds"]);
     assert_eq!(problems(&known, &ran(&["I1", "I2"])).len(), 1);
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn all_stands_for_every_scenario_that_is_not_heavy() {
+fn all_selects_every_non_heavy_scenario() {
     let all: Vec<String> = all().unwrap().into_iter().map(|distribution| distribution.name).collect();
     let (heavy, light): (Vec<_>, Vec<_>) =
         names().into_iter().partition(|name| distribution(name).unwrap().heavy);

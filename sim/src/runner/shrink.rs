@@ -85,10 +85,10 @@ pub fn run(task: &Task) -> Result<(), String> {
     let broken = broken(task, &first)?;
     let again = Worker::fresh().run(&task.scenario)?;
     if again.hash != first.hash {
-        return Err(format!("two runs differ: {} and {}", first.hash, again.hash));
+        return Err(format!("nondeterministic run: hashes {} and {} differ", first.hash, again.hash));
     }
     let size = Size::of(&task.scenario);
-    println!("{} seed {} breaks {broken}: {size}", task.scenario.name, task.scenario.seed);
+    println!("{} seed {} violates {broken}: {size}", task.scenario.name, task.scenario.seed);
 
     let (mut worker, mut attempts, mut error) =
         (Worker::fresh().with_timeout(timeout.min(SEED_MAX)), 0, None);
@@ -120,20 +120,20 @@ pub fn run(task: &Task) -> Result<(), String> {
     let last = Worker::fresh().run(&shrunk.scenario)?;
     let Some(violation) = last.violations.iter().find(|violation| FailureSignature::of(violation) == broken)
     else {
-        return Err(format!("the smallest does not break {broken} when it is run once more"));
+        return Err(format!("the shrunk scenario does not violate {broken} when it is rerun"));
     };
     let description = description(task, violation, &format!("from {size} to {small}"));
     let text = format!("{description}{}\n", shrunk.scenario.to_json());
     std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
     // Check that the file parses as `simulate` would read it.
     if regressions::read(&path)? != shrunk.scenario {
-        return Err(format!("{} reads back as another scenario", path.display()));
+        return Err(format!("{} does not parse back to the same scenario", path.display()));
     }
     println!(
         "{} candidates in {} s, {}: {small}",
         shrunk.attempts,
         began.elapsed().as_secs(),
-        if shrunk.finished { "nothing more to spare" } else { "the budget is used up" }
+        if shrunk.finished { "no further reduction found" } else { "attempt or time limit reached" }
     );
     println!("  {}: {}", broken, violation.what);
     println!("  replay: cargo xtask simulate scenarios/regressions/{}.json", task.name);
@@ -143,10 +143,14 @@ pub fn run(task: &Task) -> Result<(), String> {
 fn regression_path(name: &str) -> Result<PathBuf, String> {
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     if name.is_empty() || !name.chars().all(plain) {
-        return Err(format!("{name:?} is no name: letters, digits, - and _"));
+        return Err(format!("invalid name {name:?}: use only letters, digits, - and _"));
     }
     let path = super::scenarios_dir().join("regressions").join(format!("{name}.json"));
-    if path.exists() { Err(format!("{} is there; --name gives another", path.display())) } else { Ok(path) }
+    if path.exists() {
+        Err(format!("{} already exists; choose another name with --name", path.display()))
+    } else {
+        Ok(path)
+    }
 }
 
 /// The original's first unexpected failure that matches the task.
@@ -159,7 +163,7 @@ fn broken(task: &Task, ran: &SeedResult) -> Result<FailureSignature, String> {
     let found = unexpected.into_iter().find(wanted);
     found.map(FailureSignature::of).ok_or_else(|| match &task.invariant {
         Some(wanted) => format!("{wanted} holds in this scenario"),
-        None => "nothing is broken in this scenario".to_string(),
+        None => "this scenario has no violation".to_string(),
     })
 }
 
@@ -169,8 +173,8 @@ fn description(task: &Task, violation: &Violation, sizes: &str) -> String {
     let about = task.description.as_ref().unwrap_or(what);
     let Scenario { name, seed, .. } = &task.scenario;
     let paragraphs = [
-        format!("{} ({invariant}, the checker {checker}.)", about.trim()),
-        format!("Found by {name}, seed {seed}, and shrunk {sizes}. Not mended yet."),
+        format!("{} ({invariant}, checker {checker}.)", about.trim()),
+        format!("Found by {name}, seed {seed}, and shrunk {sizes}. Not fixed yet."),
     ];
     let mut text = String::new();
     for paragraph in paragraphs {

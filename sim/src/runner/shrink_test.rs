@@ -29,7 +29,7 @@ fn ran(violations: &[Violation]) -> SeedResult {
 }
 
 #[test]
-fn the_same_failure_is_the_same_checkers() {
+fn failures_match_by_invariant_and_checker() {
     let both = ran(&[violation("I1", "acked_durable"), violation("I19", "recovered")]);
     let broken = |invariant| broken(&task(invariant, None), &both).map(|broken| broken.to_string());
     assert_eq!(broken(None), Ok("I1 (acked_durable)".into()));
@@ -43,7 +43,7 @@ fn the_same_failure_is_the_same_checkers() {
 }
 
 #[test]
-fn what_is_known_to_break_is_not_looked_for() {
+fn expected_violations_are_not_shrink_targets() {
     let known = Scenario { expected: vec!["I1".into()], ..task(None, None).scenario };
     let task = Task { scenario: known, ..task(None, None) };
     let both = ran(&[violation("I1", "acked_durable"), violation("I19", "recovered")]);
@@ -52,7 +52,7 @@ fn what_is_known_to_break_is_not_looked_for() {
 }
 
 #[test]
-fn panics_are_told_apart_by_where_they_are() {
+fn panics_match_by_source_location() {
     let died = |at: &str, why: &str| {
         let what =
             format!("the process died (signal: 6 (SIGABRT)): thread 'shard' panicked at {at}: | {why}");
@@ -67,21 +67,21 @@ fn panics_are_told_apart_by_where_they_are() {
 }
 
 #[test]
-fn the_story_is_above_the_scenario_and_reads_back() {
+fn description_is_wrapped_in_comment_lines() {
     let long = "A name that was never synced is gone. ".repeat(9);
     let text =
         description(&task(None, Some(&long)), &violation("I1", "acked_durable"), "from much to little");
     assert!(text.lines().all(|line| line.starts_with("// ") && line.len() <= COLUMNS));
     assert!(text.lines().count() > 3);
     let text = text.replace("\n// ", " ");
-    assert!(text.contains("(I1, the checker acked_durable.)"));
+    assert!(text.contains("(I1, checker acked_durable.)"));
     assert!(text.contains("Found by slow_disk, seed 1, and shrunk from much to little."));
     let default_text = description(&task(None, None), &violation("I1", "acked_durable"), "");
     assert!(default_text.starts_with("// b1 lost 3 of t-0 "));
 }
 
 #[test]
-fn a_regression_is_not_written_over_or_elsewhere() {
+fn regression_name_must_be_new_and_plain() {
     assert!(regression_path("torn_indexes_believed").is_err());
     for name in ["", "../elsewhere", "a b", "a.json"] {
         assert!(regression_path(name).is_err(), "{name}");

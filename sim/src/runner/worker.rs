@@ -89,7 +89,8 @@ impl Worker {
                 } else {
                     self.process = Some(process);
                 }
-                return serde_json::from_str(&line).map_err(|e| format!("a worker says {line:?}: {e}"));
+                return serde_json::from_str(&line)
+                    .map_err(|e| format!("invalid result from worker: {line:?}: {e}"));
             }
             Err(mpsc::RecvTimeoutError::Timeout) => {
                 format!("{HANGS}: more than {} s", self.timeout.as_secs())
@@ -120,7 +121,7 @@ impl Process {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
-            .map_err(|e| format!("a worker can't be started: {e}"))?;
+            .map_err(|e| format!("cannot start a worker: {e}"))?;
         let stdin = child.stdin.take().expect("piped");
         let stdout = child.stdout.take().expect("piped");
         let stderr = child.stderr.take().expect("piped");

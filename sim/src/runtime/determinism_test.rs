@@ -114,7 +114,7 @@ fn the_same_seed_gives_the_same_hash() {
 }
 
 #[test]
-fn neighbours_on_other_threads_change_nothing() {
+fn concurrent_seeds_on_other_threads_do_not_change_hash() {
     let alone: Vec<TraceHash> = (0..8).map(hash_of).collect();
     let threads = (0..8).map(|seed| std::thread::spawn(move || hash_of(seed)));
     let together: Vec<TraceHash> =
@@ -144,7 +144,7 @@ fn the_same_seed_gives_the_same_hash_in_another_process() {
 /// In a seed's fresh thread, even the standard library's hash keys derive from the seed. This test fails if a
 /// new toolchain gets its keys from another source.
 #[test]
-fn hash_maps_of_a_seed_are_in_the_same_order() {
+fn hash_map_order_depends_only_on_seed() {
     let order = |seed| {
         let finished = run_seed(seed, WorldParams::default(), |_| async {
             (0..100).map(|i| (i, ())).collect::<HashMap<_, _>>().into_keys().collect::<Vec<i32>>()
@@ -157,7 +157,7 @@ fn hash_maps_of_a_seed_are_in_the_same_order() {
 
 /// Negative test: the hash detects state that the seed does not control.
 #[test]
-fn what_the_seed_does_not_decide_changes_the_hash() {
+fn state_outside_seed_changes_hash() {
     use std::sync::atomic::{AtomicI32, Ordering};
     static LEAK: AtomicI32 = AtomicI32::new(0);
     let leaky = || {
@@ -176,7 +176,7 @@ fn what_the_seed_does_not_decide_changes_the_hash() {
 }
 
 #[test]
-fn randomness_of_one_machine_is_not_another_ones() {
+fn machines_have_independent_random_streams() {
     // An extra machine that uses its own disk does not change the other machines' random values.
     let rng = |more: bool| {
         let finished = run_seed(1, WorldParams::default(), move |world| async move {

@@ -5,7 +5,7 @@ use crate::random::Stream;
 use std::collections::BTreeMap;
 
 #[test]
-fn items_come_in_order_whatever_is_taken_back() {
+fn items_pop_in_order_despite_cancellations() {
     let executor = madsim::runtime::Runtime::with_seed_and_config(1, madsim::Config::default());
     executor.block_on(async {
         let mut queue = EventQueue::new(TimeHandle::current());

@@ -32,7 +32,7 @@ fn every_check_of_the_conformance_suite_passes() {
 }
 
 #[test]
-fn a_panic_is_a_failure_of_its_seed() {
+fn panic_fails_the_seed() {
     let failure = run_seed(5, WorldParams::default(), |world| async move {
         let node = world.node("b1");
         node.boot(|_| async { panic!("an invariant broke") });
@@ -42,7 +42,7 @@ fn a_panic_is_a_failure_of_its_seed() {
 }
 
 #[test]
-fn a_world_that_outlives_its_limit_fails() {
+fn exceeding_time_limit_fails_the_seed() {
     let params = WorldParams { limit_s: 10, ..WorldParams::default() };
     let failure = run_seed(5, params, |world| async move { world.sleep(Duration::from_secs(20)).await });
     assert!(failure.unwrap_err().message.contains("time limit exceeded"));
@@ -65,7 +65,7 @@ impl Drop for ActOnDrop {
 }
 
 #[test]
-fn a_killed_process_does_nothing_more() {
+fn killed_process_has_no_further_effects() {
     run(1, |world| async move {
         let records = Arc::new(Mutex::new(Vec::new()));
         let log = records.clone();
@@ -88,7 +88,7 @@ fn a_killed_process_does_nothing_more() {
 }
 
 #[test]
-fn a_subscriber_may_kill_whoever_speaks() {
+fn subscriber_may_kill_emitting_process() {
     run(1, |world| async move {
         let node = world.node("b1");
         let (victim, count) = (node.clone(), Arc::new(Mutex::new(0)));
@@ -105,7 +105,7 @@ fn a_subscriber_may_kill_whoever_speaks() {
             // The process is now dead. The code runs until its next await, but has no effect.
             rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
             file.write_at(0, vec![Bytes::from_static(b"x")]).await.unwrap();
-            unreachable!("a dead process came back from an await");
+            unreachable!("a dead process resumed after an await");
         });
         node.ended().await;
         world.sleep(Duration::from_secs(1)).await;
@@ -115,7 +115,7 @@ fn a_subscriber_may_kill_whoever_speaks() {
 }
 
 #[test]
-fn what_the_harness_does_upon_an_event_goes_on_without_the_process_that_it_is_about() {
+fn harness_task_spawned_on_event_runs_while_process_is_paused() {
     run(1, |world| async move {
         let node = world.node("b1");
         let (victim, within) = (node.clone(), world.clone());
@@ -136,12 +136,12 @@ fn what_the_harness_does_upon_an_event_goes_on_without_the_process_that_it_is_ab
             std::future::pending().await
         });
         world.sleep(Duration::from_secs(1)).await;
-        assert_eq!(*healed.lock().unwrap(), 1, "it was paused for ever");
+        assert_eq!(*healed.lock().unwrap(), 1, "the process was never resumed");
     });
 }
 
 #[test]
-fn a_machine_boots_again_and_again() {
+fn machine_can_reboot_repeatedly() {
     run(1, |world| async move {
         let node = world.node("b1");
         for incarnation in 1..50 {
@@ -166,7 +166,7 @@ fn a_machine_boots_again_and_again() {
 }
 
 #[test]
-fn a_paused_process_stands_still_and_goes_on() {
+fn paused_process_stops_and_resumes() {
     run(1, |world| async move {
         let node = world.node("b1");
         let ticks = Arc::new(Mutex::new(0));
@@ -194,7 +194,7 @@ fn a_paused_process_stands_still_and_goes_on() {
 }
 
 #[test]
-fn a_fast_clock_sleeps_short() {
+fn fast_clock_shortens_sleep() {
     run(1, |world| async move {
         let node = world.node("b1");
         node.clock().set_drift_ppm(100_000);
@@ -212,7 +212,7 @@ fn a_fast_clock_sleeps_short() {
 }
 
 #[test]
-fn a_clock_that_slows_down_sleeps_on() {
+fn slowed_clock_extends_sleep() {
     run(1, |world| async move {
         let node = world.node("b1");
         node.boot(|rt| async move {
@@ -229,7 +229,7 @@ fn a_clock_that_slows_down_sleeps_on() {
 }
 
 #[test]
-fn a_sleep_that_is_given_up_leaves_nothing_behind() {
+fn cancelled_sleep_leaves_event_queue() {
     run(1, |world| async move {
         let node = world.node("b1");
         node.boot(|rt| async move {
@@ -249,7 +249,7 @@ fn a_sleep_that_is_given_up_leaves_nothing_behind() {
 }
 
 #[test]
-fn two_processes_never_share_an_origin_of_time() {
+fn machines_have_different_monotonic_origins() {
     run(1, |world| async move {
         let (a, b) = (world.node("a"), world.node("b"));
         assert!(a.clock().now() != b.clock().now());

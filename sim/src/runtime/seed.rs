@@ -65,7 +65,7 @@ where
         .name(format!("seed-{seed}"))
         .stack_size(16 << 20)
         .spawn(body)
-        .expect("a thread for the seed")
+        .expect("cannot spawn the seed's thread")
         .join()
         .map_err(|panic| SeedFailure { seed, message: message_of(&*panic) })
 }
@@ -73,5 +73,5 @@ where
 fn message_of(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned())
-        .unwrap_or_else(|| "a panic without words".to_owned())
+        .unwrap_or_else(|| "panic without a message".to_owned())
 }

@@ -99,7 +99,9 @@ impl State {
             ProcessEvent::Exited => self.net_process_exited(node),
             ProcessEvent::Killed => self.net_process_killed(node),
             ProcessEvent::PowerLost => self.net_power_lost(node),
-            ProcessEvent::Booted | ProcessEvent::Paused | ProcessEvent::Resumed => unreachable!("not an end"),
+            ProcessEvent::Booted | ProcessEvent::Paused | ProcessEvent::Resumed => {
+                unreachable!("the event does not end a process")
+            }
         }
         self.disk_process_ended(node, life);
         if life == ProcessEvent::PowerLost {

@@ -101,7 +101,7 @@ impl World {
     /// A world without machines. Must be called on a madsim runtime: `run_seed` does it.
     pub(crate) fn new(seed: u64, params: WorldParams) -> World {
         let executor = Handle::current();
-        let outside = executor.get_node(madsim::plugin::node()).expect("the node that this runs on");
+        let outside = executor.get_node(madsim::plugin::node()).expect("the current madsim node exists");
         let state = State {
             seed,
             params,
@@ -331,7 +331,7 @@ impl NodeHandle {
         let executor = &self.world.shared.executor;
         let mut state = self.world.shared.lock();
         let machine = state.machine_mut(self.id);
-        assert!(!machine.alive, "{} runs already", machine.name);
+        assert!(!machine.alive, "{} is already running", machine.name);
         machine.incarnation += 1;
         machine.alive = true;
         machine.powered = true;
@@ -341,7 +341,7 @@ impl NodeHandle {
             // used.)
             Some(id) => {
                 executor.restart(id);
-                executor.get_node(id).expect("madsim knows it")
+                executor.get_node(id).expect("madsim has a node for this machine")
             }
             None => {
                 let spawner = executor.create_node().name(machine.name.clone()).build();

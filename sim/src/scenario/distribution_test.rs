@@ -23,7 +23,7 @@ fn files() -> Vec<(String, Distribution)> {
 }
 
 #[test]
-fn every_file_draws_sound_scenarios() {
+fn every_distribution_samples_valid_scenarios() {
     for (name, distribution) in files() {
         assert_eq!(distribution.name, name);
         for seed in 0..200 {
@@ -36,7 +36,7 @@ fn every_file_draws_sound_scenarios() {
 }
 
 #[test]
-fn a_range_is_one_number_or_two_and_the_logarithm_reaches_its_ends() {
+fn range_parses_one_or_two_numbers_and_log_sampling_reaches_both_ends() {
     #[derive(Deserialize)]
     struct Two {
         a: Range,
@@ -52,7 +52,7 @@ fn a_range_is_one_number_or_two_and_the_logarithm_reaches_its_ends() {
 }
 
 #[test]
-fn a_fault_everywhere_has_nothing_that_follows_it() {
+fn everywhere_fault_cannot_have_or_be_dependent_fault() {
     let read = |faults: &str| {
         let text = format!("name = \"any\"\nclaim = \"\"\nbrokers = {{ count = 3 }}\n[[faults]]\n{faults}");
         Distribution::from_toml(&text).map(drop)
@@ -62,16 +62,16 @@ fn a_fault_everywhere_has_nothing_that_follows_it() {
     for how in ["then", "meanwhile"] {
         assert_eq!(read(&format!("{kill}\n{how} = [{{ {kill}, events = [\"started\"] }}]")), Ok(()));
         let why = read(&format!("{kill}\neverywhere = true\n{how} = [{{ {kill} }}]")).unwrap_err();
-        assert!(why.starts_with("fault 0: what strikes every broker"), "{why}");
+        assert!(why.starts_with("fault 0: a fault on every broker"), "{why}");
         let why = read(&format!("{kill}\n{how} = [{{ {kill}, everywhere = true }}]")).unwrap_err();
-        assert!(why.ends_with("not every one"), "{why}");
+        assert!(why.ends_with("cannot use `everywhere` or `in_turn`"), "{why}");
         let nested = format!("{kill}\n{how} = [{{ {kill}, {how} = [{{ {kill}, everywhere = true }}] }}]");
         assert!(read(&nested).is_err());
     }
 }
 
 #[test]
-fn repeaters_leave_the_other_clients_as_they_were() {
+fn adding_repeaters_does_not_change_other_clients() {
     let clients = |more: &str| {
         let text =
             format!("name = \"any\"\nclaim = \"\"\n[load]\nwriters = [0, 2]\nreaders = [0, 2]\n{more}");

@@ -130,7 +130,7 @@ impl<'a> TargetSampler<'a> {
             Among::Voters => &self.brokers[..self.voters],
             Among::Observers => &self.brokers[self.voters..],
         };
-        *self.stream.pick(from).expect("a scenario has such a broker")
+        *self.stream.pick(from).expect("the scenario must have a broker in the `among` set")
     }
 }
 
@@ -185,16 +185,21 @@ impl FaultDistribution {
     /// Rejects combinations of options in which one would be silently ignored.
     pub(super) fn validate(&self) -> Result<(), String> {
         if self.everywhere && self.whoever {
-            return Err("what strikes every broker does not strike `whoever` tells an event".into());
+            return Err("`everywhere` cannot be combined with a trigger on any broker's events".into());
         }
         let mut others = self.then.iter().chain(&self.meanwhile).peekable();
         if (self.everywhere || self.in_turn) && others.peek().is_some() {
             return Err(
-                "what strikes every broker has no `then` and no `meanwhile`: whom would they strike?".into(),
+                "a fault on every broker cannot have `then` or `meanwhile`, which need a single target"
+                    .into(),
             );
         }
         others.try_for_each(|other| match other.everywhere || other.in_turn {
-            true => Err("what follows a fault strikes the same broker, not every one".into()),
+            true => {
+                Err("a `then` or `meanwhile` fault targets the same broker and cannot use `everywhere` or \
+             `in_turn`"
+                    .into())
+            }
             false => other.validate(),
         })
     }

@@ -149,7 +149,7 @@ impl Load {
     }
 
     fn kind(&self, prefix: &str, number: u32, broken: bool, own: &mut Stream) -> ClientKind {
-        let one_of = |own: &mut Stream, items: &[u64]| *own.pick(items).expect("items are given");
+        let one_of = |own: &mut Stream, items: &[u64]| *own.pick(items).expect("the list is not empty");
         match prefix {
             "p" => ClientKind::Producer {
                 number,

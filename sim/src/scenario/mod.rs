@@ -233,7 +233,7 @@ impl Scenario {
     /// Checks the scenario for inconsistencies.
     pub fn validate(&self) -> Result<(), String> {
         if self.topology.brokers.is_empty() {
-            return Err("no broker".into());
+            return Err("the scenario has no brokers".into());
         }
         let mut names: Vec<&str> = self.clients.iter().map(|c| c.name.as_str()).collect();
         names.extend(self.faults.iter().map(|f| f.name.as_str()));
@@ -242,14 +242,22 @@ impl Scenario {
         names.sort_unstable();
         names.dedup();
         if names.len() != count {
-            return Err("two clients, faults or topics share a name, and with it their randomness".into());
+            return Err(
+                "two clients, faults or topics have the same name, and would share a random stream".into()
+            );
         }
         let brokers = self.topology.brokers.len();
         if let Some(topic) = self.topology.topics.iter().find(|topic| topic.replicas as usize > brokers) {
-            return Err(format!("{}: {} replicas on {brokers} brokers", topic.name, topic.replicas));
+            return Err(format!(
+                "{}: replication factor {} exceeds the {brokers} brokers",
+                topic.name, topic.replicas
+            ));
         }
         if let Some(topic) = self.topology.topics.iter().find(|topic| !topic.fits(&self.topology.brokers)) {
-            return Err(format!("{}: its partitions can't be where they are placed", topic.name));
+            return Err(format!(
+                "{}: `placed` does not match the partition count, replication factor or brokers",
+                topic.name
+            ));
         }
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
@@ -259,7 +267,11 @@ impl Scenario {
                 return Err(format!("{}: events are counted from 1", fault.name));
             }
             if fault.empties() && self.has_dynamic_target(fault) {
-                return Err(format!("{}: wipes of different brokers lose what was committed", fault.name));
+                return Err(format!(
+                    "{}: a fault that loses a disk needs a fixed target, because losing several disks \
+                 loses committed records",
+                    fault.name
+                ));
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ fn any() -> Scenario {
 }
 
 #[test]
-fn a_scenario_survives_its_json() {
+fn scenario_round_trips_through_json() {
     let scenario = any();
     assert_eq!(Scenario::from_json(&scenario.to_json()), Ok(scenario));
 }
@@ -31,7 +31,7 @@ fn names_are_unique_and_brokers_exist() {
 }
 
 #[test]
-fn a_topic_is_placed_as_it_says() {
+fn manual_assignment_must_match_topic_and_brokers() {
     let mut scenario = any();
     scenario.topology.brokers = vec![1, 2, 3];
     let two = TopicSpec { replicas: 2, ..TopicSpec::plain("x", 2, true) };
@@ -47,7 +47,7 @@ fn a_topic_is_placed_as_it_says() {
 }
 
 #[test]
-fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
+fn disk_losing_fault_needs_fixed_target() {
     let fault = |name: &str, after: Option<&str>, any_broker, action| Fault {
         name: name.into(),
         broker: 1,
@@ -88,7 +88,7 @@ fn a_disk_that_is_emptied_is_that_of_a_broker_known_beforehand() {
 }
 
 #[test]
-fn no_scenario_is_calm_that_loses_packets() {
+fn scenario_with_packet_loss_is_not_calm() {
     let mut scenario = any();
     scenario.faults.clear();
     scenario.net.link.loss_ppm = 0;

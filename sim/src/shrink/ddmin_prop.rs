@@ -33,7 +33,7 @@ fn bugs() -> impl Strategy<Value = Bug> {
 
 proptest! {
     #[test]
-    fn what_is_left_fails_and_has_nothing_to_spare(bug in bugs(), len in 0u8..40) {
+    fn result_fails_and_is_minimal(bug in bugs(), len in 0u8..40) {
         let parts: Vec<u8> = (0..len).collect();
         prop_assume!(bug.fails(&parts));
         let mut tests = 0usize;
@@ -41,20 +41,20 @@ proptest! {
         prop_assert!(bug.fails(&left));
         for removed in 0..left.len() {
             let rest = [&left[..removed], &left[removed + 1..]].concat();
-            prop_assert!(!bug.fails(&rest), "{left:?} can spare {}", left[removed]);
+            prop_assert!(!bug.fails(&rest), "{left:?} still fails without {}", left[removed]);
         }
         prop_assert!(left.is_sorted() && left.iter().all(|part| parts.contains(part)));
-        prop_assert!(tests <= parts.len() * (parts.len() + 4), "{tests} for {} parts", parts.len());
+        prop_assert!(tests <= parts.len() * (parts.len() + 4), "{tests} tests for {} parts", parts.len());
         prop_assert_eq!(ddmin(&parts, |parts| bug.verdict(parts)), left);
     }
 
     #[test]
-    fn a_budget_that_ends_leaves_what_fails(bug in bugs(), len in 0u8..40, budget in 0usize..30) {
+    fn result_still_fails_when_budget_runs_out(bug in bugs(), len in 0u8..40, budget in 0usize..30) {
         let parts: Vec<u8> = (0..len).collect();
         prop_assume!(bug.fails(&parts));
         let (mut tests, mut stopped) = (0, false);
         let left = ddmin(&parts, |parts| {
-            assert!(!stopped, "asked again after the budget was used up");
+            assert!(!stopped, "a candidate was tested after the budget was used up");
             tests += 1;
             stopped = tests > budget;
             if stopped { Verdict::Stop } else { bug.verdict(parts) }
@@ -63,7 +63,7 @@ proptest! {
     }
 
     #[test]
-    fn the_least_number_is_found_in_few_questions(low in 0u64..50, least_failing in 0u64..5000, more in 0u64..5000) {
+    fn least_takes_logarithmic_number_of_tests(low in 0u64..50, least_failing in 0u64..5000, more in 0u64..5000) {
         let least_failing = low.max(least_failing);
         let mut tests = 0u32;
         let found = least(low, least_failing + more, |number| {
@@ -71,12 +71,12 @@ proptest! {
             if number >= least_failing { Verdict::Fails } else { Verdict::Passes }
         });
         prop_assert_eq!(found, least_failing);
-        prop_assert!(tests <= 2 * (u64::BITS - (least_failing - low + 1).leading_zeros()) + 2, "{} questions", tests);
+        prop_assert!(tests <= 2 * (u64::BITS - (least_failing - low + 1).leading_zeros()) + 2, "{} tests", tests);
     }
 }
 
 #[test]
-fn few_causes_among_many_parts_take_few_questions() {
+fn few_causes_among_many_parts_take_few_tests() {
     let parts: Vec<u32> = (0..1000).collect();
     let mut tests = 0;
     let left = ddmin(&parts, |parts| {

@@ -136,7 +136,7 @@ impl fmt::Display for Size {
         write!(f, "{} faults, {} clients", self.faults, self.clients)?;
         match self.operations {
             Some(operations) => write!(f, " with {operations} operations")?,
-            None => f.write_str(" without a limit of operations")?,
+            None => f.write_str(" with no operation limit")?,
         }
         write!(
             f,

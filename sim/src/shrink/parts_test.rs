@@ -9,7 +9,7 @@ fn scenario(seed: u64) -> Scenario {
 }
 
 #[test]
-fn all_parts_kept_is_the_same_and_each_taken_away_is_gone() {
+fn keep_removes_only_the_omitted_part() {
     for seed in 0..20 {
         let whole = scenario(seed);
         for kind in Kind::ALL {
@@ -35,11 +35,11 @@ fn depends(first: Kind, second: Kind) -> bool {
 }
 
 #[test]
-fn the_size_says_what_there_is() {
+fn size_counts_parts_and_operations() {
     let mut scenario = scenario(3);
     let size = Size::of(&scenario);
     assert_eq!((size.faults, size.clients), (scenario.faults.len(), scenario.clients.len()));
-    assert!(size.to_string().contains("without a limit of operations"));
+    assert!(size.to_string().contains("with no operation limit"));
     scenario.clients.iter_mut().for_each(|client| client.operations_max = Some(3));
     assert_eq!(Size::of(&scenario).operations, Some(3 * scenario.clients.len() as u64));
 }

@@ -30,12 +30,12 @@ fn evaluate(scenario: &Scenario) -> Verdict {
 }
 
 #[test]
-fn nothing_is_left_that_the_bug_does_not_need() {
+fn result_has_only_what_the_bug_needs() {
     for seed in (0..200).filter(|seed| breaks(&scenario(*seed))).take(10) {
         let whole = scenario(seed);
         let mut progress = Vec::new();
         let shrunk = shrink(&whole, evaluate, |_, best, attempts| {
-            assert!(breaks(best), "told of what does not break");
+            assert!(breaks(best), "progress was reported for a passing scenario");
             progress.push(attempts);
         });
         assert!(shrunk.finished && breaks(&shrunk.scenario));
@@ -49,13 +49,17 @@ fn nothing_is_left_that_the_bug_does_not_need() {
         assert_eq!((shrunk.scenario.seed, shrunk.scenario.quiesce_ms), (whole.seed, whole.quiesce_ms));
         assert!(progress.is_sorted() && progress.last() <= Some(&shrunk.attempts));
         assert!(shrunk.attempts < 600, "{} attempts", shrunk.attempts);
-        assert_eq!(shrink(&whole, evaluate, |_, _, _| {}), shrunk, "another result from the same verdicts");
+        assert_eq!(
+            shrink(&whole, evaluate, |_, _, _| {}),
+            shrunk,
+            "the same verdicts gave a different result"
+        );
     }
 }
 
 #[test]
-fn nothing_is_run_twice_or_that_makes_no_sense() {
-    let whole = (0..).map(scenario).find(breaks).expect("one of them breaks");
+fn no_candidate_is_invalid_or_run_twice() {
+    let whole = (0..).map(scenario).find(breaks).expect("some seed has the bug");
     let mut seen = std::collections::BTreeSet::from([whole.to_json()]);
     let evaluate = |candidate: &Scenario| {
         assert_eq!(candidate.validate(), Ok(()));
@@ -66,8 +70,8 @@ fn nothing_is_run_twice_or_that_makes_no_sense() {
 }
 
 #[test]
-fn a_budget_ends_it_with_what_breaks() {
-    let whole = (0..).map(scenario).find(breaks).expect("one of them breaks");
+fn exhausted_budget_returns_failing_scenario() {
+    let whole = (0..).map(scenario).find(breaks).expect("some seed has the bug");
     for budget in [0, 1, 5, 20, 60] {
         let mut left = budget;
         let limited = |candidate: &Scenario| match left {
@@ -84,9 +88,9 @@ fn a_budget_ends_it_with_what_breaks() {
 }
 
 #[test]
-fn what_can_not_be_made_smaller_stays_as_it_is() {
+fn irreducible_scenario_is_unchanged() {
     let whole = scenario(1);
     let only = |candidate: &Scenario| if *candidate == whole { Verdict::Fails } else { Verdict::Passes };
-    let shrunk = shrink(&whole, only, |what, _, _| panic!("{what} was taken"));
+    let shrunk = shrink(&whole, only, |what, _, _| panic!("a change to {what} was accepted"));
     assert_eq!((shrunk.scenario, shrunk.finished), (whole.clone(), true));
 }

@@ -98,7 +98,7 @@ impl Edits<'_> {
             let Ok(value) = value.parse::<u64>() else { continue };
             for lower in [1, value / 2].into_iter().filter(|lower| (1..value).contains(lower)) {
                 let text = lower.to_string();
-                self.replace(key, |s| place(s).get_mut(key).expect("no key is taken away"), [text]);
+                self.replace(key, |s| place(s).get_mut(key).expect("the key is still present"), [text]);
             }
         }
     }
@@ -109,7 +109,7 @@ impl Edits<'_> {
             ($kind:ident, $field:ident) => {
                 move |s: &mut Scenario| match &mut s.clients[index].kind {
                     ClientKind::$kind { $field, .. } => $field,
-                    other => panic!("{other:?} changed its kind"),
+                    other => panic!("{other:?} is not the expected client kind"),
                 }
             };
         }
@@ -179,12 +179,12 @@ impl Edits<'_> {
 
     fn fault(&mut self, index: usize) {
         let fault = &self.scenario.faults[index];
-        self.lower("time of a fault", move |s| duration_of(&mut s.faults[index].action), 1);
+        self.lower("fault duration", move |s| duration_of(&mut s.faults[index].action), 1);
         macro_rules! of {
             ($field:ident) => {
                 move |s: &mut Scenario| match &mut s.faults[index].trigger {
                     Trigger::Event { $field, .. } => $field,
-                    Trigger::At(_) => panic!("a trigger changed its kind"),
+                    Trigger::At(_) => panic!("the trigger is not an event trigger"),
                 }
             };
         }

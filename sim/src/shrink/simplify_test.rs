@@ -10,7 +10,7 @@ fn scenarios() -> impl Iterator<Item = Scenario> {
 }
 
 #[test]
-fn each_is_another_scenario_judged_by_the_same() {
+fn candidates_are_valid_and_keep_pass_criteria() {
     for scenario in scenarios() {
         let found = simpler(&scenario);
         assert!(found.len() > 10);
@@ -25,7 +25,7 @@ fn each_is_another_scenario_judged_by_the_same() {
 }
 
 #[test]
-fn whatever_is_accepted_there_is_an_end() {
+fn repeated_simplification_terminates() {
     for (n, mut scenario) in scenarios().enumerate() {
         let mut steps = 0;
         loop {
@@ -34,7 +34,7 @@ fn whatever_is_accepted_there_is_an_end() {
                 break;
             }
             steps += 1;
-            assert!(steps < 5000, "no end after {steps}");
+            assert!(steps < 5000, "not terminated after {steps} steps");
             scenario = found.swap_remove((steps * 7 + n) % found.len()).1;
         }
         let plain = |client: &crate::scenario::ClientSpec| match &client.kind {

@@ -19,7 +19,7 @@ fn read(batches: &Batches, from: i64, bytes: &[u8]) -> Result<(Vec<Record>, i64)
 }
 
 #[test]
-fn a_batch_is_read_from_anywhere_however_often() {
+fn cached_batch_can_be_read_from_any_offset() {
     let (batches, bytes) = (Batches::default(), three());
     let record = |n: u64| (n as i64, Value { client: 1, counter: n });
     for _ in 0..2 {
@@ -29,7 +29,7 @@ fn a_batch_is_read_from_anywhere_however_often() {
 }
 
 #[test]
-fn a_batch_that_was_sound_may_be_spoilt_later() {
+fn corrupted_copy_of_cached_batch_is_detected() {
     let (batches, mut bytes) = (Batches::default(), three());
     assert!(read(&batches, 0, &bytes).is_ok());
     *bytes.last_mut().unwrap() ^= 1;

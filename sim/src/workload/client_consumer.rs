@@ -17,7 +17,7 @@ const POLL_MS: u64 = 500;
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     let ClientKind::Reader { partitions, max_bytes, max_wait_ms, poll_records } = kind else {
-        unreachable!("a reader's kind");
+        unreachable!("the client kind is not Reader");
     };
     let topics: Vec<TopicSpec> =
         client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
@@ -41,7 +41,10 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     for _ in 0..(*partitions).max(1) {
         let Some(topic) = client.stream.pick(&topics).cloned() else { return };
         let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
-        assert!(consumer.assign(&topic.name, partition, Start::At(0)), "few topics");
+        assert!(
+            consumer.assign(&topic.name, partition, Start::At(0)),
+            "the consumer's topic limit is not reached"
+        );
     }
     let mut next: BTreeMap<(String, i32), i64> = BTreeMap::new();
     while !client.over() {
@@ -93,7 +96,7 @@ fn read(
     for ((topic, partition), polled) in by_partition {
         let from = next.entry((topic.clone(), partition)).or_insert(0);
         let op = client.invoke(Call::Fetch { topic: topic.clone(), partition, from: *from });
-        let high_watermark = consumer.high_watermark(&topic, partition).expect("it was fetched");
+        let high_watermark = consumer.high_watermark(&topic, partition).expect("the partition was fetched");
         let value = |record: &Consumed| {
             let value = Value::from_record(record.key.as_deref(), record.value.as_deref());
             value

@@ -70,7 +70,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     let ClientKind::Repeater { number, unanswered, late_percent, batch_records, value_bytes, timeout_ms } =
         kind
     else {
-        unreachable!("a repeater's kind");
+        unreachable!("the client kind is not Repeater");
     };
     let settings = RepeaterSettings {
         number: *number,
@@ -155,7 +155,7 @@ impl Repeater {
             while replies.front().is_some_and(|(_, reply)| reply.is_finished())
                 || replies.len() >= self.settings.unanswered
             {
-                let (number, reply) = replies.pop_front().expect("there is a first one");
+                let (number, reply) = replies.pop_front().expect("the queue is not empty");
                 good = good && reply.await == Ok(true);
                 if good {
                     self.mark_acked(number, leader);

@@ -53,7 +53,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         life_ms,
     } = kind
     else {
-        unreachable!("a member's kind");
+        unreachable!("the client kind is not Member");
     };
     let assignors = match cooperative {
         true => vec![Assignor::CooperativeSticky],
@@ -110,7 +110,7 @@ pub(crate) fn durable(client: &Client) -> Vec<TopicSpec> {
 async fn run_incarnation(client: &mut Client, settings: &MemberSettings) {
     let member =
         Member::start(&client.runtime, cluster(client), settings.consumer.clone(), settings.group.clone());
-    let mut member = member.expect("rules that make sense");
+    let mut member = member.expect("the config is valid");
     let mut progress = MemberProgress::new(&settings.group.group);
     let mut polls = 0;
     let mut healthy_until = client.runtime.now() + settings.life(client);
@@ -169,7 +169,7 @@ impl MemberSettings {
 async fn pause_machine(client: &mut Client, session: Duration) {
     let world = client.context.world.clone();
     let own = world.nodes().into_iter().find(|node| node.name() == client.name);
-    let own = own.expect("a client has a machine of its name");
+    let own = own.expect("each client has a machine with its name");
     let duration = session * client.stream.between(5, 30) as u32 / 10;
     let (until, woken) = (world.clone(), own.clone());
     world.spawn(async move {
@@ -248,14 +248,14 @@ impl MemberProgress {
         }
         for ((topic, partition), polled) in by_partition {
             let place = (topic.clone(), partition);
-            let from = self.next.get(&place).copied().expect("it was told that it reads this");
+            let from = self.next.get(&place).copied().expect("the partition is assigned to this member");
             let op = client.invoke(Call::Fetch { topic, partition, from });
             let value = |record: &Consumed| {
                 let value = Value::from_record(record.key.as_deref(), record.value.as_deref());
                 let named = |why| format!("offset {}: {why}", record.offset);
                 value.map(|value| (record.offset, value)).map_err(named)
             };
-            let last = polled.last().expect("a partition without records is not there").progress();
+            let last = polled.last().expect("each entry has at least one record").progress();
             match polled.iter().map(value).collect() {
                 Ok(records) => client
                     .ok(op, Reply::Fetched { high_watermark: UNKNOWN_HIGH_WATERMARK, log_start: 0, records }),

@@ -99,7 +99,7 @@ fn fetch(client: &mut Client) -> Vec<Bytes> {
     let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1 << 20 };
     let request = single::fetch(&topic, PartitionIndex(partition), Offset(0), limits);
     // This version identifies the topic by name, so no metadata request is needed.
-    Frame::request(1, Some("hostile"), 11, &request).expect("a sound request")
+    Frame::request(1, Some("hostile"), 11, &request).expect("a valid request")
 }
 
 /// Writes as much as the broker accepts within a second.

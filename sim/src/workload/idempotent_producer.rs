@@ -29,7 +29,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         delivery_ms,
     } = kind
     else {
-        unreachable!("a writer's kind");
+        unreachable!("the client kind is not Writer");
     };
     let topics: Vec<TopicSpec> =
         client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
@@ -59,14 +59,14 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         replicas_timeout: request_timeout,
         ..ProducerConfig::default()
     };
-    let producer = Producer::start(&client.runtime, cluster, config).expect("rules that make sense");
+    let producer = Producer::start(&client.runtime, cluster, config).expect("the config is valid");
     let mut pending: VecDeque<SimTask<()>> = VecDeque::new();
     let mut counter = 0;
     loop {
         client.next_operation().await;
         let Some(topic) = client.stream.pick(&topics).cloned().filter(|_| !client.over()) else { break };
         while pending.len() >= (*unanswered).max(1) as usize {
-            let oldest = pending.pop_front().expect("there is a first one");
+            let oldest = pending.pop_front().expect("the queue is not empty");
             // A task is aborted only when this machine is going down.
             let _ = oldest.await;
         }

@@ -57,7 +57,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         timeout_ms,
     } = kind
     else {
-        unreachable!("a producer's kind");
+        unreachable!("the client kind is not Producer");
     };
     let settings = ProducerSettings {
         number: *number,
@@ -90,7 +90,7 @@ async fn one_session(
             break;
         }
         while in_flight.front().is_some_and(SimTask::is_finished) || in_flight.len() >= settings.in_flight {
-            let oldest = in_flight.pop_front().expect("there is a first one");
+            let oldest = in_flight.pop_front().expect("the queue is not empty");
             if oldest.await != Ok(true) {
                 // Dropping the session fails the other requests, whose outcome is then unknown.
                 drop(session);

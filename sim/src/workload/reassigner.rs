@@ -75,7 +75,7 @@ pub(crate) async fn wait_for_reassignments(mut client: Client, recorder: &Record
             match result {
                 Ok(response) if response.error_code == 0 && response.topics.is_empty() => return true,
                 Ok(response) if client.over() => {
-                    recorder.stuck(&format!("partitions have not arrived: {:?}", response.topics));
+                    recorder.stuck(&format!("reassignments did not complete: {:?}", response.topics));
                     return false;
                 }
                 Ok(_) => client.rest_ms(200).await,

@@ -200,7 +200,7 @@ impl Session {
     ) -> Poll {
         let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
         let polls = self.poll_many(client, &[(place, Offset(from))], limits).await;
-        polls.into_iter().next().expect("as many as places")
+        polls.into_iter().next().expect("there is one result per partition")
     }
 
     /// Polls several partitions in one request. Records one operation and returns one result for each.

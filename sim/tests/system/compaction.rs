@@ -78,13 +78,13 @@ impl Fixture {
     fn assert_stored_at_most(&self, records: u64) {
         for (bytes, segments) in self.stored() {
             let limit = records * (VALUE as u64 + 80) + 6000 + 61 * segments as u64;
-            assert!(bytes <= limit, "{bytes} bytes, {limit} expected");
+            assert!(bytes <= limit, "{bytes} bytes, expected at most {limit}");
         }
     }
 }
 
 #[test]
-fn the_last_record_of_each_key_is_left_on_every_replica() {
+fn compaction_keeps_last_record_of_each_key_on_every_replica() {
     run(11, COMPACT, |fixture| async move {
         let last_offsets = fixture.put_each(5, 20).await;
         fixture.seconds(10).await;
@@ -109,7 +109,7 @@ fn the_last_record_of_each_key_is_left_on_every_replica() {
 }
 
 #[test]
-fn a_tombstone_stays_for_its_time() {
+fn tombstone_is_kept_for_delete_retention_then_removed() {
     run(12, COMPACT, |fixture| async move {
         fixture.put_each(3, 10).await;
         let at = fixture.put(1, None).await;
@@ -121,12 +121,16 @@ fn a_tombstone_stays_for_its_time() {
         fixture.seconds(5).await;
         last_offsets.extend(fixture.put_each(1, 10).await);
         fixture.seconds(3).await;
-        assert_eq!(fixture.replay(end + 10).await.keys().copied().collect::<Vec<u8>>(), [0, 2], "it is gone");
+        assert_eq!(
+            fixture.replay(end + 10).await.keys().copied().collect::<Vec<u8>>(),
+            [0, 2],
+            "the tombstone should be removed"
+        );
     });
 }
 
 #[test]
-fn a_power_cut_in_the_midst_of_it_loses_nothing() {
+fn power_loss_during_compaction_loses_nothing() {
     for seed in 20..26 {
         run(seed, COMPACT, move |fixture| async move {
             for node in 0..3 {
@@ -155,7 +159,7 @@ fn claiming(offset: i64, records: i32) -> Bytes {
 }
 
 #[test]
-fn a_follower_copies_few_bytes_that_span_more_offsets_than_an_append_may() {
+fn follower_replicates_batches_spanning_more_offsets_than_append_limit() {
     run(14, COMPACT, |fixture| async move {
         let stopped = if fixture.leader().await.0 == 2 { 1 } else { 2 };
         fixture.nodes[stopped].kill();
@@ -182,7 +186,7 @@ fn a_follower_copies_few_bytes_that_span_more_offsets_than_an_append_may() {
 }
 
 #[test]
-fn a_record_without_a_key_is_refused_however_it_is_compressed() {
+fn keyless_record_is_rejected_with_every_codec() {
     run(15, COMPACT, |fixture| async move {
         for compression in
             [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd]
@@ -210,7 +214,7 @@ fn a_record_without_a_key_is_refused_however_it_is_compressed() {
 }
 
 #[test]
-fn the_cleaner_reads_and_writes_no_more_than_it_may() {
+fn cleaner_io_is_throttled() {
     run(16, COMPACT, |fixture| async move {
         fixture.configure(&[("log.cleaner.io.max.bytes.per.second", "100000")]).await;
         for _ in 0..10 {
@@ -225,7 +229,7 @@ fn the_cleaner_reads_and_writes_no_more_than_it_may() {
 }
 
 #[test]
-fn a_topic_may_be_compacted_and_lose_what_is_too_old_besides() {
+fn compact_and_delete_policy_also_applies_retention() {
     const BOTH: &[(&str, &str)] = &[
         SMALL,
         ("cleanup.policy", "compact,delete"),
@@ -243,7 +247,7 @@ fn a_topic_may_be_compacted_and_lose_what_is_too_old_besides() {
 }
 
 #[test]
-fn what_may_wait_no_longer_is_compacted_though_its_segment_is_not_full() {
+fn max_compaction_lag_compacts_segment_that_is_not_full() {
     run(18, &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "20000")], |fixture| async move {
         fixture.put_each(2, 20).await;
         fixture.seconds(10).await;

@@ -60,7 +60,7 @@ impl Fixture {
             }
             self.world.sleep(Duration::from_millis(100)).await;
         }
-        panic!("nobody has the groups");
+        panic!("no node became the coordinator");
     }
 
     /// Commits an offset for a group without members.
@@ -118,7 +118,7 @@ pub(super) fn code(response: &OffsetCommitResponse) -> i16 {
 }
 
 #[test]
-fn a_coordinator_takes_over_though_it_can_commit_nothing() {
+fn coordinator_loads_groups_while_below_min_isr() {
     run(60, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.create_topic(offsets("2")).await;
@@ -130,7 +130,7 @@ fn a_coordinator_takes_over_though_it_can_commit_nothing() {
         (1..3).for_each(|node| fixture.nodes[node].kill());
         fixture.in_sync(1).await;
         assert_eq!(fixture.commit(&[0], "g", 6).await, ErrorCode::CoordinatorNotAvailable);
-        assert_eq!(fixture.committed(&[0], "g").await, 5, "6 may be lost");
+        assert_eq!(fixture.committed(&[0], "g").await, 5, "offset 6 is not committed and may be lost");
         fixture.nodes[0].kill();
         fixture.boot(0);
         // The restarted coordinator cannot know whether offset 6 of `g` was acknowledged, so use `h`.
@@ -146,7 +146,7 @@ fn a_coordinator_takes_over_though_it_can_commit_nothing() {
 }
 
 #[test]
-fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
+fn coordinator_with_full_disk_serves_fetches_and_backs_off_writes() {
     run(61, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.create_topic(offsets("1")).await;
@@ -167,7 +167,7 @@ fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
             }
             assert_eq!(fixture.committed(&[0], "g").await, 5);
         }
-        assert!((2..15).contains(&tried), "it has tried {tried} times in 20 s");
+        assert!((2..15).contains(&tried), "{tried} write attempts in 20 s");
         disk.adjust(|params| params.capacity_bytes = 0);
         fixture.seconds(6).await;
         assert_eq!(fixture.commit(&[0], "g", 7).await, ErrorCode::None);
@@ -178,7 +178,7 @@ fn a_coordinator_without_space_serves_and_does_not_try_with_each_commit() {
 /// The coordinator is paused when the topic is deleted. Its successor learns of the deletion before it loads
 /// the groups.
 #[test]
-fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes() {
+fn offsets_of_deleted_topic_are_removed_after_coordinator_failover() {
     run(62, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 3] }];
@@ -196,7 +196,7 @@ fn what_is_committed_for_a_topic_goes_with_it_also_when_the_coordinator_changes(
 }
 
 #[test]
-fn groups_are_loaded_from_a_log_that_was_compacted() {
+fn groups_load_from_compacted_offsets_log() {
     run(63, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let mut offsets = offsets("2");
@@ -215,7 +215,7 @@ fn groups_are_loaded_from_a_log_that_was_compacted() {
                 path.starts_with("__consumer_offsets-0") && path.extension() == Some("log".as_ref())
             };
             let bytes: u64 = live.files().filter(|(path, _)| is_log(path)).map(|(_, len)| len).sum();
-            assert!(bytes < 12_000, "{bytes} bytes of more than 40,000");
+            assert!(bytes < 12_000, "{bytes} bytes remain of more than 40,000 written");
             node.power_loss();
         }
         (0..3).for_each(|node| fixture.boot(node));

@@ -94,7 +94,7 @@ impl Fixture {
             }
             self.seconds(1).await;
         }
-        panic!("not mended after a minute");
+        panic!("the replica was not repaired within a minute");
     }
 }
 
@@ -111,7 +111,7 @@ async fn invert_last(file: SimFile) -> Result<(), DiskError> {
 }
 
 #[test]
-fn a_leader_that_cannot_read_an_old_record_gives_way_and_copies_its_log_anew() {
+fn leader_with_unreadable_record_resigns_and_re_replicates() {
     run(60, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -126,7 +126,7 @@ fn a_leader_that_cannot_read_an_old_record_gives_way_and_copies_its_log_anew() {
 }
 
 #[test]
-fn a_damaged_log_is_kept_while_too_few_others_are_in_sync() {
+fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
     run(61, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -146,7 +146,7 @@ fn a_damaged_log_is_kept_while_too_few_others_are_in_sync() {
 }
 
 #[test]
-fn a_follower_with_a_record_that_has_rotted_copies_its_log_anew() {
+fn follower_with_corrupt_record_re_replicates() {
     run(62, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -167,7 +167,7 @@ fn a_follower_with_a_record_that_has_rotted_copies_its_log_anew() {
 }
 
 #[test]
-fn a_broker_starts_though_one_of_its_logs_has_lost_its_end() {
+fn broker_starts_and_re_replicates_log_that_lost_its_tail() {
     run(63, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -182,7 +182,7 @@ fn a_broker_starts_though_one_of_its_logs_has_lost_its_end() {
 }
 
 #[test]
-fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
+fn follower_that_lost_first_segment_re_replicates() {
     run(64, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -195,7 +195,7 @@ fn a_follower_that_has_lost_the_beginning_of_its_log_copies_it_anew() {
 
 /// There is no produce or fetch in between that could detect the loss again.
 #[test]
-fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
+fn lost_log_start_is_remembered_until_replica_can_leave_isr() {
     for clean_shutdown in [false, true] {
         run(64, CONFIGS, move |fixture| async move {
             fixture.in_sync(3).await;
@@ -225,7 +225,7 @@ fn a_lost_beginning_is_remembered_until_the_replica_can_be_spared() {
 /// All replicas are complete except for the corrupt record. The old leader must not truncate there, and no
 /// follower may truncate to match it.
 #[test]
-fn a_killed_leader_does_not_lead_again_without_what_has_rotted() {
+fn killed_leader_with_corrupt_record_does_not_lead_with_truncated_log() {
     run(64, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -240,7 +240,7 @@ fn a_killed_leader_does_not_lead_again_without_what_has_rotted() {
 }
 
 #[test]
-fn a_broker_starts_though_one_of_its_logs_cannot_be_read() {
+fn broker_starts_with_one_unreadable_log() {
     run(65, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -262,7 +262,7 @@ fn a_broker_starts_though_one_of_its_logs_cannot_be_read() {
 }
 
 #[test]
-fn a_log_that_the_disk_gives_back_after_all_is_kept() {
+fn log_is_kept_after_transient_read_error() {
     run(66, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -279,7 +279,7 @@ fn a_log_that_the_disk_gives_back_after_all_is_kept() {
 
 /// Re-replicating to a failing disk would be pointless.
 #[test]
-fn a_broker_that_cannot_read_many_of_its_logs_ends_and_gives_none_up() {
+fn broker_with_many_unreadable_logs_exits_without_quarantining() {
     run(67, CONFIGS, |fixture| async move {
         fixture.create("many", MANY, &[]).await;
         fixture.in_sync(3).await;
@@ -290,7 +290,7 @@ fn a_broker_that_cannot_read_many_of_its_logs_ends_and_gives_none_up() {
         fixture.boot(2);
         tokio::select! { biased;
             () = fixture.nodes[2].ended() => {}
-            () = fixture.seconds(60) => panic!("it goes on"),
+            () = fixture.seconds(60) => panic!("the broker did not exit"),
         }
         dirs.iter().for_each(|dir| fixture.restore_reads(2, dir));
         assert!(!fixture.has_quarantined_log(2));

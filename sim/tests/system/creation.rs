@@ -53,7 +53,7 @@ impl Fixture {
 }
 
 #[test]
-fn whoever_hears_of_a_new_topic_can_produce_to_it_at_once() {
+fn produce_succeeds_immediately_after_topic_creation() {
     for seed in 70..74 {
         run(seed, &[], |fixture| async move {
             fixture.slow_down().await;
@@ -73,7 +73,7 @@ fn whoever_hears_of_a_new_topic_can_produce_to_it_at_once() {
 }
 
 #[test]
-fn whoever_has_created_a_topic_is_told_of_it_by_its_leader() {
+fn leader_returns_metadata_immediately_after_topic_creation() {
     for seed in 74..78 {
         run(seed, &[], |fixture| async move {
             fixture.slow_down().await;

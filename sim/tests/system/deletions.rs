@@ -94,7 +94,7 @@ fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
         let broker = Broker::start(runtime, settings, 1024).await.unwrap();
         tokio::select! { biased;
-            stopped = broker.stopped() => panic!("the broker has stopped by itself: {stopped:?}"),
+            stopped = broker.stopped() => panic!("the broker stopped unexpectedly: {stopped:?}"),
             _ = stop_requested.wait_for(|stop_requested| *stop_requested) => {}
         }
         assert_eq!(broker.stop().await, Stopped::Clean);
@@ -143,13 +143,13 @@ impl Fixture {
     async fn current(&mut self) -> Option<Topic> {
         loop {
             if let Ok(response) = self.call(METADATA, &single::one_topic(NAME)).await {
-                let topic = response.topics.first().expect("asked for one");
+                let topic = response.topics.first().expect("one topic was requested");
                 let id = TopicId(topic.topic_id);
                 if topic.error_code != 0 {
                     assert_eq!(ErrorCode::from_code(topic.error_code), ErrorCode::UnknownTopicOrPartition);
                     return None;
                 }
-                assert!(!self.deleted.contains(&id), "{id} is back");
+                assert!(!self.deleted.contains(&id), "deleted topic {id} reappeared");
                 return Some(Topic { name: NAME.to_string(), id });
             }
         }
@@ -235,7 +235,11 @@ impl Fixture {
                     for record in records::batch::records(&batch) {
                         let record = record.unwrap();
                         let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
-                        assert!(value.starts_with(&topic.id.to_string()), "{value} shows in {}", topic.id);
+                        assert!(
+                            value.starts_with(&topic.id.to_string()),
+                            "{value} appears in topic {}",
+                            topic.id
+                        );
                         found.insert((partition, value));
                         from = record.offset.plus(1);
                     }
@@ -244,7 +248,7 @@ impl Fixture {
         }
         let lost: Vec<_> =
             self.acknowledged.get(&topic.id).into_iter().flatten().filter(|at| !found.contains(at)).collect();
-        assert!(lost.is_empty(), "{lost:?} of {} are lost", topic.id);
+        assert!(lost.is_empty(), "acknowledged records {lost:?} of topic {} are lost", topic.id);
         Ok(())
     }
 
@@ -294,7 +298,7 @@ impl Fixture {
 }
 
 #[test]
-fn a_deleted_topic_leaves_nothing_to_the_next_one_of_its_name() {
+fn recreated_topic_has_no_records_of_deleted_topic() {
     run(1, |mut fixture| async move {
         for _ in 0..20 {
             fixture.create().await.ok().unwrap();
@@ -313,12 +317,15 @@ fn a_deleted_topic_leaves_nothing_to_the_next_one_of_its_name() {
         }
         fixture.world.sleep(Duration::from_secs(1)).await;
         assert_eq!(fixture.dirs(), Vec::<String>::new());
-        assert!(fixture.broker.disk().open_files() < 20, "the descriptors of deleted topics are not free");
+        assert!(
+            fixture.broker.disk().open_files() < 20,
+            "file descriptors of deleted topics were not closed"
+        );
     });
 }
 
 #[test]
-fn deleted_and_created_again_through_crashes() {
+fn topic_deletion_and_recreation_survive_crashes() {
     for seed in 0..60 {
         run(seed, |mut fixture| async move {
             for _ in 0..12 {
@@ -341,7 +348,7 @@ fn deleted_and_created_again_through_crashes() {
 }
 
 #[test]
-fn whoever_waits_for_a_deleted_topic_is_told_at_once() {
+fn delayed_fetch_completes_when_topic_is_deleted() {
     run(1, |mut fixture| async move {
         fixture.create().await.ok().unwrap();
         let topic = fixture.current().await.unwrap();

@@ -57,7 +57,7 @@ impl Fixture {
 }
 
 #[test]
-fn whoever_names_another_epoch_than_the_leaders_is_refused() {
+fn request_with_wrong_leader_epoch_is_rejected() {
     run(50, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(1, 1).await;
@@ -76,7 +76,7 @@ fn whoever_names_another_epoch_than_the_leaders_is_refused() {
 }
 
 #[test]
-fn a_follower_tells_producers_and_consumers_who_leads_and_where() {
+fn follower_returns_leader_hint_to_producers_and_consumers() {
     run(51, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let ((leader, _), epoch) = (fixture.leader().await, fixture.epoch().await);

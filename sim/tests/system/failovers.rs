@@ -233,14 +233,14 @@ impl Fixture {
     }
 
     pub(super) fn active(&self) -> (usize, u64) {
-        *self.elected.lock().unwrap().last().expect("somebody was elected")
+        *self.elected.lock().unwrap().last().expect("a controller was elected")
     }
 }
 
 /// A dying process's connections close one by one, so its client may request metadata before its followers
 /// notice.
 #[test]
-fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
+fn metadata_request_racing_leader_death_returns_new_leader() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -261,13 +261,13 @@ fn whoever_asks_as_a_leader_dies_is_told_of_the_next_one() {
                     tokio::join!(biased; fixture.leader_and_brokers(&mut connection, name), dies);
                 return assert_ne!(result, leader, "seed {seed}");
             }
-            panic!("seed {seed}: the active controller leads everything");
+            panic!("seed {seed}: the active controller leads every topic");
         });
     }
 }
 
 #[test]
-fn a_paused_controller_holds_nobody_up() {
+fn forwarded_requests_complete_soon_after_paused_controller_is_replaced() {
     let mut contacted_was_elected = [false; 2];
     for seed in 0..6 {
         let itself = run(seed, DEFAULT_LAYOUT, move |fixture| async move {
@@ -284,10 +284,10 @@ fn a_paused_controller_holds_nobody_up() {
             let requests: Vec<_> = requests.into_iter().map(|request| fixture.world.spawn(request)).collect();
             let mut responses = Vec::new();
             for request in requests {
-                responses.push(request.await.expect("nobody aborts it"));
+                responses.push(request.await.expect("the task is not aborted"));
             }
             let (next, elected) = fixture.active();
-            assert!(next != active && elected > paused, "another one leads");
+            assert!(next != active && elected > paused, "a new controller should be elected");
             // One request was in flight when the controller was paused, so its outcome is unknown. The others
             // were queued.
             let unknown = responses.iter().filter(|(code, _)| *code == ErrorCode::NotController).count();
@@ -301,11 +301,14 @@ fn a_paused_controller_holds_nobody_up() {
         });
         contacted_was_elected[usize::from(itself)] = true;
     }
-    assert_eq!(contacted_was_elected, [true; 2], "both the node asked and another one were elected");
+    assert_eq!(
+        contacted_was_elected, [true; 2],
+        "the seeds should cover the election of both the forwarding node and another node"
+    );
 }
 
 #[test]
-fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
+fn controller_with_full_disk_resigns() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             let ready = fixture.connect(0).await;
@@ -324,12 +327,15 @@ fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
                 rejected.push((code, fixture.active().0));
                 assert!(
                     rejected.len() <= 2,
-                    "seed {seed}: nobody who has space leads: {rejected:?}, full {full}"
+                    "seed {seed}: no controller with free space took over: {rejected:?}, node {full} \
+                     is full"
                 );
             }
             assert_ne!(fixture.active().0, full, "seed {seed}");
             // Later writes need two of the three nodes, and dead brokers are still detected.
-            let dies = (0..3).find(|node| *node != full && *node != fixture.active().0).expect("a third");
+            let dies = (0..3)
+                .find(|node| *node != full && *node != fixture.active().0)
+                .expect("there is a third node");
             fixture.nodes[dies].kill();
             fixture.boot(dies, DEFAULT_LAYOUT);
             let again = fixture.create(fixture.connect(dies).await, "again".to_string()).await;
@@ -339,7 +345,7 @@ fn a_controller_whose_disk_is_full_gives_way_to_one_that_has_space() {
 }
 
 #[test]
-fn a_controller_that_dies_is_found_dead_by_the_next_one() {
+fn new_controller_fences_dead_predecessor() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -358,7 +364,7 @@ fn a_controller_that_dies_is_found_dead_by_the_next_one() {
 }
 
 #[test]
-fn a_broker_that_has_no_space_for_metadata_is_fenced_until_it_has() {
+fn broker_without_space_for_metadata_is_fenced_until_space_is_free() {
     for seed in 0..4 {
         run(seed, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, move |fixture| async move {
             fixture.ready().await;
@@ -377,7 +383,7 @@ fn a_broker_that_has_no_space_for_metadata_is_fenced_until_it_has() {
 }
 
 #[test]
-fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
+fn leadership_moves_away_from_full_disk() {
     for seed in 0..8 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -408,7 +414,7 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
             fixture.seconds(3).await;
             let (_, shown) =
                 fixture.leader_and_brokers(&mut fixture.connect((full + 1) % 3).await, "t").await;
-            assert!(!shown.contains(&(full as i32 + 1)), "seed {seed}: it is fenced");
+            assert!(!shown.contains(&(full as i32 + 1)), "seed {seed}: the broker should be fenced");
             disk.adjust(|knobs| knobs.capacity_bytes = 0);
             fixture.seconds(3).await;
             assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
@@ -417,7 +423,7 @@ fn a_leader_whose_disk_is_full_gives_way_to_one_that_has_space() {
 }
 
 #[test]
-fn a_leader_whose_disk_does_not_answer_gives_way_to_one_whose_disk_does() {
+fn leadership_moves_away_from_hung_disk() {
     for seed in 0..4 {
         run(seed, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, move |fixture| async move {
             fixture.ready().await;
@@ -451,7 +457,7 @@ fn a_leader_whose_disk_does_not_answer_gives_way_to_one_whose_disk_does() {
 }
 
 #[test]
-fn whoever_asks_who_leads_when_a_leader_has_died_hears_of_the_next_one_at_once() {
+fn metadata_request_just_after_leader_death_returns_new_leader() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -478,7 +484,7 @@ fn whoever_asks_who_leads_when_a_leader_has_died_hears_of_the_next_one_at_once()
 }
 
 #[test]
-fn whoever_waits_at_a_leader_that_is_cut_off_is_sent_away_soon() {
+fn partitioned_leader_soon_rejects_produce_and_fetch() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -514,7 +520,7 @@ fn whoever_waits_at_a_leader_that_is_cut_off_is_sent_away_soon() {
 }
 
 #[test]
-fn a_controller_that_stands_still_is_replaced_and_fenced_within_a_second_and_a_half() {
+fn paused_controller_is_replaced_and_fenced_within_1500_ms() {
     for seed in 0..10 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -537,7 +543,7 @@ fn a_controller_that_stands_still_is_replaced_and_fenced_within_a_second_and_a_h
 }
 
 #[test]
-fn brokers_whose_addresses_lead_nowhere_are_fenced_when_they_are_dead_and_not_before() {
+fn unreachable_brokers_are_fenced_only_when_dead() {
     for seed in 0..4 {
         run(seed, ClusterLayout { unreachable: true, ..DEFAULT_LAYOUT }, move |fixture| async move {
             fixture.ready().await;
@@ -567,7 +573,7 @@ fn brokers_whose_addresses_lead_nowhere_are_fenced_when_they_are_dead_and_not_be
 }
 
 #[test]
-fn a_death_that_cannot_be_written_down_is_not_asked_about_without_end() {
+fn controller_with_full_disk_limits_probes_of_dead_broker() {
     run(1, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, |fixture| async move {
         fixture.ready().await;
         fixture.seconds(3).await;

@@ -32,7 +32,7 @@ impl Fixture {
 
 /// The follower's next offset has been deleted, so it requests the leader's log start offset.
 #[test]
-fn a_leader_that_lost_its_power_is_followed_soon_after_its_return() {
+fn follower_resumes_soon_after_leader_returns_from_power_loss() {
     for after_ms in (0..2400).step_by(200) {
         run(after_ms, &[SMALL, ("retention.bytes", "10000")], move |fixture| async move {
             fixture.produce(5, 1).await;
@@ -56,7 +56,10 @@ fn a_leader_that_lost_its_power_is_followed_soon_after_its_return() {
             let back = fixture.client.now();
             fixture.in_sync(2).await;
             let took = fixture.client.now().since(back);
-            assert!(took < FOLLOWED_WITHIN, "{took:?} when it went {after_ms} ms after the follower's start");
+            assert!(
+                took < FOLLOWED_WITHIN,
+                "took {took:?} when power was lost {after_ms} ms after the follower started"
+            );
         });
     }
 }

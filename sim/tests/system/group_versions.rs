@@ -35,7 +35,7 @@ impl Fixture {
                 return node;
             }
         }
-        panic!("nobody has the groups");
+        panic!("no node is the coordinator");
     }
 }
 
@@ -65,7 +65,7 @@ fn sync(group: &str, joined: &JoinGroupResponse) -> SyncGroupRequest {
 }
 
 #[test]
-fn a_group_that_is_not_there_is_told_of_as_each_version_understands_it() {
+fn unknown_group_error_depends_on_request_version() {
     run(130, &[], |fixture| async move {
         let mut connection = fixture.connect(fixture.with_groups().await).await;
         let (member_id, generation_id_or_member_epoch) = ("m".to_owned(), 3);
@@ -85,7 +85,7 @@ fn a_group_that_is_not_there_is_told_of_as_each_version_understands_it() {
 }
 
 #[test]
-fn offsets_go_when_they_are_deleted_or_when_an_old_client_said_so() {
+fn offsets_are_removed_by_offset_delete_or_commit_retention_time() {
     run(131, &[], |fixture| async move {
         let node = fixture.with_groups().await;
         let mut connection = fixture.connect(node).await;
@@ -106,7 +106,7 @@ fn offsets_go_when_they_are_deleted_or_when_an_old_client_said_so() {
 }
 
 #[test]
-fn a_static_leader_that_is_back_assigns_nothing_at_any_version() {
+fn rejoining_static_leader_skips_assignment_at_every_version() {
     run(132, &[], |fixture| async move {
         let mut connection = fixture.connect(fixture.with_groups().await).await;
         let request = JoinGroupRequest { group_instance_id: Some("i".to_owned()), ..join("s", "") };
@@ -142,7 +142,7 @@ async fn join_thousand_members(
 }
 
 #[test]
-fn ten_thousand_groups_and_one_of_a_thousand_members_outlast_a_power_cut() {
+fn ten_thousand_groups_and_thousand_member_group_survive_power_loss() {
     run(133, &[], |fixture| async move {
         let node = fixture.with_groups().await;
         let mut connections = Vec::new();

@@ -146,7 +146,7 @@ fn a_fetch_with_min_bytes_at_its_limit_returns_a_backlog_at_once() {
 }
 
 #[test]
-fn a_fetch_takes_negative_epochs_for_none_and_returns_no_aborted_transactions_with_an_error() {
+fn fetch_ignores_negative_epoch_and_omits_aborted_transactions_on_error() {
     run(135, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(1, 1).await;

@@ -128,7 +128,7 @@ fn has_deltas(batch: &Bytes) -> bool {
 }
 
 #[test]
-fn refused_start_names_every_reason_and_changes_no_file() {
+fn rejected_startup_names_every_reason_and_changes_no_file() {
     run(0, |fixture| async move {
         let mut batches = fixture.metadata_batches();
         let last = BatchHeader::parse(batches.last().unwrap()).unwrap();

@@ -32,7 +32,7 @@ impl Fixture {
 }
 
 #[test]
-fn nobody_waits_for_what_nobody_can_create() {
+fn auto_creation_fails_fast_without_quorum() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;
@@ -55,7 +55,7 @@ fn nobody_waits_for_what_nobody_can_create() {
 }
 
 #[test]
-fn topics_are_created_by_themselves_while_another_controller_is_elected() {
+fn auto_creation_succeeds_during_controller_election() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.ready().await;

@@ -64,7 +64,7 @@ impl Fixture {
 }
 
 #[test]
-fn who_is_one_too_many_waits_for_a_place() {
+fn connection_beyond_max_connections_waits_for_free_slot() {
     run(120, &[], |fixture| async move {
         let node = fixture.follower_node().await;
         fixture.configure(&[("max.connections", "6")]).await;
@@ -78,19 +78,19 @@ fn who_is_one_too_many_waits_for_a_place() {
         assert_eq!(
             fixture.open_connections(node, 2).await.len(),
             1,
-            "somebody has to be able to take that back"
+            "one connection must be allowed, so that the limit can be raised again"
         );
     });
 }
 
 #[test]
-fn an_address_has_so_many_connections_unless_it_has_a_number_of_its_own() {
+fn per_ip_connection_limit_applies_unless_overridden() {
     run(121, &[], |fixture| async move {
         let node = fixture.follower_node().await;
         fixture.configure(&[("max.connections.per.ip", "3")]).await;
         assert_eq!(fixture.open_connections(node, 8).await.len(), 3);
         // The client's address follows those of the nodes.
-        let std::net::IpAddr::V4(last) = fixture.nodes[2].ip() else { panic!("addresses are of IPv4") };
+        let std::net::IpAddr::V4(last) = fixture.nodes[2].ip() else { panic!("the simulator uses IPv4") };
         let client = std::net::Ipv4Addr::from_bits(last.to_bits() + 1);
         fixture.configure(&[("max.connections.per.ip.overrides", &format!("nowhere:1,{client}:5"))]).await;
         fixture.open_connections(node, 1).await;
@@ -100,7 +100,7 @@ fn an_address_has_so_many_connections_unless_it_has_a_number_of_its_own() {
 }
 
 #[test]
-fn connections_are_taken_at_the_brokers_rate() {
+fn connections_are_accepted_at_max_creation_rate() {
     run(122, &[], |fixture| async move {
         let node = fixture.follower_node().await;
         fixture.configure(&[("max.connection.creation.rate", "2")]).await;
@@ -113,7 +113,7 @@ fn connections_are_taken_at_the_brokers_rate() {
 }
 
 #[test]
-fn a_fetch_session_that_nobody_uses_makes_room_for_another() {
+fn idle_fetch_session_is_evicted_for_new_one() {
     run(123, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let leader = fixture.leader().await.0;
@@ -127,7 +127,7 @@ fn a_fetch_session_that_nobody_uses_makes_room_for_another() {
         let (idle_id, busy_id) = (fetch(&mut idle, 0, 0).await.0, fetch(&mut busy, 0, 0).await.0);
         assert!(idle_id != 0 && busy_id != 0);
         for epoch in 1..=4 {
-            assert_eq!(fetch(&mut late, 0, 0).await, (0, ErrorCode::None), "the scene has two slots");
+            assert_eq!(fetch(&mut late, 0, 0).await, (0, ErrorCode::None), "the session cache has two slots");
             fixture.seconds(31).await;
             assert_eq!(fetch(&mut busy, busy_id, epoch).await, (busy_id, ErrorCode::None));
         }
@@ -137,7 +137,7 @@ fn a_fetch_session_that_nobody_uses_makes_room_for_another() {
 }
 
 #[test]
-fn a_batch_that_no_segment_could_hold_is_refused() {
+fn batch_larger_than_segment_is_rejected() {
     run(125, &[("segment.bytes", "1048576"), ("max.message.bytes", "3000000")], |fixture| async move {
         for (bytes, code) in [
             (1_000_000, ErrorCode::None),
@@ -150,7 +150,7 @@ fn a_batch_that_no_segment_could_hold_is_refused() {
 }
 
 #[test]
-fn zstd_is_taken_from_version_7_on() {
+fn zstd_is_accepted_from_produce_version_7() {
     run(126, &[], |fixture| async move {
         for (version, code) in [(6, ErrorCode::UnsupportedCompressionType), (7, ErrorCode::None)] {
             assert_eq!(fixture.produce_one(version, 100, Compression::Zstd).await.error_code, code as i16);
@@ -159,7 +159,7 @@ fn zstd_is_taken_from_version_7_on() {
 }
 
 #[test]
-fn a_topic_may_have_the_leaders_time_for_its_records() {
+fn log_append_time_overrides_record_timestamps() {
     run(127, &[("message.timestamp.type", "LogAppendTime")], |fixture| async move {
         for compression in [Compression::None, Compression::Gzip] {
             let result = fixture.produce_one(PRODUCE, 100, compression).await;
@@ -178,7 +178,7 @@ fn a_topic_may_have_the_leaders_time_for_its_records() {
 }
 
 #[test]
-fn a_refusal_that_quotes_the_longest_name_is_still_told() {
+fn error_message_quoting_longest_name_fits_in_response() {
     run(128, &[], |fixture| async move {
         let topic = CreatableTopic { name: "é".repeat(16_383), num_partitions: 1, ..Default::default() };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
@@ -201,7 +201,7 @@ fn recovery_points_keep_up_with_a_fast_producer() {
         for node in &fixture.nodes {
             let file = node.disk().live().read("recovery-point-offset-checkpoint".as_ref());
             let text = String::from_utf8(file.unwrap_or_default().to_vec()).unwrap();
-            assert!(text.lines().any(|line| line == "t 0 68"), "64 MiB are 68 of them: {text}");
+            assert!(text.lines().any(|line| line == "t 0 68"), "64 MiB is 68 records: {text}");
         }
     });
 }

@@ -42,7 +42,7 @@ impl Fixture {
         names.map(|name| {
             let sample = format!("tidemark_topic_{name}_total{{topic=\"t\"}} ");
             let value = page.lines().find_map(|line| line.strip_prefix(sample.as_str()));
-            value.expect("a count").parse().expect("a number")
+            value.expect("the metric is present").parse().expect("a number")
         })
     }
 
@@ -70,12 +70,12 @@ impl Fixture {
             }
             self.world.sleep(Duration::from_millis(100)).await;
         }
-        panic!("nobody takes offsets");
+        panic!("no node accepted the offset commit");
     }
 }
 
 #[test]
-fn a_coordinator_tells_the_lag_of_partitions_that_are_elsewhere() {
+fn coordinator_reports_lag_of_partitions_on_other_brokers() {
     run(80, &[], |fixture| async move {
         fixture.in_sync(3).await;
         for (topic, partitions) in [("one", PARTITIONS), ("__consumer_offsets", 1)] {
@@ -95,7 +95,7 @@ fn a_coordinator_tells_the_lag_of_partitions_that_are_elsewhere() {
 }
 
 #[test]
-fn what_goes_through_a_topic_is_counted_where_it_comes_and_where_it_goes() {
+fn topic_traffic_is_counted_on_leader_and_followers() {
     run(81, &[], |fixture| async move {
         fixture.in_sync(3).await;
         // With acks=all, the followers have the records when the response arrives.
@@ -104,7 +104,7 @@ fn what_goes_through_a_topic_is_counted_where_it_comes_and_where_it_goes() {
         assert_eq!(fixture.fetch_at(leader, 0).await, ErrorCode::None);
         let [messages, bytes, out, copied, sent] = fixture.traffic(leader).await;
         assert_eq!((messages, out, copied), (12, bytes / 4, 0), "one of four batches was read");
-        assert!(sent >= 2 * bytes, "{sent} bytes for two followers of {bytes}");
+        assert!(sent >= 2 * bytes, "{sent} bytes sent to two followers for {bytes} bytes produced");
         for follower in (0..3).filter(|node| *node != leader) {
             assert_eq!(fixture.traffic(follower).await, [0, 0, 0, bytes, 0]);
         }

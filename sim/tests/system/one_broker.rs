@@ -135,7 +135,7 @@ impl Fixture {
 }
 
 #[test]
-fn whoever_comes_by_a_listener_is_told_where_brokers_are_on_it() {
+fn responses_advertise_address_of_clients_listener() {
     let listen = |addr: SocketAddr| {
         let outside = SocketAddr::new(addr.ip(), OUTSIDE);
         vec![
@@ -160,7 +160,7 @@ fn whoever_comes_by_a_listener_is_told_where_brokers_are_on_it() {
 }
 
 #[test]
-fn a_connection_ends_when_nobody_has_used_it_for_long() {
+fn idle_connection_is_closed() {
     let listen = |addr: SocketAddr| {
         vec![("listeners", format!("PLAINTEXT://{addr}")), ("connections.max.idle.ms", "10000".to_owned())]
     };
@@ -180,7 +180,7 @@ fn a_connection_ends_when_nobody_has_used_it_for_long() {
 }
 
 #[test]
-fn a_topic_created_on_a_full_disk_can_be_used_once_there_is_space() {
+fn topic_created_on_full_disk_works_once_space_is_free() {
     let mut waited = 0;
     for left_bytes in (0..800).step_by(20) {
         waited += u32::from(run(left_bytes, move |fixture| async move {
@@ -206,11 +206,11 @@ fn a_topic_created_on_a_full_disk_can_be_used_once_there_is_space() {
             created == ErrorCode::None && produced == ErrorCode::NotLeaderOrFollower
         }));
     }
-    assert!(waited > 0, "no size of the disk was between the topic's records and its partition's files");
+    assert!(waited > 0, "no disk size had space for the topic's metadata but not for its partition's files");
 }
 
 #[test]
-fn a_checkpoint_that_fails_to_sync_ends_the_broker() {
+fn failed_checkpoint_fsync_stops_broker() {
     for checkpoint in ["recovery-point-offset-checkpoint", "replication-offset-checkpoint"] {
         run(1, move |fixture| async move {
             let mut connection = fixture.connect().await;
@@ -226,7 +226,7 @@ fn a_checkpoint_that_fails_to_sync_ends_the_broker() {
 }
 
 #[test]
-fn what_has_rotted_of_the_only_copy_is_never_cut_off() {
+fn corrupt_only_replica_is_never_truncated() {
     run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
         assert_eq!(fixture.create(&mut connection, "topic", 1).await, ErrorCode::None);
@@ -252,7 +252,7 @@ fn what_has_rotted_of_the_only_copy_is_never_cut_off() {
 }
 
 #[test]
-fn a_start_that_ends_for_one_damaged_log_leaves_the_others_to_the_next_as_they_are() {
+fn startup_failing_on_corrupt_log_does_not_mark_other_logs_as_recovered() {
     run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
         for topic in ["one", "other"] {
@@ -280,7 +280,7 @@ fn a_start_that_ends_for_one_damaged_log_leaves_the_others_to_the_next_as_they_a
 }
 
 #[test]
-fn partitions_beyond_the_descriptors_are_refused_and_nothing_breaks() {
+fn partitions_beyond_descriptor_limit_are_rejected() {
     run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
         assert_eq!(fixture.create(&mut connection, "small", 100).await, ErrorCode::None);
@@ -289,12 +289,15 @@ fn partitions_beyond_the_descriptors_are_refused_and_nothing_breaks() {
         assert_eq!(fixture.create(&mut connection, "one", 1).await, ErrorCode::PolicyViolation);
         assert_eq!(fixture.produce(&mut connection, "fits").await, ErrorCode::None);
         let open = fixture.broker.disk().open_files();
-        assert!((384..500).contains(&open), "{open} files for 384 partitions: one each, and a few");
+        assert!(
+            (384..500).contains(&open),
+            "{open} open files for 384 partitions; expected one each plus a few"
+        );
     });
 }
 
 #[test]
-fn connections_beyond_the_descriptors_wait() {
+fn connections_beyond_descriptor_limit_wait() {
     run(1, |fixture| async move {
         let mut first = fixture.connect().await;
         assert_eq!(fixture.create(&mut first, "topic", 1).await, ErrorCode::None);
@@ -316,7 +319,7 @@ fn connections_beyond_the_descriptors_wait() {
 }
 
 #[test]
-fn a_partition_is_served_while_others_are_opened() {
+fn partition_is_served_while_other_logs_are_opened() {
     let (served, took) = run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
         assert_eq!(fixture.create(&mut connection, "busy", 1).await, ErrorCode::None);
@@ -345,7 +348,7 @@ fn a_partition_is_served_while_others_are_opened() {
 }
 
 #[test]
-fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
+fn inter_broker_listener_is_exempt_from_connection_rate_limit() {
     let listen = |addr: SocketAddr| {
         vec![
             ("listeners", format!("INSIDE://{addr},OUTSIDE://{}:{OUTSIDE}", addr.ip())),
@@ -369,7 +372,7 @@ fn brokers_with_a_listener_of_their_own_do_not_wait_behind_clients() {
 /// A sole node must elect itself before it registers. Otherwise a 50 ms retry backoff would dominate its
 /// startup.
 #[test]
-fn a_node_by_itself_waits_for_little_but_its_disk() {
+fn single_node_startup_waits_only_for_its_disk() {
     for seed in 0..8 {
         let mut params = WorldParams::default();
         params.disk.slow_percent = 1;

@@ -9,7 +9,7 @@ use protocol::messages::describe_quorum::{
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 #[test]
-fn the_quorum_is_described_in_every_version() {
+fn describe_quorum_works_at_every_version() {
     run(40, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let partitions = vec![RequestedPartitionData { partition_index: 0 }];
@@ -27,7 +27,7 @@ fn the_quorum_is_described_in_every_version() {
 
 /// The request goes to a broker that must forward it to the controller.
 #[test]
-fn a_feature_goes_down_and_up_in_every_version() {
+fn feature_downgrade_and_upgrade_work_at_every_version() {
     run(41, &[], |fixture| async move {
         fixture.in_sync(3).await;
         for (version, level) in [(0, 0), (0, 1), (1, 0), (1, 1), (2, 0), (2, 1)] {

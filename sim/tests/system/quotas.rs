@@ -59,7 +59,7 @@ async fn create(
 
 /// The broker forwards the request, then stops reading from the client for the throttle time.
 #[test]
-fn whoever_changes_too_much_is_refused_and_not_heard_for_a_while() {
+fn controller_mutation_quota_rejects_and_throttles_client() {
     run(90, &[], |fixture| async move {
         // The quota allows a burst of eleven seconds, or 5.5 partitions.
         limit(&fixture, 1, "controller_mutation_rate", 0.5).await;
@@ -72,16 +72,19 @@ fn whoever_changes_too_much_is_refused_and_not_heard_for_a_while() {
         let throttled_at = fixture.client.now();
         assert_eq!(create(&fixture, &mut connection, STRICT, "b").await, (ErrorCode::None, Duration::ZERO));
         let waited = fixture.client.now().since(throttled_at);
-        assert!(waited.abs_diff(wait) < Duration::from_secs(1), "{waited:?} of {wait:?}");
+        assert!(
+            waited.abs_diff(wait) < Duration::from_secs(1),
+            "waited {waited:?} for a throttle time of {wait:?}"
+        );
 
         let (code, wait) = create(&fixture, &mut connection, PERMISSIVE, "c").await;
         assert_eq!(code, ErrorCode::None);
-        assert!((36..=40).contains(&wait.as_secs()), "for both, {wait:?}");
+        assert!((36..=40).contains(&wait.as_secs()), "throttle time for both topics: {wait:?}");
     });
 }
 
 #[test]
-fn whoever_produces_too_much_is_not_heard_for_a_while() {
+fn producer_byte_quota_throttles_client() {
     run(91, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let leader = fixture.leader().await.0;
@@ -106,7 +109,7 @@ fn whoever_produces_too_much_is_not_heard_for_a_while() {
 }
 
 #[test]
-fn whoever_connects_too_often_is_turned_away_after_a_moment() {
+fn connections_beyond_ip_rate_are_closed_after_delay() {
     run(92, &[], |fixture| async move {
         limit(&fixture, 1, "connection_creation_rate", 1.0).await;
         let mut connections = Vec::new();

@@ -44,7 +44,7 @@ impl Fixture {
 }
 
 #[test]
-fn a_consumer_is_told_where_the_log_parts_from_what_it_has_read() {
+fn consumer_gets_diverging_epoch() {
     run(50, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(1, 3).await;
@@ -57,7 +57,7 @@ fn a_consumer_is_told_where_the_log_parts_from_what_it_has_read() {
 }
 
 #[test]
-fn a_follower_tells_where_its_own_log_ends_to_those_who_look_for_a_fault() {
+fn follower_returns_log_end_only_to_debugging_replica_id() {
     run(51, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(1, 3).await;
@@ -75,7 +75,7 @@ fn a_follower_tells_where_its_own_log_ends_to_those_who_look_for_a_fault() {
 }
 
 #[test]
-fn only_the_leader_says_that_a_record_is_gone() {
+fn only_leader_returns_out_of_range_below_log_start() {
     run(52, &[], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(1, 3).await;
@@ -91,7 +91,7 @@ fn only_the_leader_says_that_a_record_is_gone() {
 
 /// A consumer that was redirected to a follower stays there for five minutes, unless it gets an error.
 #[test]
-fn a_follower_that_can_copy_nothing_sends_back_who_has_everything() {
+fn stalled_follower_redirects_caught_up_consumer_to_leader() {
     // In some seeds the leader is also the controller, so the follower gets no metadata either.
     for seed in 53..57 {
         run(seed, &[], |fixture| async move {

@@ -21,7 +21,7 @@ impl Fixture {
 }
 
 #[test]
-fn a_last_leader_whose_disk_has_lied_does_not_take_the_others_records() {
+fn last_leader_that_lost_fsynced_data_does_not_truncate_other_replicas() {
     for seed in 0..6 {
         run(seed, TWO, move |fixture| async move {
             let lying_node = 1 + seed as usize % 2;
@@ -37,7 +37,7 @@ fn a_last_leader_whose_disk_has_lied_does_not_take_the_others_records() {
 }
 
 #[test]
-fn a_replica_that_stays_away_is_not_waited_for_for_ever() {
+fn recovery_does_not_wait_forever_for_absent_replica() {
     run(0, TWO, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.nodes[2].kill();
@@ -50,7 +50,7 @@ fn a_replica_that_stays_away_is_not_waited_for_for_ever() {
 }
 
 #[test]
-fn an_unclean_election_on_request_loses_nothing_that_one_of_those_who_are_there_has() {
+fn requested_unclean_election_picks_most_complete_available_replica() {
     for seed in 0..8 {
         run(seed, TWO, move |fixture| async move {
             fixture.in_sync(3).await;

@@ -182,7 +182,7 @@ impl Fixture {
             }
             self.seconds(1).await;
         }
-        panic!("not {wanted} in sync after a minute");
+        panic!("the ISR did not reach size {wanted} within a minute");
     }
 
     /// Sends a request to the leader, retrying on leadership errors. Returns the response and its error code.
@@ -204,7 +204,7 @@ impl Fixture {
             }
             self.world.sleep(Duration::from_millis(100)).await;
         }
-        panic!("nobody leads");
+        panic!("no leader responded");
     }
 
     /// Produces a batch of `records` records with acks=all.
@@ -280,13 +280,16 @@ pub(super) fn topic() -> Topic {
 pub(super) const SMALL: (&str, &str) = ("internal.segment.bytes", "5000");
 
 #[test]
-fn what_is_too_much_goes_on_every_replica() {
+fn size_retention_deletes_segments_on_every_replica() {
     run(1, &[SMALL, ("retention.bytes", "20000")], |fixture| async move {
         fixture.produce(60, 1).await;
-        assert!(fixture.stored().iter().all(|(bytes, _)| *bytes > 55_000), "files stay for a while");
+        assert!(
+            fixture.stored().iter().all(|(bytes, _)| *bytes > 55_000),
+            "files are deleted only after a delay"
+        );
         fixture.seconds(2).await;
         let start = fixture.offset(EARLIEST).await;
-        assert!((30..=40).contains(&start) && start % 5 == 0, "begins at {start}");
+        assert!((30..=40).contains(&start) && start % 5 == 0, "the log start offset is {start}");
         assert_eq!(fixture.fetch(start - 1).await, ErrorCode::OffsetOutOfRange);
         assert_eq!(fixture.fetch(start).await, ErrorCode::None);
         fixture.seconds(4).await;
@@ -297,7 +300,7 @@ fn what_is_too_much_goes_on_every_replica() {
 }
 
 #[test]
-fn what_is_too_old_goes_with_the_active_segment_and_stays_gone() {
+fn time_retention_deletes_active_segment_durably() {
     run(2, &[SMALL, ("retention.ms", "10000")], |fixture| async move {
         fixture.produce(12, 1).await;
         fixture.seconds(5).await;
@@ -318,7 +321,7 @@ fn what_is_too_old_goes_with_the_active_segment_and_stays_gone() {
 }
 
 #[test]
-fn a_clock_that_is_set_wrong_for_a_while_costs_no_record() {
+fn temporary_clock_jump_deletes_no_records() {
     run(7, &[SMALL, ("retention.ms", "3600000")], |fixture| async move {
         fixture.produce(12, 1).await;
         fixture.seconds(5).await;
@@ -332,7 +335,7 @@ fn a_clock_that_is_set_wrong_for_a_while_costs_no_record() {
 }
 
 #[test]
-fn a_clock_that_is_wrong_at_a_start_costs_no_record() {
+fn wrong_clock_at_startup_deletes_no_records() {
     run(8, &[SMALL, ("retention.ms", "3600000")], |fixture| async move {
         fixture.produce(12, 1).await;
         // The retention clock is checkpointed once a minute.
@@ -351,7 +354,7 @@ fn a_clock_that_is_wrong_at_a_start_costs_no_record() {
 }
 
 #[test]
-fn a_follower_whose_next_record_is_gone_begins_where_its_leader_does() {
+fn follower_below_leader_log_start_restarts_from_there() {
     run(3, &[SMALL, ("retention.bytes", "10000")], |fixture| async move {
         fixture.produce(5, 1).await;
         let stopped = (fixture.leader().await.0 + 1) % 3;
@@ -371,7 +374,7 @@ fn a_follower_whose_next_record_is_gone_begins_where_its_leader_does() {
 }
 
 #[test]
-fn records_are_deleted_on_all_replicas_before_that_is_answered() {
+fn delete_records_applies_on_all_replicas_before_response() {
     run(4, &[SMALL], |fixture| async move {
         fixture.produce(6, 10).await;
         let (leader, _) = fixture.leader().await;
@@ -379,7 +382,7 @@ fn records_are_deleted_on_all_replicas_before_that_is_answered() {
         assert_eq!(fixture.delete(leader, 61).await, Err(ErrorCode::OffsetOutOfRange));
         assert_eq!(fixture.delete(leader, -2).await, Err(ErrorCode::OffsetOutOfRange));
         assert_eq!(fixture.delete(leader, 25).await, Ok(25));
-        assert_eq!(fixture.delete(leader, 7).await, Ok(25), "they are gone");
+        assert_eq!(fixture.delete(leader, 7).await, Ok(25), "the records are already deleted");
         assert_eq!(
             (fixture.fetch(24).await, fixture.fetch(25).await),
             (ErrorCode::OffsetOutOfRange, ErrorCode::None)
@@ -387,7 +390,7 @@ fn records_are_deleted_on_all_replicas_before_that_is_answered() {
         fixture.nodes.iter().for_each(NodeHandle::power_loss);
         (0..3).for_each(|node| fixture.boot(node));
         fixture.in_sync(3).await;
-        assert_eq!(fixture.offset(EARLIEST).await, 25, "an answer is true for ever");
+        assert_eq!(fixture.offset(EARLIEST).await, 25, "an acknowledged deletion is durable");
         let (leader, _) = fixture.leader().await;
         assert_eq!(fixture.delete(leader, -1).await, Ok(60));
         fixture.seconds(3).await;
@@ -401,7 +404,7 @@ fn records_are_deleted_on_all_replicas_before_that_is_answered() {
 }
 
 #[test]
-fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
+fn wiped_replica_re_replicates_from_log_start_inside_batch() {
     run(5, &[SMALL, ("flush.messages", "1000000")], |fixture| async move {
         fixture.produce(6, 10).await;
         let (leader, _) = fixture.leader().await;
@@ -412,7 +415,7 @@ fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
         fixture.nodes[stopped].disk().wipe();
         fixture.boot(stopped);
         fixture.in_sync(3).await;
-        assert_eq!(fixture.delete(leader, 26).await, Ok(26), "it begins where the others do");
+        assert_eq!(fixture.delete(leader, 26).await, Ok(26), "the new replica has the same log start offset");
         let stored = fixture.stored();
         assert!(
             stored[stopped].0 < 45_000 && stored[stopped].0 > 30_000,
@@ -422,7 +425,7 @@ fn a_replica_is_filled_anew_from_the_midst_of_a_batch() {
 }
 
 #[test]
-fn a_compacted_topic_keeps_its_records() {
+fn delete_records_is_rejected_for_compacted_topic() {
     run(6, &[SMALL, ("cleanup.policy", "compact"), ("retention.ms", "1000")], |fixture| async move {
         let (leader, _) = fixture.leader().await;
         // The leader may learn of the topic later than the broker that returned the metadata.
@@ -432,7 +435,7 @@ fn a_compacted_topic_keeps_its_records() {
 }
 
 #[test]
-fn a_disk_without_a_byte_left_makes_room_by_what_is_over() {
+fn retention_frees_space_on_completely_full_disk() {
     for seed in 0..5 {
         run(seed, &[SMALL, ("retention.bytes", "20000")], |fixture| async move {
             fixture.produce(60, 1).await;

@@ -21,7 +21,7 @@ impl Fixture {
 }
 
 #[test]
-fn whoever_is_early_comes_again_with_what_belongs_before() {
+fn new_leader_returns_retriable_error_for_sequence_gap() {
     let mut tried = 0;
     for seed in 20..26 {
         let (done, finished) = std::sync::mpsc::channel();
@@ -65,17 +65,17 @@ fn whoever_is_early_comes_again_with_what_belongs_before() {
             assert_eq!(
                 fixture.produce_sequence(new, 8, 2).await,
                 ErrorCode::OutOfOrderSequenceNumber,
-                "nobody waits by now"
+                "the grace period has expired"
             );
             done.send(()).unwrap();
         });
         tried += finished.try_iter().count();
     }
-    assert!(tried > 0, "the controller has led each time");
+    assert!(tried > 0, "the controller was the leader in every seed");
 }
 
 #[test]
-fn whoever_is_behind_a_refused_batch_comes_again_with_it() {
+fn batch_after_rejected_batch_gets_same_retriable_error() {
     run(30, &[("min.insync.replicas", "3")], |fixture| async move {
         fixture.in_sync(3).await;
         let (leader, _) = fixture.leader().await;
@@ -110,7 +110,7 @@ fn whoever_is_behind_a_refused_batch_comes_again_with_it() {
 }
 
 #[test]
-fn a_producer_that_a_new_leader_may_have_forgotten_continues_after_one_retry() {
+fn unknown_producer_continues_at_new_leader_after_one_retry() {
     let mut tried = 0;
     for seed in 20..26 {
         let (done, finished) = std::sync::mpsc::channel();
@@ -137,5 +137,5 @@ fn a_producer_that_a_new_leader_may_have_forgotten_continues_after_one_retry() {
         });
         tried += finished.try_iter().count();
     }
-    assert!(tried > 0, "the controller has led each time");
+    assert!(tried > 0, "the controller was the leader in every seed");
 }

@@ -51,7 +51,7 @@ impl Fixture {
 }
 
 #[test]
-fn a_replica_that_catches_up_takes_its_time_and_nobody_else_does() {
+fn throttle_slows_catch_up_but_not_clients() {
     for (seed, rate) in
         [(11, "leader.replication.throttled.rate"), (12, "follower.replication.throttled.rate")]
     {
@@ -71,7 +71,7 @@ fn a_replica_that_catches_up_takes_its_time_and_nobody_else_does() {
 }
 
 #[test]
-fn whoever_is_not_throttled_any_more_goes_on_at_once() {
+fn removing_throttle_resumes_full_speed_immediately() {
     run(13, NAMED, |fixture| async move {
         let rate = "follower.replication.throttled.rate";
         assert!(fixture.catch_up(|| async {}).await < 6);
@@ -101,7 +101,7 @@ fn synced(fixture: &Fixture) -> Arc<Mutex<Vec<i64>>> {
 }
 
 #[test]
-fn page_caches_are_synced_in_time_and_before_they_hold_too_much() {
+fn page_cache_is_fsynced_by_flush_ms_and_flush_messages() {
     run(14, &[("flush.messages", "10"), ("flush.ms", "3000")], |fixture| async move {
         let ends = synced(&fixture);
         let take_synced = || std::mem::take(&mut *ends.lock().unwrap());
@@ -111,10 +111,10 @@ fn page_caches_are_synced_in_time_and_before_they_hold_too_much() {
         fixture.seconds(2).await;
         assert_eq!(take_synced(), [] as [i64; 0]);
         fixture.seconds(2).await;
-        assert_eq!(take_synced(), [9; 3], "each replica, after three seconds");
+        assert_eq!(take_synced(), [9; 3], "each replica fsyncs after three seconds");
         fixture.produce(1, 10).await;
         fixture.seconds(1).await;
-        assert_eq!(take_synced(), [19; 3], "each replica, since it has ten records more");
+        assert_eq!(take_synced(), [19; 3], "each replica fsyncs after ten more records");
         fixture.seconds(10).await;
         assert_eq!(take_synced(), [] as [i64; 0]);
     });

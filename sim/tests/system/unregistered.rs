@@ -37,7 +37,7 @@ fn boot(nodes: &[NodeHandle], at: usize) -> watch::Sender<bool> {
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
         let broker = Broker::start(runtime, settings, 1024).await.unwrap();
         tokio::select! { biased;
-            why = broker.stopped() => panic!("it has stopped by itself: {why:?}"),
+            why = broker.stopped() => panic!("the broker stopped unexpectedly: {why:?}"),
             _ = stop_requested.wait_for(|stop_requested| *stop_requested) => {}
         }
         assert_eq!(broker.stop().await, Stopped::Clean);
@@ -56,7 +56,7 @@ async fn connect(world: &World, client: &SimRuntime, to: &NodeHandle) -> Connect
 }
 
 #[test]
-fn an_unregistered_broker_goes_on_and_stops_at_once() {
+fn unregistered_broker_keeps_serving_and_stops_immediately() {
     for seed in 0..4 {
         let finished = run_seed(seed, WorldParams::default(), move |world| async move {
             let nodes: Vec<NodeHandle> = (1..=2).map(|id| world.node(&format!("b{id}"))).collect();
@@ -90,7 +90,7 @@ fn an_unregistered_broker_goes_on_and_stops_at_once() {
             stop.send(true).unwrap();
             nodes[1].ended().await;
             let after = world.now_nanos() - requested_at;
-            assert!(after < STOPS_WITHIN, "seed {seed}: it stopped after {} ms", after / 1_000_000);
+            assert!(after < STOPS_WITHIN, "seed {seed}: the broker stopped after {} ms", after / 1_000_000);
         });
         finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
     }

@@ -21,7 +21,7 @@ fn outcome(scenario: &Scenario, main: Main) -> (TraceHash, Outcome) {
 }
 
 #[test]
-fn the_same_scenario_twice_is_the_same_run() {
+fn same_scenario_gives_identical_run() {
     let scenario = scenario();
     let (first, second) = (outcome(&scenario, system::broker), outcome(&scenario, system::broker));
     assert_eq!((first.0, first.1.history), (second.0, second.1.history));
@@ -33,7 +33,7 @@ fn the_same_scenario_twice_is_the_same_run() {
 }
 
 #[test]
-fn a_system_that_never_serves_is_found_out() {
+fn unresponsive_system_violates_i23() {
     let (_, outcome) = outcome(&scenario(), |_, _, mut stop| {
         Box::pin(async move {
             stop.requested().await;

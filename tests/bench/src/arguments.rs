@@ -17,8 +17,8 @@ impl Arguments {
             if word == "--" {
                 break;
             }
-            let name = word.strip_prefix("--").ok_or_else(|| format!("{word:?} is no option"))?;
-            let value = words.next().ok_or_else(|| format!("--{name} wants a value"))?;
+            let name = word.strip_prefix("--").ok_or_else(|| format!("{word:?} is not an option"))?;
+            let value = words.next().ok_or_else(|| format!("--{name} requires a value"))?;
             options.insert(name.to_string(), value);
         }
         Ok(Arguments { options, command: words.collect() })
@@ -33,13 +33,13 @@ impl Arguments {
     pub(crate) fn or<T: FromStr>(&self, name: &str, default: T) -> Result<T, String> {
         match self.options.get(name) {
             None => Ok(default),
-            Some(text) => text.parse().map_err(|_| format!("--{name} {text:?} can't be understood")),
+            Some(text) => text.parse().map_err(|_| format!("invalid value for --{name}: {text:?}")),
         }
     }
 
     /// The value of an option, if it was given.
     pub(crate) fn maybe<T: FromStr>(&self, name: &str) -> Result<Option<T>, String> {
         let Some(text) = self.options.get(name) else { return Ok(None) };
-        text.parse().map(Some).map_err(|_| format!("--{name} {text:?} can't be understood"))
+        text.parse().map(Some).map_err(|_| format!("invalid value for --{name}: {text:?}"))
     }
 }

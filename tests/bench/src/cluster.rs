@@ -82,7 +82,7 @@ pub(crate) fn led(arguments: &Arguments) -> Result<Value, String> {
         match serving() {
             Ok(true) => return Ok(json!({ "led": all })),
             Ok(false) | Err(_) if began.elapsed() <= TIMEOUT => std::thread::sleep(FAST_POLL_INTERVAL),
-            Ok(false) => return Err(format!("not all partitions are led after {TIMEOUT:?}")),
+            Ok(false) => return Err(format!("some partitions have no leader after {TIMEOUT:?}")),
             Err(why) => return Err(why),
         }
     }
@@ -124,8 +124,9 @@ pub(crate) fn moved(arguments: &Arguments) -> Result<Value, String> {
     let active = active_controller(&nodes)?;
     let mut survivors: Vec<(BrokerConnection, bool)> = Vec::new();
     let before = BrokerConnection::open(active.addr)?.view()?;
-    let victim =
-        others(&nodes, active).max_by_key(|node| before.led_by(node.id)).ok_or("there is one node")?;
+    let victim = others(&nodes, active)
+        .max_by_key(|node| before.led_by(node.id))
+        .ok_or("the cluster has only one node")?;
     for node in others(&nodes, victim) {
         survivors.push((BrokerConnection::open(node.addr)?, false));
     }
@@ -185,9 +186,10 @@ pub(crate) fn active_controller(nodes: &[Node]) -> Result<&Node, String> {
 /// Waits until the condition holds for every node's metadata.
 fn until_all(nodes: &[Node], condition: impl Fn(&ClusterView) -> bool) -> Result<(), String> {
     for node in nodes {
-        until("a cluster that is ready", || {
-            Ok(condition(&BrokerConnection::open(node.addr)?.view()?).then_some(()))
-        })?;
+        until(
+            "a ready cluster",
+            || Ok(condition(&BrokerConnection::open(node.addr)?.view()?).then_some(())),
+        )?;
     }
     Ok(())
 }
@@ -199,7 +201,9 @@ fn until<T>(what: &str, mut poll: impl FnMut() -> Result<Option<T>, String>) -> 
         match poll() {
             Ok(Some(found)) => return Ok(found),
             Err(why) if began.elapsed() > TIMEOUT => return Err(format!("{what}: {why}")),
-            Ok(None) if began.elapsed() > TIMEOUT => return Err(format!("{what}: not after {TIMEOUT:?}")),
+            Ok(None) if began.elapsed() > TIMEOUT => {
+                return Err(format!("{what}: timed out after {TIMEOUT:?}"));
+            }
             Ok(None) | Err(_) => std::thread::sleep(POLL_INTERVAL),
         }
     }

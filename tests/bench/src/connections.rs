@@ -14,7 +14,7 @@ const SETTLE: Duration = Duration::from_secs(2);
 /// `--brokers A --topic T --broker-pid P [--count 10000]`; the topic is empty.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let (brokers, name) = (arguments.text("brokers")?, arguments.text("topic")?);
-    let addr: SocketAddr = brokers.parse().map_err(|_| format!("{brokers:?} is no address"))?;
+    let addr: SocketAddr = brokers.parse().map_err(|_| format!("invalid address {brokers:?}"))?;
     let pid: u32 = arguments.maybe("broker-pid")?.ok_or("--broker-pid is missing")?;
     let count: usize = arguments.or("count", 10_000)?;
     raise_descriptor_limit();

@@ -41,7 +41,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
             }
             Some(Err(error)) => eprintln!("tidemark-bench consume: {error}"),
             None if last.elapsed() > TIMEOUT => {
-                return Err(format!("{messages} of {count} messages came, then nothing"));
+                return Err(format!("timed out after receiving {messages} of {count} messages"));
             }
             None => {}
         }

@@ -36,7 +36,7 @@ pub(crate) fn null(arguments: &Arguments) -> Result<Value, String> {
     let syncs = match arguments.text("duty")? {
         "append" => false,
         "sync" => true,
-        other => return Err(format!("there is no duty {other:?}")),
+        other => return Err(format!("unknown duty {other:?}: expected append or sync")),
     };
     let broker = null_kafka::Broker::start(Path::new(arguments.text("dir")?), syncs);
     let broker = broker.map_err(|error| error.to_string())?;
@@ -109,7 +109,7 @@ fn receive(consumer: &BaseConsumer, began: Instant, count: u64, limit: Duration)
     let mut next = 0;
     while next < count {
         if began.elapsed() > limit {
-            return Err(format!("{next} of {count} messages came in time"));
+            return Err(format!("timed out after receiving {next} of {count} messages"));
         }
         match consumer.poll(Duration::from_millis(200)) {
             Some(Ok(message)) => {
@@ -120,7 +120,7 @@ fn receive(consumer: &BaseConsumer, began: Instant, count: u64, limit: Duration)
                     return Err("a short message".to_string());
                 };
                 if n != next {
-                    return Err(format!("message {n} came where {next} was due"));
+                    return Err(format!("received message {n}, expected {next}"));
                 }
                 next += 1;
                 if n >= WARMUP_MESSAGES {

@@ -67,7 +67,7 @@ fn led_by_another<'a>(nodes: &'a [Node], name: &str, active: i32) -> Result<(Str
             return Ok((topic, victim));
         }
     }
-    Err(format!("of {TOPICS_MAX} topics none is led by another than the active controller"))
+    Err(format!("the active controller leads all {TOPICS_MAX} topics"))
 }
 
 /// The send interval and the action that fails the leader.
@@ -136,7 +136,7 @@ fn with_program(
     }
     let longest = stderr.lines().find_map(|line| line.split_once("without an acknowledgement: "));
     let ms = longest.and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
-    ms.map(Duration::from_millis).ok_or_else(|| format!("{program} produce tells no gap: {stderr}"))
+    ms.map(Duration::from_millis).ok_or_else(|| format!("{program} produce reported no gap: {stderr}"))
 }
 
 /// Tracks the longest gap between acknowledgements. Clones share the state.
@@ -153,10 +153,7 @@ struct Acknowledged {
 impl GapTracker {
     fn longest(&self) -> Result<Duration, String> {
         let tracker = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        tracker
-            .failed
-            .clone()
-            .map_or(Ok(tracker.longest), |why| Err(format!("a message was given up: {why}")))
+        tracker.failed.clone().map_or(Ok(tracker.longest), |why| Err(format!("a message failed: {why}")))
     }
 }
 

@@ -43,14 +43,16 @@ pub(crate) fn nodes(arguments: &Arguments) -> Result<Vec<Node>, String> {
         };
         parts.next().is_none().then_some(node)
     };
-    text.split(',').map(|word| node(word).ok_or_else(|| format!("{word:?} is no ID=ADDRESS=PID"))).collect()
+    text.split(',')
+        .map(|word| node(word).ok_or_else(|| format!("invalid node {word:?}: expected ID=ADDRESS=PID")))
+        .collect()
 }
 
 /// `--beside PID,…`: processes of the other interleaved subject, which do not count as background load.
 pub(crate) fn beside(arguments: &Arguments) -> Result<Vec<u32>, String> {
     let text: String = arguments.or("beside", String::new())?;
     let words = text.split(',').filter(|word| !word.is_empty());
-    words.map(|word| word.parse().map_err(|_| format!("{word:?} is no process id"))).collect()
+    words.map(|word| word.parse().map_err(|_| format!("invalid process ID {word:?}"))).collect()
 }
 
 /// The nodes' addresses as a `bootstrap.servers` value.

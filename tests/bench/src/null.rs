@@ -35,7 +35,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
         "receive" => Duty::Receive,
         "append" => Duty::Append,
         "sync" => Duty::Sync,
-        other => return Err(format!("there is no duty {other:?}")),
+        other => return Err(format!("unknown duty {other:?}: expected receive, append or sync")),
     };
     let frames = arguments.or("bytes", 2_000_000_000u64)?.div_ceil(FRAME as u64);
     let (writers, dir) = (arguments.or("writers", 1usize)?.max(1), Path::new(arguments.text("dir")?));
@@ -151,7 +151,7 @@ fn receive(
     while acked < frames {
         let read = stream.read(&mut chunk).map_err(with_context)?;
         if read == 0 {
-            return Err("the sender went away".to_string());
+            return Err("the sender closed the connection".to_string());
         }
         received += read as u64;
         for follower in followers.iter_mut() {

@@ -134,9 +134,9 @@ impl Log {
         let end = base + i64::from(last) + 1;
         batch[BASE_OFFSET].copy_from_slice(&base.to_be_bytes());
         let mut file = &self.file;
-        file.write_all(&batch).expect("the disk takes a batch");
+        file.write_all(&batch).expect("writing a batch");
         if self.syncs {
-            file.sync_data().expect("the disk keeps a batch");
+            file.sync_data().expect("fsyncing a batch");
         }
         let mut batches = self.batches();
         batches.unread.push_back((end, batch));

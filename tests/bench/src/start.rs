@@ -18,7 +18,7 @@ const IDLE: Duration = Duration::from_secs(3);
 /// `--brokers A -- COMMAND…`: starts the command, whose broker listens on A, and kills it afterwards.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let brokers = arguments.text("brokers")?;
-    let addr: SocketAddr = brokers.parse().map_err(|_| format!("{brokers:?} is no address"))?;
+    let addr: SocketAddr = brokers.parse().map_err(|_| format!("invalid address {brokers:?}"))?;
     let (program, words) = arguments.command.split_first().ok_or("no command after --")?;
     let began = Instant::now();
     let child = Command::new(program).args(words).stdin(Stdio::null()).stdout(Stdio::null()).spawn();
@@ -26,11 +26,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let listening = loop {
         match TcpStream::connect_timeout(&addr, Duration::from_millis(100)) {
             Ok(_) => break began.elapsed(),
-            Err(_) if began.elapsed() > TIMEOUT => return Err("it does not listen".to_string()),
+            Err(_) if began.elapsed() > TIMEOUT => {
+                return Err("timed out waiting for the broker to listen".to_string());
+            }
             Err(_) => std::thread::sleep(Duration::from_micros(500)),
         }
         if let Ok(Some(status)) = broker.0.try_wait() {
-            return Err(format!("it ended with {status}"));
+            return Err(format!("the broker exited with {status}"));
         }
     };
     // Client startup is included, because a user's first message also waits for it. Metadata is refreshed

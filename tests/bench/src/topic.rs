@@ -57,7 +57,7 @@ impl Admin {
     pub(crate) fn leader(&self, name: &str) -> Result<i32, String> {
         let metadata = self.client.inner().fetch_metadata(Some(name), TIMEOUT);
         let metadata = metadata.map_err(|error| error.to_string())?;
-        let topic = metadata.topics().first().ok_or("the broker said nothing about the topic")?;
+        let topic = metadata.topics().first().ok_or("the response does not contain the topic")?;
         Ok(topic.partitions().first().map_or(-1, |partition| partition.leader()))
     }
 
@@ -66,8 +66,8 @@ impl Admin {
         let created = self.runtime.block_on(self.client.create_topics([topic], &options));
         match created.map_err(|error| error.to_string())?.into_iter().next() {
             Some(Ok(_)) | Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
-            Some(Err((name, code))) => Err(format!("topic {name} can't be created: {code}")),
-            None => Err("the broker said nothing about the topic".to_string()),
+            Some(Err((name, code))) => Err(format!("cannot create topic {name}: {code}")),
+            None => Err("the response does not contain the topic".to_string()),
         }
     }
 }

@@ -89,7 +89,7 @@ pub(crate) fn memory(pid: u32) -> Result<(u64, u64), String> {
     let field = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
         let kib: Option<u64> = line.and_then(|line| line.trim().trim_end_matches(" kB").parse().ok());
-        kib.map(|kib| kib * 1024).ok_or_else(|| format!("no {name} of process {pid}"))
+        kib.map(|kib| kib * 1024).ok_or_else(|| format!("no {name} in the status of process {pid}"))
     };
     Ok((field("VmRSS:")?, field("VmHWM:")?))
 }
@@ -98,19 +98,19 @@ pub(crate) fn memory(pid: u32) -> Result<(u64, u64), String> {
 pub(crate) fn thread_nanos() -> Result<u64, String> {
     let text = read("/proc/thread-self/schedstat")?;
     let first = text.split_whitespace().next().and_then(|word| word.parse().ok());
-    first.ok_or_else(|| "schedstat holds no number".to_string())
+    first.ok_or_else(|| "cannot parse /proc/thread-self/schedstat".to_string())
 }
 
 /// The user and system ticks of a process, over all its threads.
 fn process_ticks(pid: &str) -> Result<u64, String> {
     let stat = read(&format!("/proc/{pid}/stat"))?;
     // The second field is the name in parentheses, which may contain any character.
-    let (_, fields) = stat.rsplit_once(')').ok_or("stat holds no name")?;
+    let (_, fields) = stat.rsplit_once(')').ok_or("no process name in the stat file")?;
     let fields: Vec<&str> = fields.split_whitespace().collect();
     let tick = |at: usize| fields.get(at).and_then(|word| word.parse::<u64>().ok());
     match (tick(11), tick(12)) {
         (Some(user), Some(system)) => Ok(user + system),
-        _ => Err(format!("stat of process {pid} holds no times")),
+        _ => Err(format!("no CPU times in /proc/{pid}/stat")),
     }
 }
 

@@ -64,13 +64,13 @@ impl BrokerConnection {
         request.extend(topic.as_bytes());
         // One partition: index 0, offset 0, max bytes 1 MiB.
         request.extend([1, 0, 0, 0, 1 << 20].map(i32::to_be_bytes).concat());
-        self.send(&request).map_err(|error| format!("a broker takes no request: {error}"))
+        self.send(&request).map_err(|error| format!("cannot send the request: {error}"))
     }
 
     /// Sends Metadata (3) version 1 for all topics.
     pub(crate) fn view(&mut self) -> Result<ClusterView, String> {
         let response = self.call(&[0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])?;
-        view(&mut Reader(&response)).ok_or_else(|| "an answer to Metadata ends early".to_string())
+        view(&mut Reader(&response)).ok_or_else(|| "truncated Metadata response".to_string())
     }
 
     /// Sends ListOffsets (2) version 1 for the latest offsets of these topics, which have `each` partitions
@@ -88,7 +88,7 @@ impl BrokerConnection {
             }
         }
         let response = self.call(&request)?;
-        succeeded(&mut Reader(&response)).ok_or_else(|| "an answer to ListOffsets ends early".to_string())
+        succeeded(&mut Reader(&response)).ok_or_else(|| "truncated ListOffsets response".to_string())
     }
 
     /// Sends DescribeQuorum (55) version 0 for the metadata partition. Returns the active controller's ID, if
@@ -100,7 +100,7 @@ impl BrokerConnection {
         request.extend(b"__cluster_metadata");
         request.extend([2, 0, 0, 0, 0, 0, 0, 0]);
         let response = self.call(&request)?;
-        let leader = leader(&mut Reader(&response)).ok_or("an answer to DescribeQuorum ends early")?;
+        let leader = leader(&mut Reader(&response)).ok_or("truncated DescribeQuorum response")?;
         Ok(leader.filter(|id| *id >= 0))
     }
 
@@ -116,14 +116,14 @@ impl BrokerConnection {
             self.stream.read_exact(&mut length)?;
             let length = u32::from_be_bytes(length) as usize;
             if length > RESPONSE_BYTES_MAX {
-                return Err(io::Error::other(format!("an answer of {length} bytes")));
+                return Err(io::Error::other(format!("response too large: {length} bytes")));
             }
             let mut response = vec![0; length];
             self.stream.read_exact(&mut response)?;
             Ok(response)
         };
         let mut response = response;
-        response().map_err(|error| format!("a broker does not answer: {error}"))
+        response().map_err(|error| format!("no response from the broker: {error}"))
     }
 }
 

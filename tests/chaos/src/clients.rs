@@ -48,7 +48,7 @@ impl FromStr for Library {
     fn from_str(text: &str) -> Result<Library, String> {
         let all = [Library::Librdkafka, Library::Java, Library::FranzGo];
         let found = all.into_iter().find(|library| library.to_string() == text);
-        found.ok_or_else(|| format!("{text:?} is none of librdkafka, java, franz-go"))
+        found.ok_or_else(|| format!("unknown client {text:?}: expected librdkafka, java or franz-go"))
     }
 }
 
@@ -68,7 +68,7 @@ pub struct Programs {
 impl Programs {
     /// The command for a library's client. An error names the missing option.
     fn command(&self, library: Library, cluster: &Cluster) -> Result<Command, String> {
-        let missing = |what: &str| format!("the client {library} needs {what}; --clients can leave it out");
+        let missing = |what: &str| format!("the {library} client needs {what}; use --clients to exclude it");
         match library {
             Library::Librdkafka => {
                 let python = self.python.as_ref().ok_or_else(|| missing("--python"))?;
@@ -146,7 +146,7 @@ impl Client {
     pub fn check(&mut self) -> Result<(), String> {
         match self.child.try_wait() {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => Err(self.failure(&format!("ended by itself: {status}"))),
+            Ok(Some(status)) => Err(self.failure(&format!("exited unexpectedly: {status}"))),
             Err(why) => Err(self.failure(&why.to_string())),
         }
     }
@@ -169,7 +169,7 @@ impl Client {
     fn wait(&mut self, timeout: Duration, interrupt: &Interrupt) -> Result<String, String> {
         let mut ended = None;
         let child = &mut self.child;
-        interrupt.until(&format!("the end of {}", self.name), timeout, || {
+        interrupt.until(&format!("waiting for {} to exit", self.name), timeout, || {
             ended = child.try_wait().map_err(|why| why.to_string())?;
             Ok(ended.is_some())
         })?;
@@ -177,7 +177,7 @@ impl Client {
             Some(status) if status.success() => {
                 std::fs::read_to_string(&self.stdout_path).map_err(|why| path_error(&self.stdout_path, why))
             }
-            ended => Err(self.failure(&format!("has failed: {ended:?}"))),
+            ended => Err(self.failure(&format!("failed: {ended:?}"))),
         }
     }
 
@@ -199,7 +199,7 @@ impl Drop for Client {
 pub fn errors(output: &str) -> Result<(u64, Vec<String>), String> {
     let mut lines = output.lines().skip_while(|line| !line.starts_with("errors: "));
     let count = lines.next().and_then(|line| line["errors: ".len()..].trim().parse().ok());
-    Ok((count.ok_or("a producer did not say how many errors it had")?, lines.map(str::to_string).collect()))
+    Ok((count.ok_or("a producer did not report its error count")?, lines.map(str::to_string).collect()))
 }
 
 #[cfg(test)]

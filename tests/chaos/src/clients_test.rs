@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn errors_are_counted_as_the_producer_says() {
+fn error_count_is_parsed_from_producer_output() {
     assert_eq!(errors("errors: 0\n"), Ok((0, vec![])));
     let output = "warming up\nerrors: 12\n1/5: timed out\n1/6: timed out\n";
     assert_eq!(errors(output), Ok((12, vec!["1/5: timed out".to_string(), "1/6: timed out".to_string()])));
@@ -12,7 +12,7 @@ fn errors_are_counted_as_the_producer_says() {
 }
 
 #[test]
-fn a_library_is_called_what_it_is_printed_as() {
+fn library_name_round_trips() {
     for library in [Library::Librdkafka, Library::Java, Library::FranzGo] {
         assert_eq!(library.to_string().parse(), Ok(library));
     }

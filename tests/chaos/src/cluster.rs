@@ -63,7 +63,7 @@ impl Cluster {
             hosts.push(host);
         }
         let switch = Switch::start(network, devices, seed);
-        let clients = hosts.pop().expect("the last one is the clients'");
+        let clients = hosts.pop().expect("the last host is for the clients");
         let mut formatted = BTreeMap::new();
         for host in &hosts {
             let disk = Disk::new(&resources.directory(), host.id)?;
@@ -234,7 +234,7 @@ impl Cluster {
     /// Removes one link fault and leaves the others active.
     pub fn heal_links(&self, number: u64) {
         let mut link_faults = lock(&self.link_faults);
-        let (links, _) = link_faults.1.remove(&number).expect("a disturbance ends once");
+        let (links, _) = link_faults.1.remove(&number).expect("a link fault is removed only once");
         self.apply(&link_faults.1, &links);
     }
 
@@ -256,5 +256,5 @@ impl Cluster {
 
 /// Locks a mutex. A panic aborts the process, so no lock is ever poisoned.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("a thread that panics ends the process")
+    mutex.lock().expect("a panic aborts the process")
 }

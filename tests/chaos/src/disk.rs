@@ -66,7 +66,7 @@ impl Disk {
     /// Unmounts the disk and moves its image to `directory`. The node must have stopped.
     pub fn save(&self, directory: &Path) -> Result<(), String> {
         run(command("umount", &[]).arg(&self.mounted))?;
-        let kept = directory.join(self.image.file_name().expect("a file's name"));
+        let kept = directory.join(self.image.file_name().expect("the image has a file name"));
         std::fs::rename(&self.image, &kept).map_err(|why| path_error(&kept, why))
     }
 

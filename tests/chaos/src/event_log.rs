@@ -55,10 +55,10 @@ impl EventLog {
     }
 
     fn line(&self, client: &str, step: impl FnOnce(&mut u64) -> Value) {
-        let mut file = self.file.lock().expect("a thread that panics ends the process");
+        let mut file = self.file.lock().expect("a panic aborts the process");
         let mut line = step(&mut file.1);
         line["t"] = now_ns().into();
         line["client"] = client.into();
-        file.0.write_all(format!("{line}\n").as_bytes()).expect("the history can be written");
+        file.0.write_all(format!("{line}\n").as_bytes()).expect("writing the history");
     }
 }

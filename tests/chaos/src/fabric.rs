@@ -32,7 +32,7 @@ impl Fabric {
 
     /// Sets the condition of the link from one host to another.
     pub fn set(&mut self, now: Duration, from: HostId, to: HostId, condition: Condition) {
-        self.links.get_mut(&(from, to)).expect("both are hosts, and not the same").set(now, condition);
+        self.links.get_mut(&(from, to)).expect("two distinct hosts").set(now, condition);
     }
 
     /// Sends a packet from a host. Returns None if it is not addressed to another host of this network.

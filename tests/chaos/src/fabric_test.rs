@@ -17,7 +17,7 @@ fn packet(to: [u8; 4], text: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_packet_goes_where_its_address_says() {
+fn packet_is_routed_by_destination_address() {
     let mut fabric = fabric();
     let sent = packet([10, 1, 2, 3], b"hello");
     assert_eq!(fabric.offer(NOW, 1, &sent), Some(OfferResult::Accepted));
@@ -27,7 +27,7 @@ fn a_packet_goes_where_its_address_says() {
 }
 
 #[test]
-fn one_direction_is_cut_and_the_other_is_not() {
+fn cutting_one_direction_leaves_the_other_open() {
     let mut fabric = fabric();
     fabric.set(NOW, 1, 2, Condition::CUT);
     assert_eq!(fabric.offer(NOW, 1, &packet([10, 1, 2, 2], b"")), Some(OfferResult::Cut));
@@ -36,7 +36,7 @@ fn one_direction_is_cut_and_the_other_is_not() {
 }
 
 #[test]
-fn what_is_for_nobody_here_goes_nowhere() {
+fn packet_for_unknown_destination_is_dropped() {
     let mut fabric = fabric();
     let no_host = packet([10, 1, 2, 9], b"");
     let other_network = packet([10, 1, 3, 2], b"");

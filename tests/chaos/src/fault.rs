@@ -84,9 +84,9 @@ impl Fault {
         match self {
             Fault::Kill(_) => format!("kill -9 of {target}"),
             Fault::Pause(_) => format!("SIGSTOP of {target}"),
-            Fault::Isolate(_, Isolation::Nodes) => format!("{target} cut off from the nodes"),
-            Fault::Isolate(_, Isolation::All) => format!("{target} cut off"),
-            Fault::OneWay(..) => "a link cut one way".to_string(),
+            Fault::Isolate(_, Isolation::Nodes) => format!("{target} isolated from other nodes"),
+            Fault::Isolate(_, Isolation::All) => format!("{target} fully isolated"),
+            Fault::OneWay(..) => "one-way partition".to_string(),
             Fault::Slow { .. } => "slow links of a node".to_string(),
             Fault::Lossy { .. } => "lossy links of a node".to_string(),
             Fault::DiskFull(_) => format!("full disk of {target}"),
@@ -101,9 +101,9 @@ impl fmt::Display for Fault {
         match self {
             Fault::OneWay(from, to) => write!(f, " ({from} to {to})"),
             Fault::Slow { delay, jitter, rate, .. } => {
-                write!(f, " ({} ms and up to {} more", delay.as_millis(), jitter.as_millis())?;
+                write!(f, " ({} ms plus up to {} ms jitter", delay.as_millis(), jitter.as_millis())?;
                 match rate {
-                    Some(rate) => write!(f, ", {rate} bytes a second)"),
+                    Some(rate) => write!(f, ", {rate} bytes/s)"),
                     None => f.write_str(")"),
                 }
             }

@@ -19,7 +19,7 @@ pub struct FaultGuard<'a> {
 
 impl FaultLocks {
     fn lock(&self) -> MutexGuard<'_, BTreeSet<HostId>> {
-        self.0.lock().expect("a thread that panics ends the process")
+        self.0.lock().expect("a panic aborts the process")
     }
 
     /// Whether the node has an active fault.
@@ -30,7 +30,8 @@ impl FaultLocks {
     /// Locks the first free node of `nodes`. Panics if none is free.
     pub fn lock_first_free(&self, mut nodes: impl Iterator<Item = HostId>) -> FaultGuard<'_> {
         let mut taken = self.lock();
-        let node = nodes.find(|id| !taken.contains(id)).expect("fewer than half are disturbed at once");
+        let node =
+            nodes.find(|id| !taken.contains(id)).expect("only a minority of nodes has a fault at once");
         taken.insert(node);
         FaultGuard { node, locks: self }
     }

@@ -3,12 +3,12 @@
 use super::*;
 
 #[test]
-fn a_node_is_had_by_one_at_a_time() {
+fn node_has_one_lock_holder_at_a_time() {
     let locks = FaultLocks::default();
     let first = locks.lock_first_free([2, 3].into_iter());
     assert_eq!(first.node, 2);
     assert!(locks.try_lock_node(2).is_none());
-    assert!(locks.is_locked(2), "whoever asked in vain has changed nothing");
+    assert!(locks.is_locked(2), "a failed attempt must not release the lock");
     let second = locks.lock_first_free([2, 3].into_iter());
     assert_eq!(second.node, 3);
     drop(first);

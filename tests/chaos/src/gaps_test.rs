@@ -30,7 +30,7 @@ fn longest_ms(gaps: &Gaps) -> Vec<u64> {
 }
 
 #[test]
-fn a_gap_belongs_to_the_fault_in_whose_time_it_began() {
+fn gap_belongs_to_fault_active_when_it_began() {
     let faults = [fault(100, 200), fault(400, 500)];
     let gaps =
         gaps(&faults, &[("p1", 0, 90), ("p1", 0, 390), ("p1", 0, 410), ("p1", 0, 450), ("p1", 0, 800)]);
@@ -39,13 +39,13 @@ fn a_gap_belongs_to_the_fault_in_whose_time_it_began() {
 }
 
 #[test]
-fn a_gap_that_was_long_already_is_not_the_next_faults() {
+fn already_long_gap_is_not_attributed_to_next_fault() {
     let gaps = gaps(&[fault(100, 200), fault(300, 400)], &[("p1", 0, 150), ("p1", 0, 350), ("p1", 0, 360)]);
     assert_eq!(longest_ms(&gaps), [200, 10]);
 }
 
 #[test]
-fn partitions_and_producers_have_gaps_of_their_own() {
+fn gaps_are_tracked_per_producer_and_partition() {
     let busy = [("p1", 0, 100), ("p1", 1, 150), ("p2", 0, 160), ("p1", 1, 200), ("p1", 0, 300)];
     let gaps = gaps(&[fault(90, 400)], &busy);
     let longest = Gap { ns: 200 * MS, producer: "p1".to_string(), partition: 0 };
@@ -53,7 +53,7 @@ fn partitions_and_producers_have_gaps_of_their_own() {
 }
 
 #[test]
-fn what_began_in_no_faults_time_is_told_apart() {
+fn gap_outside_any_fault_is_unattributed() {
     let gaps = gaps(&[fault(500, 600)], &[("p1", 0, 100), ("p1", 0, 300), ("p1", 0, 700), ("p1", 0, 710)]);
     assert_eq!(longest_ms(&gaps), [0]);
     assert_eq!(gaps.unattributed_ns, 400 * MS);

@@ -67,7 +67,7 @@ impl Source {
         if let (Some(before), Some(after)) = (&self.head, &next)
             && before.t > after.t
         {
-            return Err(with_location("it is earlier than the line before".to_string()));
+            return Err(with_location("the timestamp is earlier than that of the previous line".to_string()));
         }
         Ok(std::mem::replace(&mut self.head, next))
     }
@@ -81,7 +81,7 @@ pub fn merge(from: &[PathBuf], to: &Path, mut observe: impl FnMut(&Line)) -> Res
     let mut heap: BinaryHeap<_> = sources.iter().enumerate().filter_map(due).collect();
     let count = sources.len() as u64;
     while let Some(Reverse((_, at))) = heap.pop() {
-        let mut line = sources[at].step()?.expect("its time was known");
+        let mut line = sources[at].step()?.expect("a source in the heap has a next line");
         // 0 means no operation, so it is not renumbered.
         if line.op > 0 {
             line.op = line.op * count + at as u64;

@@ -19,7 +19,7 @@ fn merged(files: &[&str]) -> Result<Vec<String>, String> {
 }
 
 #[test]
-fn lines_are_sorted_and_operations_told_apart() {
+fn merge_sorts_lines_and_renumbers_operations() {
     let one = r#"{"t":1,"client":"p1","op":1,"is":"invoke","call":{"produce":{"values":["1/0"]}}}
 {"t":5,"client":"p1","op":1,"is":"ok","reply":{"produced":{"base":120}}}
 "#;
@@ -41,7 +41,7 @@ fn lines_are_sorted_and_operations_told_apart() {
 }
 
 #[test]
-fn what_is_not_a_sorted_history_is_refused() {
+fn unsorted_or_malformed_history_is_rejected() {
     let backwards = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":1,\"client\":\"a\",\"is\":\"ok\"}\n";
     assert!(merged(&[backwards]).is_err_and(|why| why.contains("line 2")));
     let malformed = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":\n";
@@ -49,7 +49,7 @@ fn what_is_not_a_sorted_history_is_refused() {
 }
 
 #[test]
-fn a_line_that_was_not_written_whole_is_left_out() {
+fn partial_last_line_is_ignored() {
     let torn = "{\"t\":2,\"client\":\"a\",\"is\":\"ok\"}\n{\"t\":";
     assert_eq!(merged(&[torn]).map(|lines| lines.len()), Ok(1));
 }

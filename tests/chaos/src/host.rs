@@ -29,7 +29,7 @@ impl Host {
         let host = Host { id, address: Ipv4Addr::new(a, b, c, id), namespace: resources.namespace(id) };
         let (name, namespace) = (resources.device(id), &host.namespace);
         let device = DeviceBuilder::new().name(&name).mtu(PACKET_BYTES_MAX).enable(false).build_sync();
-        let device = device.map_err(|why| format!("a network device (TUN): {why}"))?;
+        let device = device.map_err(|why| format!("cannot create a TUN device: {why}"))?;
         run(&mut command("ip", &["netns", "add", namespace]))?;
         run(&mut command("ip", &["link", "set", &name, "netns", namespace]))?;
         let address = format!("{}/24", host.address);

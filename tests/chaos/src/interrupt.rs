@@ -63,7 +63,7 @@ impl Interrupt {
         while !probe()? {
             self.check()?;
             if Instant::now() > deadline {
-                return Err(format!("{what}: not within {} s", timeout.as_secs()));
+                return Err(format!("{what}: timed out after {} s", timeout.as_secs()));
             }
             std::thread::sleep(POLL_INTERVAL);
         }

@@ -107,7 +107,7 @@ impl Link {
 
     /// Offers a packet to the link.
     pub fn offer(&mut self, now: Duration, packet: &[u8], sample: PacketSample) -> OfferResult {
-        assert!(sample.loss < MILLION && sample.jitter < MILLION, "parts per million");
+        assert!(sample.loss < MILLION && sample.jitter < MILLION, "samples must be parts per million");
         if self.condition.cut {
             return OfferResult::Cut;
         }
@@ -152,7 +152,7 @@ impl Link {
     }
 
     fn assert_invariants(&self) {
-        assert!(self.bytes <= QUEUE_BYTES_MAX, "{} bytes are under way", self.bytes);
+        assert!(self.bytes <= QUEUE_BYTES_MAX, "{} bytes are in flight", self.bytes);
         assert!(self.bytes > 0 || self.queue.iter().all(|waiting| waiting.packet.is_empty()));
         assert!(!self.condition.cut || self.queue.is_empty(), "a cut link holds packets");
     }

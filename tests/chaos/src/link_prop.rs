@@ -24,7 +24,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 proptest! {
     #[test]
-    fn order_is_kept_and_nothing_passes_a_cut(steps in steps()) {
+    fn link_keeps_order_and_delivers_nothing_while_cut(steps in steps()) {
         let mut link = Link::default();
         let mut condition = Condition::default();
         let mut now = Duration::ZERO;
@@ -64,7 +64,7 @@ proptest! {
             while let Some(packet) = link.due(now) {
                 prop_assert!(!condition.cut);
                 let number = u32::from_be_bytes(packet[..4].try_into().expect("four bytes"));
-                let (first, bytes, earliest) = expected.pop_front().expect("it was taken");
+                let (first, bytes, earliest) = expected.pop_front().expect("a delivered packet was accepted earlier");
                 prop_assert_eq!((number, packet.len()), (first, bytes));
                 prop_assert!(earliest <= now);
             }

@@ -17,7 +17,7 @@ fn link(condition: Condition) -> Link {
 }
 
 #[test]
-fn a_sound_link_hands_on_at_once_and_in_order() {
+fn healthy_link_delivers_immediately_in_order() {
     let mut link = link(Condition::default());
     assert_eq!(link.offer(ms(1), b"one", ZERO_SAMPLE), OfferResult::Accepted);
     assert_eq!(link.offer(ms(1), b"two", ZERO_SAMPLE), OfferResult::Accepted);
@@ -28,7 +28,7 @@ fn a_sound_link_hands_on_at_once_and_in_order() {
 }
 
 #[test]
-fn a_cut_takes_along_what_is_under_way() {
+fn cut_drops_packets_in_flight() {
     let mut link = link(Condition { delay: ms(10), ..Condition::default() });
     assert_eq!(link.offer(ms(0), b"one", NO_LOSS), OfferResult::Accepted);
     link.set(ms(5), Condition::CUT);
@@ -40,7 +40,7 @@ fn a_cut_takes_along_what_is_under_way() {
 }
 
 #[test]
-fn delay_and_jitter_add_up_and_nobody_overtakes() {
+fn delay_and_jitter_add_up_without_reordering() {
     let mut link = link(Condition { delay: ms(10), jitter: ms(4), ..Condition::default() });
     link.offer(ms(0), b"slow", PacketSample { jitter: MILLION / 2, ..NO_LOSS });
     assert_eq!(link.next_due(), Some(ms(12)));
@@ -51,7 +51,7 @@ fn delay_and_jitter_add_up_and_nobody_overtakes() {
 }
 
 #[test]
-fn a_rate_is_shared_by_what_is_sent_one_after_the_other() {
+fn consecutive_packets_share_the_bandwidth() {
     let mut link = link(Condition { rate: NonZeroU32::new(1000), ..Condition::default() });
     link.offer(ms(0), &[1; 100], NO_LOSS);
     link.offer(ms(0), &[2; 100], NO_LOSS);
@@ -61,14 +61,14 @@ fn a_rate_is_shared_by_what_is_sent_one_after_the_other() {
 }
 
 #[test]
-fn losses_are_a_matter_of_luck() {
+fn packet_is_lost_if_sample_is_below_loss_rate() {
     let mut link = link(Condition { loss_ppm: 20_000, ..Condition::default() });
     assert_eq!(link.offer(ms(0), b"x", PacketSample { loss: 19_999, jitter: 0 }), OfferResult::Lost);
     assert_eq!(link.offer(ms(0), b"x", PacketSample { loss: 20_000, jitter: 0 }), OfferResult::Accepted);
 }
 
 #[test]
-fn what_does_not_fit_is_dropped() {
+fn full_queue_drops_packets() {
     let mut link = link(Condition { delay: ms(1000), ..Condition::default() });
     let packet = vec![0; QUEUE_BYTES_MAX / 4];
     for _ in 0..4 {
@@ -80,7 +80,7 @@ fn what_does_not_fit_is_dropped() {
 }
 
 #[test]
-fn what_waits_in_a_link_that_is_healed_waits_no_longer() {
+fn healing_releases_queued_packets() {
     let mut link = link(Condition { delay: ms(1000), rate: NonZeroU32::new(1), ..Condition::default() });
     link.offer(ms(0), b"one", NO_LOSS);
     link.set(ms(5), Condition::default());
@@ -90,7 +90,7 @@ fn what_waits_in_a_link_that_is_healed_waits_no_longer() {
 }
 
 #[test]
-fn two_disturbances_are_the_worst_of_each() {
+fn combined_condition_takes_worse_of_each_field() {
     let slow = Condition { delay: ms(10), rate: NonZeroU32::new(7), ..Condition::default() };
     let lossy = Condition { loss_ppm: 5, rate: NonZeroU32::new(9), ..Condition::default() };
     assert_eq!(slow.and(&lossy), Condition { loss_ppm: 5, ..slow });

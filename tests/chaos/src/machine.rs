@@ -11,7 +11,8 @@ const TUN: &str = "/dev/net/tun";
 /// Returns an error that lists every missing prerequisite.
 pub fn check() -> Result<(), String> {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mut missing: Vec<String> = lacking(&status).iter().map(|name| format!("{name} (be root)")).collect();
+    let mut missing: Vec<String> =
+        lacking(&status).iter().map(|name| format!("{name} (run as root)")).collect();
     if !Path::new(TUN).exists() {
         missing.push(TUN.to_string());
     }

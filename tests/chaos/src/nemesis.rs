@@ -128,7 +128,7 @@ impl Nemesis<'_> {
                 let condition = Condition { loss_ppm, ..Condition::default() };
                 self.fault_links(cluster.links_of(node, true), condition, duration)
             }
-            Fault::Rolling => unreachable!("it is done to all nodes"),
+            Fault::Rolling => unreachable!("a rolling restart has no single target"),
         }
     }
 

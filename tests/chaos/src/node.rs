@@ -84,7 +84,7 @@ impl Node {
 
     /// Starts the process without waiting for it to serve.
     pub fn start(&mut self, events: &EventLog) -> Result<(), String> {
-        assert!(self.child.is_none(), "node {} runs already", self.host.id);
+        assert!(self.child.is_none(), "node {} is already running", self.host.id);
         let log = File::options().create(true).append(true).open(&self.log);
         let log = log.map_err(|why| path_error(&self.log, why))?;
         let stdout = File::create(&self.stdout).map_err(|why| path_error(&self.stdout, why))?;
@@ -104,7 +104,7 @@ impl Node {
         while !std::fs::read_to_string(&self.stdout).is_ok_and(|stdout| stdout.trim_end() == READY) {
             self.check()?;
             if Instant::now() > end {
-                return Err(self.failure("doesn't serve in time"));
+                return Err(self.failure("timed out during startup"));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
@@ -116,7 +116,7 @@ impl Node {
         let Some(child) = &mut self.child else { return Ok(()) };
         match child.try_wait() {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => Err(self.failure(&format!("ended by itself: {status}"))),
+            Ok(Some(status)) => Err(self.failure(&format!("exited unexpectedly: {status}"))),
             Err(why) => Err(self.failure(&why.to_string())),
         }
     }
@@ -129,7 +129,7 @@ impl Node {
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self, events: &EventLog) -> Result<(), String> {
         self.check()?;
-        let mut child = self.child.take().expect("whoever kills it knows that it runs");
+        let mut child = self.child.take().expect("the node is running");
         child.kill().and_then(|()| child.wait()).map_err(|why| self.failure(&why.to_string()))?;
         self.paused = false;
         events.node("killed", self.host.id);
@@ -155,11 +155,11 @@ impl Node {
         self.signal(Signal::TERM)?;
         let end = Instant::now() + START_STOP_TIMEOUT;
         loop {
-            let child = self.child.as_mut().expect("whoever stops it knows that it runs");
+            let child = self.child.as_mut().expect("the node is running");
             match child.try_wait() {
                 Ok(Some(status)) if status.success() => break,
-                Ok(Some(status)) => return Err(self.failure(&format!("SIGTERM ended it with {status}"))),
-                Ok(None) if Instant::now() > end => return Err(self.failure("doesn't stop in time")),
+                Ok(Some(status)) => return Err(self.failure(&format!("exited with {status} after SIGTERM"))),
+                Ok(None) if Instant::now() > end => return Err(self.failure("timed out during shutdown")),
                 Ok(None) => std::thread::sleep(POLL_INTERVAL),
                 Err(why) => return Err(self.failure(&why.to_string())),
             }
@@ -171,8 +171,8 @@ impl Node {
 
     fn signal(&mut self, signal: Signal) -> Result<(), String> {
         self.check()?;
-        let child = self.child.as_ref().expect("whoever signals it knows that it runs");
-        let pid = Pid::from_raw(child.id() as i32).expect("a process has a number");
+        let child = self.child.as_ref().expect("the node is running");
+        let pid = Pid::from_raw(child.id() as i32).expect("a valid process ID");
         kill_process(pid, signal).map_err(|why| self.failure(&why.to_string()))
     }
 

@@ -39,7 +39,7 @@ pub fn lanes(nodes: u8) -> u8 {
 impl Plan {
     /// The faults of one lane.
     pub fn new(seed: u64, nodes: u8, lane: u8) -> Plan {
-        assert!(nodes >= 3 && lane < lanes(nodes), "a minority is disturbed, or nobody");
+        assert!(nodes >= 3 && lane < lanes(nodes), "faults may affect only a minority of the nodes");
         Plan { random: Stream::new(seed, &format!("plan {lane}")), nodes }
     }
 

@@ -8,19 +8,19 @@ fn steps(seed: u64, nodes: u8, lane: u8) -> Vec<Step> {
 }
 
 #[test]
-fn a_plan_follows_from_its_seed() {
+fn plan_is_determined_by_seed() {
     assert_eq!(steps(7, 3, 0), steps(7, 3, 0));
     assert_ne!(steps(7, 3, 0), steps(8, 3, 0));
     assert_ne!(steps(7, 5, 0), steps(7, 5, 1), "lanes differ");
 }
 
 #[test]
-fn fewer_than_half_are_disturbed_at_once() {
+fn lane_count_is_largest_minority() {
     assert_eq!([1, 2, 3, 4, 5].map(lanes), [0, 0, 1, 1, 2]);
 }
 
 #[test]
-fn every_fault_is_possible() {
+fn every_fault_has_valid_parameters() {
     for nodes in 3..=5 {
         let is_node = |id: HostId| (1..=nodes).contains(&id);
         for Step { pause, fault, duration: lasts } in steps(u64::from(nodes), nodes, 0) {
@@ -45,7 +45,7 @@ fn every_fault_is_possible() {
 }
 
 #[test]
-fn every_kind_comes_and_leaders_most_of_all() {
+fn every_fault_kind_occurs_and_leaders_are_preferred() {
     let mut kinds: BTreeMap<String, u32> = BTreeMap::new();
     for step in steps(1, 3, 0) {
         let target = step.fault.target().unwrap_or(Target::Controller);

@@ -34,13 +34,13 @@ impl Stream {
 
     /// A number in `0..below`. `below` must not be zero. The bias is below one in four billion.
     pub fn below(&mut self, below: u32) -> u32 {
-        assert!(below > 0, "a choice among nothing");
+        assert!(below > 0, "empty range");
         ((u128::from(self.next_u64()) * u128::from(below)) >> 64) as u32
     }
 
     /// A number in `min..=max`.
     pub fn between(&mut self, min: u32, max: u32) -> u32 {
-        assert!(min <= max && max < u32::MAX, "an empty range, or the whole: {min}..={max}");
+        assert!(min <= max && max < u32::MAX, "empty or unbounded range: {min}..={max}");
         min + self.below(max - min + 1)
     }
 

@@ -29,7 +29,7 @@ pub fn compare(directories: &[PathBuf]) -> Result<u64, String> {
             if first[..bytes] != other[..others] {
                 let same = first[..bytes].iter().zip(&other[..others]).take_while(|(a, b)| a == b).count();
                 return Err(format!(
-                    "{} and {} differ {} bytes behind offset {start}",
+                    "{} and {} differ {} bytes after offset {start}",
                     directories[0].display(),
                     log.directory.display(),
                     at + same as u64

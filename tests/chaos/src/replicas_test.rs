@@ -25,7 +25,7 @@ fn compared(logs: &[&TempDir]) -> Result<u64, String> {
 }
 
 #[test]
-fn segments_may_be_cut_anywhere() {
+fn segment_boundaries_are_ignored() {
     let (a, b, c) = (batch(0, b"one"), batch(1, b"two"), batch(2, &[7; 300_000]));
     let whole = log(&[(0, &[a.clone(), b.clone(), c.clone()])]);
     let cut = log(&[(0, std::slice::from_ref(&a)), (1, &[b, c])]);
@@ -34,17 +34,17 @@ fn segments_may_be_cut_anywhere() {
 }
 
 #[test]
-fn a_byte_more_or_another_one_is_seen() {
+fn extra_or_changed_byte_is_detected() {
     let one = log(&[(0, &[batch(0, b"one"), batch(1, b"two")])]);
     let other = log(&[(0, &[batch(0, b"one"), batch(1, b"twO")])]);
     let longer = log(&[(0, &[batch(0, b"one"), batch(1, b"two"), batch(2, b"")])]);
-    assert!(compared(&[&one, &other]).is_err_and(|why| why.contains("differ 29 bytes behind offset 0")));
+    assert!(compared(&[&one, &other]).is_err_and(|why| why.contains("differ 29 bytes after offset 0")));
     assert!(compared(&[&one, &one, &longer]).is_err());
     assert!(compared(&[&longer, &one]).is_err());
 }
 
 #[test]
-fn what_only_some_have_trimmed_is_left_out() {
+fn comparison_starts_at_highest_start_offset() {
     let trimmed = log(&[(5, &[batch(5, b"five"), batch(6, b"six")])]);
     let whole =
         log(&[(0, &[batch(0, b"zero"), batch(3, b"three")]), (5, &[batch(5, b"five"), batch(6, b"six")])]);
@@ -53,7 +53,7 @@ fn what_only_some_have_trimmed_is_left_out() {
 }
 
 #[test]
-fn a_partition_that_nobody_has_is_no_success() {
+fn missing_replica_is_an_error() {
     assert!(compare(&[]).is_err());
     let one = log(&[(0, &[])]);
     assert!(compare(&[one.path().to_owned(), PathBuf::from("/nowhere/at/all")]).is_err());

@@ -63,13 +63,10 @@ impl fmt::Display for Report {
         writeln!(f, "{}\n", self.title)?;
         writeln!(f, "records acknowledged      {:>12}", self.acknowledged)?;
         writeln!(f, "client errors             {:>12}", self.client_errors)?;
-        writeln!(f, "bytes alike in all copies {:>12}", self.compared_bytes)?;
+        writeln!(f, "identical replica bytes   {:>12}", self.compared_bytes)?;
         writeln!(f, "faults                    {:>12}\n", self.faults.len())?;
-        writeln!(
-            f,
-            "The longest gap between two acknowledgements of a producer on a partition, of each fault the one that"
-        )?;
-        writeln!(f, "began in its time; on the right only faults before which every replica was in sync:\n")?;
+        writeln!(f, "Longest gap between a producer's acknowledgements on a partition, for each fault.")?;
+        writeln!(f, "The columns on the right include only faults that began with every replica in sync.\n")?;
         writeln!(
             f,
             "{:<44} {:>4} {:>10} {:>10}   {:>4} {:>10} {:>10}",
@@ -87,7 +84,7 @@ impl fmt::Display for Report {
         writeln!(f, "{:<44} {:>4} {:>10} {:>7} ms\n", "none", "", "", ms(self.unattributed_ns))?;
         writeln!(f, "{}", self.checker_output.trim_end())?;
         match &self.failure {
-            None => writeln!(f, "nothing acknowledged was lost, doubled or out of order"),
+            None => writeln!(f, "no acknowledged record was lost, duplicated or out of order"),
             Some(why) => writeln!(f, "FAILED: {why}"),
         }
     }

@@ -19,7 +19,7 @@ fn gap(ms: u64) -> Gap {
 }
 
 #[test]
-fn the_timeline_is_in_order() {
+fn timeline_is_sorted_by_start_time() {
     let faults = vec![(injected("kill -9", 2, true), gap(7)), (injected("slow", 1, true), gap(9))];
     let report = Report { faults, producers: vec!["p1: java".to_string()], ..Report::default() };
     assert_eq!(
@@ -29,7 +29,7 @@ fn the_timeline_is_in_order() {
 }
 
 #[test]
-fn gaps_are_told_by_kind_of_fault() {
+fn gaps_are_grouped_by_fault_kind() {
     let entry = |kind: &str, healthy, ms| (injected(kind, 1, healthy), gap(ms));
     let report = Report {
         faults: vec![
@@ -51,7 +51,7 @@ fn gaps_are_told_by_kind_of_fault() {
 }
 
 #[test]
-fn a_failure_stands_at_the_end() {
+fn failure_is_reported_on_last_line() {
     let report = Report { failure: Some("node 2 ended by itself".to_string()), ..Report::default() };
     assert!(report.to_string().ends_with("FAILED: node 2 ended by itself\n"));
 }

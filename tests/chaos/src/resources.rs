@@ -30,7 +30,7 @@ impl RunResources {
         std::fs::create_dir_all(parent).map_err(|why| format!("{}: {why}", parent.display()))?;
         let parent = parent.canonicalize().map_err(|why| format!("{}: {why}", parent.display()))?;
         for pid in left_behind(&parent) {
-            println!("removing what run {pid} has left behind");
+            println!("removing leftover resources of run {pid}");
             clean_up(&parent, pid);
         }
         let (hook_parent, report) = (parent.clone(), std::panic::take_hook());
@@ -107,7 +107,7 @@ fn names(folder: &Path) -> Vec<String> {
 fn clean_up(parent: &Path, pid: u32) {
     let report_error = |outcome: Result<String, String>| {
         if let Err(why) = outcome {
-            eprintln!("left behind: {why}");
+            eprintln!("cleanup failed: {why}");
         }
     };
     let namespaces: Vec<String> =

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_name_tells_its_owner() {
+fn owner_is_parsed_from_resource_name() {
     assert_eq!(owner(&name(4711)), Some(4711));
     assert_eq!(owner("tidemark-chaos-4711-2"), Some(4711));
     assert_eq!(owner("tidemark-chaos-2x"), None);
@@ -11,7 +11,7 @@ fn a_name_tells_its_owner() {
 }
 
 #[test]
-fn what_a_process_has_left_that_is_gone_is_found() {
+fn resources_of_dead_process_are_found_and_removed() {
     let parent = tempfile::tempdir().expect("a directory");
     // Larger than any process ID that the kernel assigns.
     let dead_pid = u32::MAX;
@@ -25,7 +25,7 @@ fn what_a_process_has_left_that_is_gone_is_found() {
 }
 
 #[test]
-fn only_a_run_is_taken_for_a_run() {
+fn other_processes_are_not_taken_for_a_run() {
     // The test process has a different name.
     assert!(!is_active_run(std::process::id()) && !is_active_run(1) && !is_active_run(u32::MAX));
 }

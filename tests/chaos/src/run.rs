@@ -70,7 +70,7 @@ impl<'a> Run<'a> {
         };
         let clients: Vec<String> = arguments.clients.iter().map(|library| library.to_string()).collect();
         let title = format!(
-            "seed {}: {} nodes, {} minutes of faults, {}, {} records a second of each producer",
+            "seed {}: {} nodes, {} minutes of faults, {}, {} records/s per producer",
             arguments.seed,
             arguments.nodes,
             arguments.minutes,
@@ -140,7 +140,7 @@ impl<'a> Run<'a> {
                 |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_healthy);
             Ok(partitions.is_ok_and(all_in_sync))
         });
-        settled.map_err(|why| format!("the cluster does not come to rest: {why}: {last_state}"))
+        settled.map_err(|why| format!("the cluster did not recover: {why}: {last_state}"))
     }
 
     /// Starts a producer and a tailing consumer for each library and topic, and the group members.
@@ -166,7 +166,7 @@ impl<'a> Run<'a> {
         }
         let has_begun = |client: &Client| client.history.metadata().is_ok_and(|file| file.len() > 0);
         let (producers, interrupt) = (&mut self.producers, &self.interrupt);
-        interrupt.until("all producers have begun", CLIENT_START_TIMEOUT, || {
+        interrupt.until("all producers have started", CLIENT_START_TIMEOUT, || {
             producers.iter_mut().try_for_each(Client::check)?;
             Ok(producers.iter().all(has_begun))
         })
@@ -193,7 +193,7 @@ impl<'a> Run<'a> {
             }
             interrupt.finish();
             for lane in lanes {
-                match lane.join().expect("a thread that panics ends the process") {
+                match lane.join().expect("a panic aborts the process") {
                     Ok(injected) => self.injected.extend(injected),
                     Err(why) => outcome = outcome.clone().and(Err(why)),
                 }
@@ -204,7 +204,7 @@ impl<'a> Run<'a> {
 
     /// Stops the producers once their outstanding records complete, then the tailing consumers.
     fn drain(&mut self) -> Result<(), String> {
-        println!("producers drain");
+        println!("draining producers");
         self.producers.iter_mut().for_each(Client::request_stop);
         let mut messages = Vec::new();
         for producer in &mut self.producers {
@@ -218,7 +218,7 @@ impl<'a> Run<'a> {
         }
         match self.report.client_errors {
             0 => Ok(()),
-            errors => Err(format!("{errors} errors of idempotent producers:\n{}", messages.join("\n"))),
+            errors => Err(format!("idempotent producers reported {errors} errors:\n{}", messages.join("\n"))),
         }
     }
 
@@ -226,7 +226,7 @@ impl<'a> Run<'a> {
     fn read(&mut self, cluster: &Cluster) -> Result<(), String> {
         for (at, library) in self.arguments.clients.iter().enumerate() {
             let (library, partitions, number) = (*library, self.partitions(), at + 1);
-            println!("{library} reads everything");
+            println!("reading all topics with {library}");
             cluster.events.round("read_all", number);
             for (topic, _) in TOPICS {
                 let read = ClientTask { library, mode: "read", topic, partitions, number, rate: None };
@@ -263,16 +263,16 @@ impl<'a> Run<'a> {
         self.report.faults = self.injected.drain(..).zip(gaps.longest()).collect();
         (self.report.acknowledged, self.report.unattributed_ns) = (gaps.acknowledged, gaps.unattributed_ns);
         merged?;
-        println!("the checkers judge");
+        println!("running the checkers");
         let checker = &self.arguments.checker;
         let output = Command::new(checker).arg("check-history").arg(&history).output();
         let output = output.map_err(|why| path_error(checker, why))?;
         self.report.checker_output = String::from_utf8_lossy(&output.stdout).into_owned();
         match (output.status.success(), self.report.acknowledged) {
-            (true, 0) => Err("nothing was acknowledged at all".to_string()),
+            (true, 0) => Err("no record was acknowledged".to_string()),
             (true, _) => Ok(()),
             (false, _) => {
-                Err(format!("the checkers: {}", String::from_utf8_lossy(&output.stderr).trim_end()))
+                Err(format!("the checkers failed: {}", String::from_utf8_lossy(&output.stderr).trim_end()))
             }
         }
     }

@@ -61,7 +61,7 @@ impl Shared {
     }
 
     fn fabric(&self) -> MutexGuard<'_, Fabric> {
-        self.fabric.lock().expect("a thread that panics ends the process")
+        self.fabric.lock().expect("a panic aborts the process")
     }
 
     /// Reads a host's packets until its device is removed.
@@ -85,7 +85,7 @@ impl Shared {
         loop {
             self.deliver_due(&mut fabric);
             let wait = fabric.next_due().map_or(IDLE, |due| due.saturating_sub(self.now()));
-            fabric = self.wake.wait_timeout(fabric, wait).expect("a thread that panics ends the process").0;
+            fabric = self.wake.wait_timeout(fabric, wait).expect("a panic aborts the process").0;
         }
     }
 

@@ -27,7 +27,7 @@ impl Partition {
 /// Parses the output of `tidemark topics describe`.
 pub fn parse(output: &str) -> Result<Vec<Partition>, String> {
     let lines = output.lines().filter(|line| line.starts_with('\t'));
-    lines.map(|line| partition(line).ok_or_else(|| format!("not a partition: {line}"))).collect()
+    lines.map(|line| partition(line).ok_or_else(|| format!("invalid partition line: {line}"))).collect()
 }
 
 fn partition(line: &str) -> Option<Partition> {

@@ -8,8 +8,8 @@ const OUTPUT: &str = "Topic: tide\tTopicId: AAAA\tPartitionCount: 3\tReplication
                     \tTopic: tide\tPartition: 2\tLeader: 1\tReplicas: 1,2,3\tIsr: 1,2\n";
 
 #[test]
-fn partitions_are_read() {
-    let partitions = parse(OUTPUT).expect("as it is printed");
+fn partition_lines_are_parsed() {
+    let partitions = parse(OUTPUT).expect("valid output");
     assert_eq!(partitions.len(), 3);
     assert_eq!((partitions[0].leader, partitions[0].index), (Some(2), 0));
     assert_eq!(partitions[0].replicas, [2, 3, 1]);
@@ -18,7 +18,7 @@ fn partitions_are_read() {
 }
 
 #[test]
-fn what_is_no_partition_is_refused() {
+fn malformed_partition_line_is_rejected() {
     assert!(parse("\tTopic: tide\tPartition: x\tLeader: 2\tReplicas: 2\tIsr: 2\n").is_err());
     assert!(parse("\tTopic: tide\tPartition: 1\n").is_err());
     assert_eq!(parse("").expect("nothing"), []);

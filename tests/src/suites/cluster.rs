@@ -39,7 +39,7 @@ impl Cluster {
             }
             (Implementation::Tidemark, _) => Broker::start_cluster(nodes, settings).map(Cluster::Tidemark),
         };
-        started.ok_or_else(|| format!("{side} can't be started"))
+        started.ok_or_else(|| format!("cannot start {side}"))
     }
 
     /// `bootstrap.servers`.
@@ -62,8 +62,8 @@ impl Cluster {
 
 /// The version of Apache Kafka and its tools.
 pub(crate) fn kafka_version() -> String {
-    let pom = std::fs::read_to_string(root().join("tests/kafka-tools/pom.xml")).expect("a project file");
+    let pom = std::fs::read_to_string(root().join("tests/kafka-tools/pom.xml")).expect("reading pom.xml");
     // The first version is the project's own.
     let last = pom.rsplit("<version>").next().and_then(|rest| rest.split('<').next());
-    last.expect("its dependencies have versions").to_string()
+    last.expect("the dependencies have versions").to_string()
 }

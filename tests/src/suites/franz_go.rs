@@ -59,7 +59,7 @@ fn prepare(cache_dir: &Path) -> Result<Vec<Part>, String> {
     let download =
         run_checked(Command::new("go").args(["mod", "download", "-json", MODULE]).current_dir(cache_dir))?;
     let folder = download.split("\"Dir\": \"").nth(1).and_then(|rest| rest.split('"').next());
-    let folder = PathBuf::from(folder.ok_or("go does not tell where the module is")?);
+    let folder = PathBuf::from(folder.ok_or("go mod download did not report the module directory")?);
     let program = cache_dir.join("kgo.test");
     run_checked(
         Command::new("go").args(["test", "-c", "-o"]).arg(&program).arg("./pkg/kgo").current_dir(folder),

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn each_part_of_a_test_counts() {
+fn each_subtest_has_its_own_outcome() {
     let output = "=== RUN   TestGroupETL\n    --- PASS: TestGroupETL/range (6.12s)\n    --- SKIP: TestGroupETL/range/848 (0.00s)\n";
     let actual = outcomes("TestGroupETL", &ProcessResult { success: false, output: output.to_string() });
     let expected = [

@@ -154,8 +154,11 @@ const TOOLS: &[Tool] = &[
 ];
 
 fn prepare(_: &Path) -> Result<Vec<Part>, String> {
-    kafka_tools().ok_or("there is no JDK, or no Maven")?;
-    assert!(SUITE.version.ends_with(&kafka_version()), "the version of tests/kafka-tools is another one");
+    kafka_tools().ok_or("the JDK or Maven is missing")?;
+    assert!(
+        SUITE.version.ends_with(&kafka_version()),
+        "the suite version differs from that in tests/kafka-tools"
+    );
     let cases = TOOLS.iter().map(case).collect();
     Ok(vec![Part { nodes: 3, settings: &["default.replication.factor=3"], cases }])
 }
@@ -164,7 +167,7 @@ fn case(tool: &'static Tool) -> Case {
     Case {
         name: tool.name.to_string(),
         command: Box::new(move |cluster| {
-            let mut java = kafka_tools().expect("looked for before");
+            let mut java = kafka_tools().expect("checked in prepare");
             java.arg(format!("org.apache.kafka.tools.{}", tool.class));
             java.args(tool.arguments.replace("BROKERS", &cluster.bootstrap()).split(' '));
             java

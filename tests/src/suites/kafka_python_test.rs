@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn the_last_word_on_a_test_counts() {
+fn last_reported_outcome_wins() {
     let output = "test/integration/test_a.py::test_b[gzip] PASSED [ 10%]\ntest/integration/test_a.py::test_c PASSED [ 20%]\n\
                 test/integration/test_a.py::test_c ERROR [ 20%]\nFAILED test/integration/test_a.py::test_b[gzip] - no\n";
     let actual = outcomes(&ProcessResult { success: false, output: output.to_string() });

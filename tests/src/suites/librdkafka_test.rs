@@ -7,7 +7,7 @@ fn read(success: bool, output: &str) -> Vec<(String, Outcome)> {
 }
 
 #[test]
-fn a_test_that_does_not_tell_of_its_end_has_failed() {
+fn test_without_reported_result_fails() {
     let output = "[0a     /  0.0s] ================= Running test 0a =================\n\
                 [0a     /  0.1s] \u{1b}[32m================= Test 0a PASSED =================\u{1b}[0m\n\
                 [0b     /  0.1s] ================= Running test 0b =================\n\
@@ -18,7 +18,7 @@ fn a_test_that_does_not_tell_of_its_end_has_failed() {
 }
 
 #[test]
-fn a_test_that_leaves_threads_behind_has_failed() {
+fn test_that_leaks_threads_fails() {
     let output = "= Running test 0a =\n= Test 0a PASSED =\n";
     assert_eq!(read(true, output), [("0a".to_string(), Outcome::Passed)]);
     assert_eq!(read(false, output), [("0a".to_string(), Outcome::Failed)]);

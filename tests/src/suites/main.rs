@@ -75,7 +75,7 @@ fn run(options: &Options) -> Result<(), String> {
     }
     match table::rewrite(&root().join("tests/conformance/SUITES.md"), &all)? {
         0 => Ok(()),
-        unexplained => Err(format!("{unexplained} differences that nobody has explained in SUITES.md")),
+        unexplained => Err(format!("{unexplained} differences are not explained in SUITES.md")),
     }
 }
 

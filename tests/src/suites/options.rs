@@ -28,10 +28,10 @@ impl Options {
         };
         let mut words = arguments.iter();
         while let Some(word) = words.next() {
-            let mut value = || words.next().cloned().ok_or_else(|| format!("{word} wants a value"));
+            let mut value = || words.next().cloned().ok_or_else(|| format!("{word} requires a value"));
             match word.as_str() {
                 "--only" => options.only = Some(value()?),
-                "--rounds" => options.rounds = value()?.parse().map_err(|_| "--rounds wants a number")?,
+                "--rounds" => options.rounds = value()?.parse().map_err(|_| "--rounds requires a number")?,
                 "--commit" => options.commit = value()?,
                 "--anew" => options.discard_saved = true,
                 name => {
@@ -50,11 +50,10 @@ impl Options {
 fn usage(wrong: &str, known: &[Suite]) -> String {
     let names: Vec<&str> = known.iter().map(|suite| suite.name).collect();
     format!(
-        "there is no suite {wrong:?}\n\n\
-         usage: cargo xtask conformance suites [SUITE…] [--rounds N] [--anew] [--only TEXT]\n\nsuites: {}\n\
-         --rounds: so many times Apache Kafka is to have run each test, 3 if it is not said\n\
-         --anew: what Apache Kafka did before doesn't count\n\
-         --only: what has this in its name, once on each side; nothing is written down",
+        "unknown suite {wrong:?}\n\nusage: cargo xtask conformance suites [SUITE…] [--rounds N] \
+         [--anew] [--only TEXT]\n\nsuites: {}\n--rounds: number of runs on Apache Kafka (default \
+         3)\n--anew: discard the saved Apache Kafka results\n--only: run the cases whose name contains \
+         TEXT once on each broker, without saving results",
         names.join(" ")
     )
 }

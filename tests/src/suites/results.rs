@@ -87,7 +87,7 @@ impl Results {
         match std::fs::read_to_string(path) {
             Ok(text) => {
                 let results = Results::parse(&text).map(Some);
-                results.ok_or_else(|| format!("{}: not as this program writes it", path.display()))
+                results.ok_or_else(|| format!("{}: invalid results file", path.display()))
             }
             Err(why) if why.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(why) => Err(format!("{}: {why}", path.display())),

@@ -7,7 +7,7 @@ fn outcomes(tests: &[(&str, Outcome)]) -> Outcomes {
 }
 
 #[test]
-fn what_apache_kafka_passes_each_time_counts() {
+fn score_counts_tests_that_kafka_always_passes() {
     use Outcome::{Failed, Passed, Skipped};
     let mut results = Results::new("a suite 1.0", "4.3.0");
     results.add_round(&outcomes(&[("flaky", Passed), ("good", Passed), ("lost", Passed), ("none", Skipped)]));
@@ -20,7 +20,7 @@ fn what_apache_kafka_passes_each_time_counts() {
 }
 
 #[test]
-fn a_test_that_apache_kafka_has_not_always_told_of_does_not_count() {
+fn test_missing_from_a_kafka_round_does_not_count() {
     let mut results = Results::new("a suite 1.0", "4.3.0");
     results.add_round(&outcomes(&[]));
     results.add_round(&outcomes(&[("late", Outcome::Passed)]));

@@ -69,7 +69,7 @@ impl FromStr for Outcome {
     fn from_str(text: &str) -> Result<Outcome, String> {
         let all = [Outcome::Passed, Outcome::Failed, Outcome::Skipped];
         let found = all.into_iter().find(|outcome| outcome.to_string() == text);
-        found.ok_or_else(|| format!("{text:?} is no outcome"))
+        found.ok_or_else(|| format!("invalid outcome {text:?}"))
     }
 }
 

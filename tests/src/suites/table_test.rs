@@ -11,7 +11,7 @@ fn suite(tests: &[&str]) -> Results {
 }
 
 #[test]
-fn a_reason_stays_as_long_as_its_difference() {
+fn reason_is_kept_while_its_difference_exists() {
     let before = [("suite", suite(&["one", "two"]))];
     let (written, unexplained) = text(&before, &Reasons::new());
     assert_eq!(unexplained, 2);
@@ -25,7 +25,7 @@ fn a_reason_stays_as_long_as_its_difference() {
 }
 
 #[test]
-fn a_reason_waits_until_its_suite_is_measured() {
+fn reason_is_kept_for_suite_without_results() {
     let test = ("other".to_string(), "one".to_string());
     let before = Reasons::from([(test, "no transactions yet".to_string())]);
     let (written, unexplained) = text(&[("suite", suite(&[]))], &before);

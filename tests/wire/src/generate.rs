@@ -160,10 +160,7 @@ impl Generator<'_> {
             ty if ty == "string" || ty == "bytes" || ty.starts_with("[]") => self.length(Some(0), ty, out),
             ty if is_structure(ty) => {
                 for part in field.fields.iter().filter(|part| part.versions.contains(self.version)) {
-                    assert!(
-                        !part.tagged.contains(self.version),
-                        "tagged fields within tagged ones are not needed yet"
-                    );
+                    assert!(!part.tagged.contains(self.version), "nested tagged fields are not supported");
                     self.default(part, out);
                 }
                 out.push(0);
@@ -224,7 +221,7 @@ fn integer(ty: &str, value: i64, out: &mut Vec<u8>) {
         "int16" | "uint16" => out.extend((value as i16).to_be_bytes()),
         "int32" | "uint32" => out.extend((value as i32).to_be_bytes()),
         "int64" => out.extend(value.to_be_bytes()),
-        other => panic!("the schemas know no type {other}"),
+        other => panic!("unknown schema type {other}"),
     }
 }
 

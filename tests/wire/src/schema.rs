@@ -104,7 +104,7 @@ fn fields(json: &Value, common: &Value) -> Vec<Field> {
 }
 
 fn text(json: &Value, key: &str) -> String {
-    json[key].as_str().unwrap_or_else(|| panic!("{key} is a text in {json}")).to_owned()
+    json[key].as_str().unwrap_or_else(|| panic!("{key} is not a string in {json}")).to_owned()
 }
 
 fn versions(json: &Value, key: &str) -> Versions {

@@ -32,12 +32,12 @@ fn bomb(codec: Compression) -> Bytes {
     builder.push(Timestamp(1), None, Some(&vec![0; BOMB_LEN]));
     builder.push(Timestamp(2), None, None);
     let bomb = builder.build();
-    assert!(bomb.len() < BOMB_LEN / 15, "{} makes {} bytes of it", codec.name(), bomb.len());
+    assert!(bomb.len() < BOMB_LEN / 15, "{} compresses it to {} bytes", codec.name(), bomb.len());
     bomb
 }
 
 #[test]
-fn a_bomb_is_looked_at_in_fixed_memory_up_to_the_limit() {
+fn bomb_is_scanned_in_fixed_memory_up_to_the_limit() {
     let rejected = Some(Err(BatchError::Compression(CompressionError::TooLarge { cap_bytes: LIMIT })));
     for codec in ALL {
         let bomb = bomb(codec);
@@ -52,7 +52,7 @@ fn a_bomb_is_looked_at_in_fixed_memory_up_to_the_limit() {
 }
 
 #[test]
-fn records_of_a_bomb_take_no_more_than_the_cap() {
+fn bomb_records_allocate_within_the_cap() {
     const CAP: usize = 1 << 20;
     for codec in ALL {
         let bomb = bomb(codec);
@@ -66,7 +66,7 @@ fn records_of_a_bomb_take_no_more_than_the_cap() {
 }
 
 #[test]
-fn a_bare_block_of_snappy_is_no_way_round_it() {
+fn raw_snappy_block_is_subject_to_the_limit() {
     let bomb = bomb(Compression::Snappy);
     let body = snappy_block_of_zeros(64 << 20);
     let mut header = records::batch::BatchHeader::parse(&bomb).unwrap();

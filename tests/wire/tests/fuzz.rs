@@ -58,7 +58,7 @@ impl Tally {
         let bound = fixed + 64 * 1024 + 32 * frame.len();
         assert!(
             allocated <= bound,
-            "{name}: {allocated} bytes asked for a frame of {}: {frame:02x?}",
+            "{name}: allocated {allocated} bytes for a frame of {}: {frame:02x?}",
             frame.len()
         );
         let percent = 100 * allocated.saturating_sub(fixed + 64 * 1024) / frame.len().max(1);
@@ -91,7 +91,7 @@ fn no_frame_panics_or_allocates_beyond_its_bound() {
     println!("{tally:?}");
     assert!(
         tally.decoded > frames / 20,
-        "damage that nothing survives tests the first check only: {tally:?}"
+        "too few frames decode, so only the first checks are exercised: {tally:?}"
     );
 }
 
@@ -107,8 +107,8 @@ fn decode_body(subject: &Subject, version: i16, frame: &[u8], tally: &mut Tally)
     if decoded.is_ok() {
         tally.decoded += 1;
         let decoded = (subject.decode)(input, version).expect("it decoded before");
-        let encoded = (decoded.encode)(version).expect("what was read can be written");
-        let again = (subject.decode)(encoded.clone(), version).expect("what was written can be read");
+        let encoded = (decoded.encode)(version).expect("a decoded message can be encoded");
+        let again = (subject.decode)(encoded.clone(), version).expect("an encoded message can be decoded");
         assert_eq!((again.encode)(version), Ok(encoded), "{} {version}: {frame:02x?}", subject.schema.name);
     }
 }
@@ -210,7 +210,7 @@ struct Depths {
 }
 
 #[test]
-fn no_damaged_batch_panics_or_allocates_beyond_its_bound() {
+fn no_corrupt_batch_panics_or_allocates_beyond_its_bound() {
     let batches = frames_wanted() / 5;
     let mut rng = Rng::new(6);
     let (mut tally, mut depths) = (Tally::default(), Depths::default());
@@ -223,7 +223,7 @@ fn no_damaged_batch_panics_or_allocates_beyond_its_bound() {
     println!("{tally:?} {depths:?}");
     let Depths { accepted, invalid_record, read, stopped, decompression_failed } = depths;
     for depth in [accepted, invalid_record, read, stopped, decompression_failed] {
-        assert!(depth > batches / 50, "too few batches get there: {depths:?} of {batches}");
+        assert!(depth > batches / 50, "too few batches reach a stage: {depths:?} of {batches}");
     }
 }
 
@@ -326,7 +326,7 @@ fn corrupt_batch(codec: Compression, rng: &mut Rng) -> Vec<u8> {
 /// The broker reserves memory for a request in proportion to its length before decoding it. Even the densest
 /// request must fit in that reservation.
 #[test]
-fn a_request_takes_no_more_memory_than_it_is_charged_for() {
+fn request_allocates_no_more_than_its_reservation() {
     let schemas = load("clients");
     let mut rng = Rng::new(5);
     for request in subject::requests() {
@@ -349,7 +349,7 @@ fn a_request_takes_no_more_memory_than_it_is_charged_for() {
 
 /// The densest valid Produce request: many one-letter topics, each with the shortest batch.
 #[test]
-fn a_produce_request_of_tiny_batches_decodes_within_its_charge() {
+fn produce_request_of_tiny_batches_decodes_within_its_reservation() {
     let mut builder = BatchBuilder::produced();
     builder.push(Timestamp(1), None, None);
     let batch = builder.build();
@@ -374,7 +374,7 @@ fn a_produce_request_of_tiny_batches_decodes_within_its_charge() {
         );
         assert!(
             charge <= 2 * body.len(),
-            "a large Produce pays for what it is, not for what another API makes of it"
+            "the reservation for a large Produce request must be close to its size"
         );
     }
 }
@@ -382,7 +382,7 @@ fn a_produce_request_of_tiny_batches_decodes_within_its_charge() {
 /// The frame that caused a 154 GB allocation in another implementation: Metadata version 1 with only an array
 /// count.
 #[test]
-fn a_count_without_elements_asks_for_nothing() {
+fn array_count_without_elements_allocates_little() {
     let metadata =
         subject::messages().into_iter().find(|subject| subject.schema.name == "MetadataRequest").unwrap();
     let input = Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]);

@@ -45,7 +45,7 @@ fn snapshot(name: &str) -> (Vec<Bytes>, Vec<ControlRecord>, Vec<MetadataRecord>)
 }
 
 #[test]
-fn a_snapshot_of_apache_kafka_is_read_and_written_back() {
+fn kafka_snapshot_round_trips() {
     let (batches, control_records, records) = snapshot("kafka-4.3.0/snapshot.checkpoint");
     let [ControlRecord::SnapshotHeader(header), ControlRecord::SnapshotFooter(_)] = &control_records[..]
     else {
@@ -62,7 +62,7 @@ fn a_snapshot_of_apache_kafka_is_read_and_written_back() {
 }
 
 #[test]
-fn a_snapshot_of_apache_kafka_with_voters_is_read() {
+fn kafka_snapshot_with_voters_decodes() {
     let (_, control_records, records) = snapshot("kafka-4.1.0/dynamic.checkpoint");
     let kinds: Vec<i16> = control_records.iter().map(ControlRecord::kind).collect();
     assert_eq!(kinds, [3, 5, 6, 4]);
@@ -70,7 +70,7 @@ fn a_snapshot_of_apache_kafka_with_voters_is_read() {
 }
 
 #[test]
-fn a_log_of_apache_kafka_is_read_and_written_back() {
+fn kafka_metadata_log_round_trips() {
     let mut seen = BTreeSet::new();
     for batch in split(stored("kafka-4.1.0/metadata.log")) {
         let batch = batch.unwrap();
@@ -113,7 +113,7 @@ fn a_log_of_apache_kafka_is_read_and_written_back() {
 }
 
 #[test]
-fn a_log_of_groups_of_apache_kafka_is_read_and_written_back() {
+fn kafka_offsets_log_round_trips() {
     let mut seen = BTreeSet::new();
     let mut last = None;
     for batch in split(stored("kafka-4.3.0/consumer_offsets.log")) {
@@ -129,6 +129,6 @@ fn a_log_of_groups_of_apache_kafka_is_read_and_written_back() {
     // Type 0 was written before 0.9 only.
     let known = [(1, None), (1, Some(1)), (1, Some(4)), (2, None), (2, Some(3))];
     assert_eq!(seen.iter().filter(|(kind, _)| *kind < 3).copied().collect::<Vec<_>>(), known);
-    assert!(seen.iter().any(|(kind, _)| *kind >= 3), "there are records of a newer protocol: {seen:?}");
+    assert!(seen.iter().any(|(kind, _)| *kind >= 3), "expected records of the newer protocol: {seen:?}");
     assert!(matches!(last, Some(GroupRecord::Group(key, None)) if key.group == "classic"));
 }

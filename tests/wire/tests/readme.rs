@@ -11,14 +11,14 @@ use std::collections::BTreeSet;
 const README: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../README.md");
 
 #[test]
-fn the_readme_lists_the_apis_that_are_offered() {
+fn readme_lists_the_supported_apis() {
     let text = std::fs::read_to_string(README).expect("README.md");
     let rows: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("| APIs | ")).collect();
-    let [row] = rows[..] else { panic!("one row of README.md lists the APIs, not {}", rows.len()) };
-    let (names, _) = row.split_once(", at every version").expect("the versions, behind the names");
+    let [row] = rows[..] else { panic!("expected one row of APIs in README.md, found {}", rows.len()) };
+    let (names, _) = row.split_once(", at every version").expect("the versions follow the API names");
     let listed: Vec<String> = names.split(", ").map(str::to_owned).collect();
     let offered: BTreeSet<String> =
         protocol::supported().iter().map(|supported| format!("{:?}", supported.key)).collect();
     assert_eq!(listed.iter().cloned().collect::<BTreeSet<_>>(), offered);
-    assert_eq!(listed.len(), offered.len(), "each once: {listed:?}");
+    assert_eq!(listed.len(), offered.len(), "an API is listed twice: {listed:?}");
 }

@@ -10,7 +10,7 @@ use tidemark_wire_tests::subject;
 const MESSAGES: usize = 200;
 
 #[test]
-fn any_message_survives_at_every_version() {
+fn messages_round_trip_at_every_version() {
     let schemas = load_all();
     let mut rng = Rng::new(1);
     for subject in subject::all() {
@@ -22,7 +22,7 @@ fn any_message_survives_at_every_version() {
                 let decoded = (subject.decode)(bytes.clone(), version)
                     .unwrap_or_else(|error| panic!("{name} {version}: {error}: {bytes:?}"));
                 assert_eq!(decoded.left, 0, "{name} {version}: {bytes:?}");
-                let encoded = (decoded.encode)(version).expect("what was read can be written");
+                let encoded = (decoded.encode)(version).expect("a decoded message can be encoded");
                 assert_eq!(encoded, bytes, "{name} {version}");
                 assert!((decoded.reads_as)(encoded, version), "{name} {version}");
             }
@@ -33,7 +33,7 @@ fn any_message_survives_at_every_version() {
 /// The reader's allocation limit must reject only malformed input. The densest valid message, an array of the
 /// shortest elements at any depth, must stay within it.
 #[test]
-fn no_honest_message_is_refused_for_the_memory_that_it_takes() {
+fn densest_valid_message_is_within_allocation_limit() {
     let schemas = load_all();
     for subject in subject::all() {
         let name = subject.schema.name;
@@ -54,7 +54,7 @@ fn no_honest_message_is_refused_for_the_memory_that_it_takes() {
 }
 
 #[test]
-fn any_metadata_record_survives_in_its_frame() {
+fn metadata_records_round_trip_with_their_frame() {
     let schemas = load("metadata");
     let mut rng = Rng::new(2);
     for (ty, schema) in MetadataRecord::SCHEMAS {

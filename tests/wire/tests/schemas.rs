@@ -10,7 +10,7 @@ use tidemark_wire_tests::schema::{self, load};
 use tidemark_wire_tests::subject;
 
 #[test]
-fn every_declaration_is_its_schema() {
+fn declarations_match_kafka_schemas() {
     for subject in subject::all() {
         let schemas = load(subject.folder);
         let (ours, theirs) = (subject.schema, &schemas[subject.schema.name]);
@@ -21,9 +21,11 @@ fn every_declaration_is_its_schema() {
 }
 
 #[test]
-fn every_metadata_record_of_kafka_is_declared_with_its_number() {
-    let theirs: BTreeSet<(i64, String)> =
-        load("metadata").into_values().map(|s| (s.api_key.expect("a record has a number"), s.name)).collect();
+fn every_kafka_metadata_record_is_declared_with_its_type_id() {
+    let theirs: BTreeSet<(i64, String)> = load("metadata")
+        .into_values()
+        .map(|s| (s.api_key.expect("a record has a type ID"), s.name))
+        .collect();
     let ours: BTreeSet<(i64, String)> =
         MetadataRecord::SCHEMAS.iter().map(|(ty, schema)| (i64::from(*ty), schema.name.to_owned())).collect();
     assert_eq!(ours, theirs);
@@ -31,7 +33,7 @@ fn every_metadata_record_of_kafka_is_declared_with_its_number() {
 }
 
 #[test]
-fn every_record_of_a_group_has_its_schemas_number() {
+fn group_record_type_ids_match_schemas() {
     let schemas = load("groups");
     let kinds = GroupRecord::SCHEMAS.iter().flat_map(|(ty, key, value)| [(ty, key), (ty, value)]);
     for (ty, schema) in kinds.clone() {
@@ -44,7 +46,7 @@ fn every_record_of_a_group_has_its_schemas_number() {
 const LATER_BY_ONE: &[ApiKey] = &[ApiKey::DeleteGroups, ApiKey::TxnOffsetCommit];
 
 #[test]
-fn every_api_that_is_offered_has_its_schemas_number_and_versions() {
+fn supported_apis_match_schema_keys_and_versions() {
     let schemas = load("clients");
     let (clients, controllers) = (protocol::supported(), protocol::supported_by_controllers());
     let both = clients.iter().map(|api| (api, "clients")).chain(controllers.iter().map(|api| (api, "nodes")));
@@ -69,7 +71,7 @@ fn every_api_that_is_offered_has_its_schemas_number_and_versions() {
 }
 
 #[test]
-fn tables_of_what_is_offered_ascend() {
+fn api_tables_are_sorted_by_key() {
     for table in [protocol::supported(), protocol::supported_by_controllers()] {
         assert!(table.windows(2).all(|two| two[0].key < two[1].key), "{table:?}");
     }
@@ -90,7 +92,7 @@ fn compare_fields(ours: &Schema, theirs: &[schema::Field], path: &str) {
 fn compare_field(ours: &Field, theirs: &schema::Field, path: &str) {
     assert_eq!(ours.versions, theirs.versions, "versions of {path}");
     assert_eq!(ours.nullable, theirs.nullable, "nullable versions of {path}");
-    assert_eq!(ours.optional, !theirs.nullable.is_empty(), "an option, {path}");
+    assert_eq!(ours.optional, !theirs.nullable.is_empty(), "optionality of {path}");
     assert_eq!(ours.ignorable, theirs.ignorable, "ignorable, {path}");
     assert_eq!(ours.abridged, theirs.name.ends_with("ErrorMessage"), "abridged, {path}");
     assert_eq!(ours.tagged, theirs.tagged, "tagged versions of {path}");
@@ -104,7 +106,7 @@ fn compare_field(ours: &Field, theirs: &schema::Field, path: &str) {
     }
     match element {
         Type::Struct(schema) => compare_fields(schema, &theirs.fields, path),
-        _ => assert!(theirs.fields.is_empty(), "{path} is a structure"),
+        _ => assert!(theirs.fields.is_empty(), "{path} must be a struct"),
     }
 }
 

@@ -421,7 +421,7 @@ fn header_versions_are_the_same() {
 }
 
 #[test]
-fn a_header_is_the_same_bytes() {
+fn request_header_is_the_same_bytes() {
     for version in [7, 12] {
         for client_id in [None, Some(""), Some("a client")] {
             let frame =

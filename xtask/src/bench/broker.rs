@@ -85,7 +85,7 @@ impl LaunchSpec {
         let command = match implementation {
             Implementation::Tidemark => tidemark(&programs.tidemark, &dir, config, mode),
             Implementation::Kafka => {
-                let kafka = programs.kafka.as_ref().ok_or("there is no peer")?;
+                let kafka = programs.kafka.as_ref().ok_or("Apache Kafka is not available")?;
                 kafka.node(&dir, config, mode.flush_interval())?
             }
         };
@@ -134,7 +134,7 @@ impl Broker {
             if ended.is_some() || began.elapsed() > START_TIMEOUT {
                 let output = fs::read_to_string(self.spec.output_path()).unwrap_or_default();
                 let tail: Vec<&str> = output.lines().rev().take(5).collect();
-                return Err(format!("{} does not start: {}", self.spec.command[0], tail.join(" | ")));
+                return Err(format!("{} did not start: {}", self.spec.command[0], tail.join(" | ")));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -154,7 +154,7 @@ impl Broker {
         let began = Instant::now();
         while self.child.try_wait().map_err(|error| error.to_string())?.is_none() {
             if began.elapsed() > STOP_TIMEOUT {
-                return Err(format!("{} does not stop", self.spec.command[0]));
+                return Err(format!("{} did not stop", self.spec.command[0]));
             }
             std::thread::sleep(Duration::from_millis(20));
         }

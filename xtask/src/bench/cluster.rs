@@ -98,7 +98,7 @@ fn run_on_new_cluster(
             cluster.nodes[NODES - 1].respawn()?;
             cluster.generate("rejoined", &[], programs)
         }
-        _ => unreachable!("not a load of clusters that are measured alone"),
+        _ => unreachable!("this load does not use a new cluster per run"),
     }
 }
 
@@ -172,7 +172,7 @@ impl Cluster {
 
     /// Restarts the victim if it was killed, and waits until all nodes have joined.
     fn recover(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
-        let victim = sample.0["victim"].as_u64().ok_or("nobody was killed")? as usize;
+        let victim = sample.0["victim"].as_u64().ok_or("the result names no victim")? as usize;
         let node = &mut self.nodes[victim - 1];
         if killed {
             node.respawn()?;

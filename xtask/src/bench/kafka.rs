@@ -58,7 +58,7 @@ impl Kafka {
         format.args(["-cp", &class_path, "kafka.tools.StorageTool", "format"]);
         format.args(["-t", CLUSTER_ID, "-c"]).arg(&properties);
         if !quietly(&mut format) {
-            return Err("Kafka's data directory can't be formatted".to_string());
+            return Err("cannot format Kafka's data directory".to_string());
         }
         let mut command = vec!["java".to_string()];
         command.extend(HEAP.iter().map(|word| word.to_string()));

@@ -60,7 +60,7 @@ pub(super) fn free_port() -> Result<u16, String> {
     std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed))
         .take_while(|port| PORTS.contains(port))
         .find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
-        .ok_or_else(|| format!("no port of {PORTS:?} is free"))
+        .ok_or_else(|| format!("no free port in {PORTS:?}"))
 }
 
 /// Describes the cores, processor, memory, kernel and the file system of `dir`.

@@ -26,19 +26,19 @@ fn a_row_replaces_its_own_lines_only() {
 }
 
 #[test]
-fn a_page_without_marks_is_left_alone() {
+fn page_without_markers_is_not_changed() {
     assert_eq!(replaced("# Benchmarks\n", "produce-1k", &[], "a machine", None), None);
 }
 
 #[test]
-fn better_is_above_one_whichever_way_it_lies() {
+fn ratio_is_above_one_when_tidemark_is_better() {
     assert_eq!(ratio(Metric::Megabytes, 300.0, 100.0), "3.00×");
     assert_eq!(ratio(Metric::P99, 2.0, 10.0), "5.00×");
     assert_eq!(ratio(Metric::P99, 0.0, 10.0), "–");
 }
 
 #[test]
-fn a_row_has_a_line_per_figure() {
+fn row_has_one_line_per_metric() {
     let row = Row { name: "produce-1k", mode: Mode::Durable, load: Load::Produce { size: 1024, count: 1 } };
     let sample =
         Sample(json!({ "bytes": 1_000_000_000u64, "messages": 1000, "seconds": 2.0, "broker_cpu": 1.0 }));
@@ -54,7 +54,7 @@ fn a_row_has_a_line_per_figure() {
 }
 
 #[test]
-fn latencies_stand_beside_those_of_the_null_broker() {
+fn latency_is_compared_with_null_broker() {
     let row = ROWS.iter().find(|row| row.name == "end-to-end-durable").expect("a row");
     let run = |ms: f64| Sample(json!({ "p99_ms": ms, "p999_ms": 2.0 * ms }));
     let measured = Measured { tidemark: vec![run(1.5)], null: vec![run(0.6)], ..Measured::default() };
@@ -63,7 +63,7 @@ fn latencies_stand_beside_those_of_the_null_broker() {
 }
 
 #[test]
-fn what_happens_to_clusters_has_a_goal() {
+fn cluster_metric_shows_its_goal() {
     let row = ROWS.iter().find(|row| row.name == "controller-failover").expect("a row");
     let sample = Sample(json!({ "created_ms": 70.0, "seconds": 0.1, "other_cpu": 0.0 }));
     let measured = Measured { tidemark: vec![sample], ..Measured::default() };

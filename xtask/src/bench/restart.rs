@@ -26,7 +26,7 @@ pub(super) fn measure(
     let once = |implementation| match load {
         Load::Restart { partitions } => restarted(implementation, partitions, mode, programs),
         Load::Recovery { count, partitions } => recovered(implementation, count, partitions, mode, programs),
-        _ => unreachable!("no node is started again"),
+        _ => unreachable!("this load does not restart a node"),
     };
     for pair in 1..=pairs {
         eprint!("pair {pair} of {pairs}\r");

@@ -94,7 +94,7 @@ impl Measured {
         self.discarded = pairs - kept;
         for samples in [&mut self.tidemark, &mut self.kafka] {
             let mut pair = quiet.iter();
-            samples.retain(|_| *pair.next().expect("a verdict per pair"));
+            samples.retain(|_| *pair.next().expect("one flag per pair"));
         }
     }
 }
@@ -192,7 +192,7 @@ fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
         Load::Consume { count, .. } => ("consume", vec![("count", count)]),
         Load::Latency { rate, count } => ("latency", vec![("rate", rate), ("count", count)]),
         Load::Connections { count } => ("connections", vec![("count", count)]),
-        _ => unreachable!("measured by commands of their own"),
+        _ => unreachable!("this load has its own generator command"),
     };
     let mut words = vec![command.to_string()];
     for (name, value) in

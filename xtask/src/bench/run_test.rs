@@ -13,7 +13,7 @@ fn measured(others: &[(f64, f64)]) -> Measured {
 }
 
 #[test]
-fn a_pair_is_discarded_whole() {
+fn disturbed_pair_is_discarded_for_both_brokers() {
     let mut measured = measured(&[(0.0, 0.0), (0.0, 0.5), (0.5, 0.0), (0.05, 0.05)]);
     measured.keep_quiet_pairs();
     assert_eq!((measured.tidemark.len(), measured.kafka.len()), (2, 2));
@@ -21,14 +21,14 @@ fn a_pair_is_discarded_whole() {
 }
 
 #[test]
-fn a_row_that_is_mostly_disturbed_keeps_all_and_says_so() {
+fn mostly_disturbed_row_keeps_all_pairs_and_is_flagged() {
     let mut measured = measured(&[(0.0, 0.0), (0.0, 0.5), (0.5, 0.0)]);
     measured.keep_quiet_pairs();
     assert_eq!((measured.tidemark.len(), measured.discarded, measured.noisy), (3, 0, true));
 }
 
 #[test]
-fn a_row_without_a_peer_is_judged_alone() {
+fn without_kafka_only_tidemark_runs_are_checked() {
     let mut measured = measured(&[(0.0, 0.0), (0.5, 0.0), (0.0, 0.0)]);
     measured.kafka.clear();
     measured.keep_quiet_pairs();

@@ -11,7 +11,7 @@ fn run(seconds: f64, other: f64) -> Sample {
 }
 
 #[test]
-fn figures_are_derived() {
+fn metrics_are_derived() {
     let sample = run(4.0, 0.0);
     assert_eq!(sample.metric(Metric::Megabytes), Some(500.0));
     assert_eq!(sample.metric(Metric::Thousands), Some(1000.0));
@@ -31,7 +31,7 @@ fn medians_of_odd_and_even_counts() {
 }
 
 #[test]
-fn a_tenth_of_a_core_is_too_much_company() {
+fn run_is_disturbed_above_a_tenth_of_a_core() {
     assert!(run(2.0, 0.2).quiet());
     assert!(!run(2.0, 0.21).quiet());
 }

@@ -30,7 +30,7 @@ impl BackgroundJob {
         let output = std::fs::read(&self.output_path)
             .map_err(|why| format!("{}: {why}", self.output_path.display()))?;
         print!("{}", String::from_utf8_lossy(&output));
-        if status.success() { Ok(()) } else { Err(format!("it ended with {status}")) }
+        if status.success() { Ok(()) } else { Err(format!("exited with {status}")) }
     }
 }
 

@@ -10,7 +10,7 @@ fn shell(script: &str) -> Outcome {
 }
 
 #[test]
-fn it_ends_as_the_program_does() {
+fn job_reports_the_exit_status() {
     assert_eq!(shell("test $(nice) = 19"), Ok(()));
-    assert_eq!(shell("exit 3"), Err("it ended with exit status: 3".to_string()));
+    assert_eq!(shell("exit 3"), Err("exited with exit status: 3".to_string()));
 }

@@ -10,7 +10,7 @@ pub(super) fn run(args: &[String]) -> Outcome {
     command.args(["--bin", "tidemark-suites", "--", "--commit", &cargo::commit()]).args(args);
     match command.env("TIDEMARK_BIN", program).status() {
         Ok(status) if status.success() => Ok(()),
-        Ok(_) => Err("not everything was measured, or not everything is explained".to_string()),
+        Ok(_) => Err("a suite could not be run, or a difference is unexplained".to_string()),
         Err(why) => Err(format!("cargo run: {why}")),
     }
 }

@@ -34,7 +34,7 @@ impl Mutant {
     pub(crate) fn apply(&self, text: &str) -> Result<String, String> {
         match text.matches(self.find.as_str()).count() {
             1 => Ok(text.replacen(&self.find, &self.replace, 1)),
-            count => Err(format!("its text is {count} times in {}", self.file)),
+            count => Err(format!("the text to replace occurs {count} times in {}", self.file)),
         }
     }
 
@@ -88,7 +88,7 @@ pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
         not_applicable,
     };
     match keys.keys().next() {
-        Some(key) => Err(format!("{key} means nothing")),
+        Some(key) => Err(format!("unknown key {key}")),
         None => Ok(mutant),
     }
 }
@@ -100,12 +100,12 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;
         }
-        let (key, value) = line.split_once('=').ok_or_else(|| format!("not a key: {line}"))?;
+        let (key, value) = line.split_once('=').ok_or_else(|| format!("expected key = value: {line}"))?;
         let value = value.trim();
         let value = if let Some(rest) = value.strip_prefix("'''") {
             multiline(rest, &mut lines)?
         } else if let Some(rest) = value.strip_prefix('"') {
-            rest.strip_suffix('"').ok_or_else(|| format!("no end of text: {line}"))?.to_string()
+            rest.strip_suffix('"').ok_or_else(|| format!("unterminated string: {line}"))?.to_string()
         } else {
             value.to_string()
         };
@@ -130,7 +130,7 @@ fn multiline<'a>(rest: &str, lines: &mut impl Iterator<Item = &'a str>) -> Resul
         }
         parts.push(line.to_string());
     }
-    Err("a text that begins with ''' has no end".to_string())
+    Err("unterminated ''' string".to_string())
 }
 
 #[cfg(test)]

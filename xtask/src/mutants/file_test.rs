@@ -15,7 +15,7 @@ seeds_max = 50
 "#;
 
 #[test]
-fn a_mutant_is_read_with_its_lines_as_they_are() {
+fn multiline_values_keep_their_whitespace() {
     let mutant = parse("early", TEXT).unwrap();
     assert_eq!(mutant.find, "    if synced {\n        answer();");
     assert_eq!(mutant.replace, "    answer();");
@@ -24,14 +24,14 @@ fn a_mutant_is_read_with_its_lines_as_they_are() {
 }
 
 #[test]
-fn what_is_missing_or_unknown_is_refused() {
+fn missing_or_unknown_keys_are_rejected() {
     assert!(parse("x", &TEXT.replace("seeds_max = 50\n", "")).unwrap_err().contains("seeds_max"));
     assert!(parse("x", &format!("{TEXT}colour = \"red\"\n")).unwrap_err().contains("colour"));
     assert!(parse("x", "find = '''\nno end\n").is_err());
 }
 
 #[test]
-fn one_that_does_not_apply_yet_says_why_and_no_more() {
+fn not_applicable_mutant_needs_no_other_keys() {
     let mutant = parse("x", "source = \"KAFKA-9892\"\nnot_applicable = \"no producer state\"\n").unwrap();
     assert_eq!(mutant.not_applicable.as_deref(), Some("no producer state"));
 }

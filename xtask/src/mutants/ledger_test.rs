@@ -34,11 +34,11 @@ fn rows_are_replaced_one_by_one() {
 }
 
 #[test]
-fn a_row_is_as_old_as_its_line() {
+fn row_commit_is_read_from_blame() {
     let (old, none) = ("6b2e62c7".repeat(5), "0".repeat(40));
     let blame = format!(
-        "{old} 1 1 2\nauthor Somebody\nfilename x\n\t| a | own |\n{old} 2 2\n\t| b | own |\n\
-         {none} 3 3 2\nauthor Not Committed Yet\n\t| c | own |\n{none} 4 4\n\t\n"
+        "{old} 1 1 2\nauthor Author\nfilename x\n\t| a | own |\n{old} 2 2\n\t| b | own |\n{none} 3 3 \
+         2\nauthor Not Committed Yet\n\t| c | own |\n{none} 4 4\n\t\n"
     );
     let row = |id: &str, commit: &String| (id.to_string(), commit.clone());
     assert_eq!(rows(&blame), [row("a", &old), row("b", &old), row("c", &none)]);

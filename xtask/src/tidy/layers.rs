@@ -150,7 +150,8 @@ pub(super) fn check(metadata: &Value) -> Vec<Violation> {
         let manifest = manifest(package);
         let Some(layer) = LAYERS.iter().find(|layer| layer.package == name) else {
             let why = format!(
-                "{name} has no floor: add it to the table in xtask/src/tidy/layers.rs and to ARCHITECTURE.md"
+                "{name} has no layer: add it to the table in xtask/src/tidy/layers.rs and to \
+                 ARCHITECTURE.md"
             );
             violations.push(Violation::new(&manifest, 0, why));
             continue;
@@ -170,14 +171,15 @@ fn violation(layer: &Layer, dependency: &Value, members: &[&str]) -> Option<Stri
     if members.contains(&name) {
         // Dev and build dependencies on workspace crates follow the same table.
         let allowed = layer.allowed_crates.contains(&name);
-        return (!allowed).then(|| format!("{} may not depend on {name}: no such arrow", layer.package));
+        return (!allowed)
+            .then(|| format!("{} may not depend on {name}: it is not in the layer table", layer.package));
     }
     if layer.adapter || dependency["kind"].as_str() == Some("dev") {
         return None;
     }
     if BANNED_LIBRARIES.contains(&name) {
         return Some(format!(
-            "{} may not depend on {name}: only the adapters touch the real world",
+            "{} may not depend on {name}: only adapters may access the operating system",
             layer.package
         ));
     }

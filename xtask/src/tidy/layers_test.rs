@@ -22,7 +22,7 @@ fn rejected(from: &str, dependency: Value) -> bool {
 }
 
 #[test]
-fn an_arrow_upward_is_refused() {
+fn upward_dependency_is_rejected() {
     assert!(rejected("tidemark-raft", json!({"name": "tidemark-log", "kind": null})));
     assert!(rejected("tidemark-replica", json!({"name": "tidemark-protocol", "kind": null})));
     assert!(rejected("tidemark-log", json!({"name": "tidemark-server", "kind": null})));
@@ -32,7 +32,7 @@ fn an_arrow_upward_is_refused() {
 }
 
 #[test]
-fn an_arrow_for_tests_or_builds_counts_too() {
+fn dev_and_build_dependencies_are_checked() {
     assert!(rejected("tidemark-log", json!({"name": "tidemark-sim", "kind": "dev"})));
     assert!(rejected("tidemark-raft", json!({"name": "tidemark-log", "kind": "build"})));
 }
@@ -50,7 +50,7 @@ fn a_core_has_no_runtime_and_no_io() {
 }
 
 #[test]
-fn tokio_above_the_runtime_is_channels_and_traits() {
+fn tokio_above_the_runtime_is_limited_to_channels_and_traits() {
     let tokio = |feature: &str| json!({"name": "tokio", "kind": null, "features": [feature]});
     for feature in ["rt", "rt-multi-thread", "time", "net", "fs", "full", "process", "signal"] {
         assert!(rejected("tidemark-server", tokio(feature)), "{feature}");
@@ -60,7 +60,7 @@ fn tokio_above_the_runtime_is_channels_and_traits() {
 }
 
 #[test]
-fn only_adapters_reach_the_machine() {
+fn only_adapters_may_use_banned_libraries() {
     for library in BANNED_LIBRARIES {
         assert!(rejected("tidemark-server", json!({"name": library, "kind": null})), "{library}");
     }
@@ -68,7 +68,7 @@ fn only_adapters_reach_the_machine() {
 }
 
 #[test]
-fn a_crate_without_a_floor_is_refused() {
+fn crate_without_layer_is_rejected() {
     let workspace =
         json!({"packages": [{"name": "tidemark-attic", "manifest_path": "Cargo.toml", "dependencies": []}]});
     assert_eq!(check(&workspace).len(), 1);

@@ -18,7 +18,7 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
                 violations.push(Violation::new(
                     &file.path,
                     number + 1,
-                    format!("holds a path of one machine: {forbidden}"),
+                    format!("contains a machine-specific path: {forbidden}"),
                 ));
             }
         }

@@ -8,7 +8,7 @@ fn lines_flagged(text: &str) -> Vec<usize> {
 }
 
 #[test]
-fn a_path_of_one_machine_is_flagged() {
+fn machine_specific_path_is_flagged() {
     for path in FORBIDDEN {
         assert_eq!(lines_flagged(&format!("fine\nsee {path}\n")), [2], "{path}");
         assert_eq!(lines_flagged(&format!("dir=\"{path}/x\"")), [1], "{path}");
@@ -16,7 +16,7 @@ fn a_path_of_one_machine_is_flagged() {
 }
 
 #[test]
-fn what_only_looks_like_one_is_not() {
+fn similar_text_is_not_flagged() {
     assert_eq!(lines_flagged(concat!("net/wo", "rk/link.rs and /wo", "rkload")), [0usize; 0]);
     assert_eq!(lines_flagged(concat!("/ro", "ot_cause, $HOME/ro", "ot")), [0usize; 0]);
     assert_eq!(lines_flagged(&format!("log.dirs={KAFKA_DEFAULT_LOG_DIR}")), [0usize; 0]);

@@ -33,11 +33,11 @@ fn problems(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
     let mut problems = Vec::new();
     match texts.get(mutant.file.as_str()) {
         Some(text) => problems.extend(mutant.apply(text).err()),
-        None => problems.push(format!("there is no {}", mutant.file)),
+        None => problems.push(format!("{} does not exist", mutant.file)),
     }
     let scenario = format!("scenarios/{}.toml", mutant.scenario);
     if !texts.contains_key(scenario.as_str()) {
-        problems.push(format!("there is no {scenario}"));
+        problems.push(format!("{scenario} does not exist"));
     }
     let file_name = format!("/{}.rs", mutant.invariant);
     let has_checker =

@@ -17,29 +17,32 @@ fn flagged(mutant: &str, source: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_mutant_that_can_be_planted_passes() {
+fn valid_mutant_passes() {
     assert_eq!(flagged(MUTANT, "a.sync();"), [""; 0]);
     let later = "source = \"own\"\nnot_applicable = \"comes later\"\n";
     assert_eq!(flagged(later, ""), [""; 0]);
 }
 
 #[test]
-fn code_that_has_moved_on_is_told() {
+fn changed_or_missing_source_is_reported() {
     for source in ["a.flush();", "a.sync(); b.sync();"] {
         let flagged = flagged(MUTANT, source);
         assert_eq!(flagged.len(), 1);
-        assert!(flagged[0].starts_with("scenarios/mutants/m.toml: its text is"), "{flagged:?}");
+        assert!(
+            flagged[0].starts_with("scenarios/mutants/m.toml: the text to replace occurs"),
+            "{flagged:?}"
+        );
     }
     let elsewhere = MUTANT.replace("x.rs", "y.rs");
-    assert_eq!(flagged(&elsewhere, "a.sync();"), ["scenarios/mutants/m.toml: there is no broker/y.rs"]);
+    assert_eq!(flagged(&elsewhere, "a.sync();"), ["scenarios/mutants/m.toml: broker/y.rs does not exist"]);
 }
 
 #[test]
-fn a_scenario_or_checker_that_is_gone_is_told() {
+fn missing_scenario_or_checker_is_reported() {
     let missing = MUTANT.replace("storm", "calm").replace("\"acked\"", "\"I1\"");
     let expected = [
-        "scenarios/mutants/m.toml: there is no scenarios/calm.toml",
-        "scenarios/mutants/m.toml: there is no sim/src/checkers/I1.rs",
+        "scenarios/mutants/m.toml: scenarios/calm.toml does not exist",
+        "scenarios/mutants/m.toml: sim/src/checkers/I1.rs does not exist",
     ];
     assert_eq!(flagged(&missing, "a.sync();"), expected);
     assert_eq!(flagged("colour = \"red\"\n", "").len(), 1);

@@ -52,7 +52,11 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
 fn header(file: &File) -> Vec<Violation> {
     let header: String = file.text.lines().map_while(|line| line.strip_prefix("//!")).collect();
     if header.trim().len() < HEADER_CHARS_MIN {
-        return vec![Violation::new(&file.path, 1, "opens with no `//!` header saying why it exists")];
+        return vec![Violation::new(
+            &file.path,
+            1,
+            "missing a `//!` header that describes the file's purpose",
+        )];
     }
     Vec::new()
 }
@@ -63,7 +67,7 @@ fn size(file: &File) -> Vec<Violation> {
         return vec![Violation::new(
             &file.path,
             0,
-            format!("{lines} lines, {LINES_MAX} at most: split it by noun"),
+            format!("{lines} lines exceed the limit of {LINES_MAX}: split the file by topic"),
         )];
     }
     Vec::new()
@@ -114,7 +118,7 @@ fn uses_runtime_traits(file: &File) -> Vec<Violation> {
     if !file.path.starts_with("broker/") || is_adapter(&file.path) || is_test_file(&file.path) {
         return Vec::new();
     }
-    flag(file, "reaches for the real world: it comes through the ports of broker/runtime", |line| {
+    flag(file, "accesses the operating system directly: use the traits of broker/runtime", |line| {
         OS_PATHS.iter().any(|path| line.contains(path))
     })
 }
@@ -145,7 +149,7 @@ fn one_binary(file: &File) -> Vec<Violation> {
     if file.path.starts_with("sim/") || file.path.starts_with("xtask/") {
         return Vec::new();
     }
-    flag(file, "code that only the simulator, or only production, would run", |line| {
+    flag(file, "`cfg(madsim)` makes the simulated code differ from the shipped code", |line| {
         line.contains("cfg") && line.contains("madsim")
     })
 }

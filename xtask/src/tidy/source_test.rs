@@ -18,7 +18,7 @@ fn flagged_in(path: &str, rule: fn(&File) -> Vec<Violation>, text: &str) -> Vec<
 const NONE: [usize; 0] = [];
 
 #[test]
-fn a_file_says_why_it_exists() {
+fn file_needs_a_header() {
     assert_eq!(flagged(header, "//! One partition's epochs, and why they grow.\nfn x() {}"), NONE);
     assert_eq!(flagged(header, "fn x() {}"), [1]);
     assert_eq!(flagged(header, "// A plain comment that is long enough.\n//! Too late for a header."), [1]);
@@ -27,7 +27,7 @@ fn a_file_says_why_it_exists() {
 }
 
 #[test]
-fn a_file_ends_at_600_lines() {
+fn file_is_limited_to_600_lines() {
     assert_eq!(flagged(size, &"x\n".repeat(600)), NONE);
     assert_eq!(flagged(size, &"x\n".repeat(601)), [0]);
 }
@@ -101,7 +101,7 @@ fn only_adapters_lift_the_bans() {
 }
 
 #[test]
-fn the_world_comes_through_the_ports() {
+fn os_access_must_use_runtime_traits() {
     for path in OS_PATHS {
         assert_eq!(flagged(uses_runtime_traits, &format!("use {path}x;")), [1], "{path}");
         assert_eq!(
@@ -155,7 +155,7 @@ fn every_select_is_biased() {
 }
 
 #[test]
-fn the_broker_does_not_know_that_it_is_simulated() {
+fn broker_may_not_use_cfg_madsim() {
     assert_eq!(flagged(one_binary, "#[cfg(madsim)]\nfn x() {}"), [1]);
     assert_eq!(flagged(one_binary, "if cfg!(not(madsim)) {}"), [1]);
     assert_eq!(flagged(one_binary, "// cfg(madsim) is not for the broker"), NONE);

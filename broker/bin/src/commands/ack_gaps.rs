@@ -38,11 +38,11 @@ impl Gaps {
 
     /// Counts a record's result. If it was `acknowledged`, returns the gap that this ends.
     pub fn on_result(&mut self, acknowledged: bool, now: Instant) -> Option<Gap> {
-        self.in_flight = self.in_flight.checked_sub(1).expect("a record that was given");
+        self.in_flight = self.in_flight.checked_sub(1).expect("a record is in flight");
         if !acknowledged {
             return None;
         }
-        let first_sent_at = self.first_sent_at.expect("a record was given");
+        let first_sent_at = self.first_sent_at.expect("a record was sent");
         let gap = Gap { length: now - self.since, at: self.since - first_sent_at };
         self.since = now;
         if self.longest.is_none_or(|longest| gap.length > longest.length) {

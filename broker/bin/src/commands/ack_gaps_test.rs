@@ -11,7 +11,7 @@ fn ms(length: u64, at: u64) -> Option<Gap> {
 }
 
 #[test]
-fn a_wait_begins_with_the_first_record_or_the_last_acknowledgement() {
+fn gap_starts_at_first_record_or_last_acknowledgement() {
     let mut gaps = Gaps::default();
     assert_eq!(gaps.longest(), None);
     gaps.on_send(at(100));
@@ -25,7 +25,7 @@ fn a_wait_begins_with_the_first_record_or_the_last_acknowledgement() {
 }
 
 #[test]
-fn what_is_not_delivered_ends_no_wait() {
+fn failed_delivery_does_not_end_a_gap() {
     let mut gaps = Gaps::default();
     gaps.on_send(at(0));
     gaps.on_send(at(0));

@@ -49,8 +49,8 @@ pub fn run<F: Future<Output = Result<(), Exit>>>(
     command: impl FnOnce(TokioRuntime) -> F,
 ) -> Result<(), Exit> {
     if arguments.config.is_some() {
-        let why = "--config names a node's file of settings, and clients have none; `tidemark topics create` \
-                   gives a topic its own by --set KEY=VALUE";
+        let why = "--config is a node's settings file and does not apply to client commands; to set a topic \
+         config, use `tidemark topics create` with --set KEY=VALUE";
         return Err(Exit::Usage(why.to_owned()));
     }
     // A client stores nothing, but the runtime needs a directory, so use one that every user can open.
@@ -63,9 +63,9 @@ pub fn run<F: Future<Output = Result<(), Exit>>>(
 pub fn reject_settings(arguments: &Arguments) -> Result<(), Exit> {
     match arguments.set.first() {
         None => Ok(()),
-        Some((key, _)) => {
-            Err(Exit::Usage(format!("--set {key}=…: settings are for nodes, and for new topics")))
-        }
+        Some((key, _)) => Err(Exit::Usage(format!(
+            "--set {key}=…: --set applies only to nodes and to `tidemark topics create`"
+        ))),
     }
 }
 
@@ -73,10 +73,11 @@ pub fn reject_settings(arguments: &Arguments) -> Result<(), Exit> {
 pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin<TokioRuntime>, Exit> {
     let connecting = Admin::connect(rt.clone(), cluster.clone());
     let connected =
-        with_progress(rt, || format!("no broker answers at {}: waiting", brokers(cluster)), connecting);
+        with_progress(rt, || format!("waiting for a broker to respond at {}", brokers(cluster)), connecting);
     connected.await.map_err(|error| {
         Exit::Client(format!(
-            "{error}; no broker answers: start one with `tidemark`, or name another with --bootstrap-server"
+            "{error}; no broker responded: start one with `tidemark`, or pass another address with \
+             --bootstrap-server"
         ))
     })
 }
@@ -108,15 +109,15 @@ pub fn waiting_for(topic: &str) -> String {
 
 /// The progress message for a wait on the controller.
 pub fn waiting_for_controller() -> String {
-    "the controllers take long to answer: waiting".to_owned()
+    "waiting for the controller to respond".to_owned()
 }
 
 /// Converts an error about a topic into an exit with a message.
 pub fn topic_error(name: &str, error: &AdminError) -> Exit {
     Exit::Client(match error.is_unknown_topic() {
         true => format!(
-            "there is no topic {name:?}: `tidemark topics` lists those there are, `tidemark topics create {name}` \
-             creates it"
+            "topic {name:?} does not exist: list topics with `tidemark topics`, or create it with \
+             `tidemark topics create {name}`"
         ),
         false => format!("topic {name:?}: {error}"),
     })

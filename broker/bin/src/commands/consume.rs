@@ -94,7 +94,7 @@ async fn consume(rt: TokioRuntime, options: &Consume) -> Result<(), Exit> {
     if let Some(missing) = options.partition.iter().find(|wanted| !existing.contains(wanted)) {
         let count = existing.len();
         return Err(Exit::Client(format!(
-            "topic {:?} has {count} partitions, and none {missing}",
+            "topic {:?} has {count} partitions: partition {missing} does not exist",
             options.topic
         )));
     }
@@ -137,7 +137,9 @@ fn finish<W: Write>(result: Result<(), ConsumeFailure>, out: BufWriter<W>) -> Re
             let _ = out.into_parts();
             Ok(())
         }
-        Err(ConsumeFailure::Output(why)) => Err(Exit::Client(format!("standard output: {why}"))),
+        Err(ConsumeFailure::Output(why)) => {
+            Err(Exit::Client(format!("cannot write to standard output: {why}")))
+        }
         Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
         Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
         Ok(()) => Ok(()),
@@ -266,14 +268,14 @@ impl ConsumeLoop<'_> {
         }
         for wait in self.waits.update(&waits, self.rt.now()) {
             match wait {
-                Wait::Broker => eprintln_escaped!("no broker answers at {}: waiting", self.brokers),
+                Wait::Broker => eprintln_escaped!("waiting for a broker to respond at {}", self.brokers),
                 Wait::Topic => eprintln_escaped!("{}", bootstrap::waiting_for(topic)),
                 Wait::Leader(index) => {
                     eprintln_escaped!("partition {index} of topic {topic} has no leader: waiting for one")
                 }
                 Wait::NewRecords => {
                     eprintln_escaped!(
-                        "waiting for new records: --from-beginning reads those that are there, too"
+                        "waiting for new records: use --from-beginning to read the existing records too"
                     )
                 }
             }
@@ -291,7 +293,7 @@ impl ConsumeLoop<'_> {
 fn error_message(error: &ConsumeError) -> String {
     match error.trouble {
         ConsumeErrorKind::OutOfRange | ConsumeErrorKind::Truncated { .. } | ConsumeErrorKind::Recreated => {
-            format!("{error}: --from-beginning, or --offset, begins elsewhere")
+            format!("{error}: use --from-beginning or --offset to start at another offset")
         }
         ConsumeErrorKind::NoTopic
         | ConsumeErrorKind::NothingCommitted
@@ -326,7 +328,7 @@ fn start(text: &str) -> Result<Start, String> {
         "latest" | "end" => Ok(Start::Latest),
         number => match number.parse::<i64>() {
             Ok(offset) if offset >= 0 => Ok(Start::At(offset)),
-            _ => Err("an offset is a number from 0 on, `earliest` or `latest`".to_owned()),
+            _ => Err("expected a non-negative offset, `earliest` or `latest`".to_owned()),
         },
     }
 }

@@ -63,7 +63,8 @@ pub async fn read(
     let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
     let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
     let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![options.topic.clone()]) };
-    let member = Member::start(&rt, cluster, consumer, config).expect("group and topic have names");
+    let member =
+        Member::start(&rt, cluster, consumer, config).expect("the group and topic names are not empty");
     let now = rt.now();
     let (written, committed_starts, waits) = (Offsets::new(), Offsets::new(), Waits::new());
     let mut consume_loop = GroupConsumeLoop {
@@ -168,7 +169,7 @@ impl GroupConsumeLoop<'_> {
                 self.committed_starts = starts;
             }
             // The next commit includes these offsets or later ones.
-            Err(error) => eprintln_escaped!("not committed: {error}"),
+            Err(error) => eprintln_escaped!("offset commit failed: {error}"),
         }
     }
 
@@ -181,10 +182,11 @@ impl GroupConsumeLoop<'_> {
         };
         for wait in self.waits.update(&waits, now) {
             match wait {
-                Wait::Group => eprintln_escaped!("waiting for group {} to let this member in", self.group),
+                Wait::Group => eprintln_escaped!("waiting to join group {}", self.group),
                 Wait::Assignment => {
                     eprintln_escaped!(
-                        "the other members of group {} read all partitions: waiting",
+                        "all partitions are assigned to other members of group {}: waiting for an \
+                         assignment",
                         self.group
                     )
                 }

@@ -11,7 +11,7 @@ fn offsets(entries: &[(i32, i64)]) -> Offsets {
 }
 
 #[test]
-fn a_quiet_partition_is_committed_where_its_reading_began_and_once() {
+fn idle_partition_commits_its_start_position_once() {
     let (none, starts) = (offsets(&[]), offsets(&[(0, 5), (1, 7)]));
     assert_eq!(due(&none, &starts, &none), starts);
     assert_eq!(due(&none, &starts, &starts), none);
@@ -20,7 +20,7 @@ fn a_quiet_partition_is_committed_where_its_reading_began_and_once() {
 }
 
 #[test]
-fn what_was_written_counts_and_not_where_that_began() {
+fn printed_offset_overrides_the_start_position() {
     let (written, starts) = (offsets(&[(0, 6)]), offsets(&[(0, 5), (1, 7)]));
     assert_eq!(due(&written, &starts, &offsets(&[])), offsets(&[(0, 6), (1, 7)]));
     assert_eq!(due(&written, &starts, &starts), written);

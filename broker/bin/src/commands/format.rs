@@ -29,7 +29,7 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     let at = data_dir.display();
     let (verb, meta) = match formatted.map_err(|error| Exit::start(&error, &data_dir))? {
         Formatted::Now(meta) => (format!("formatted {at}"), meta),
-        Formatted::Before(meta) => (format!("{at} is formatted already,"), meta),
+        Formatted::Before(meta) => (format!("{at} is already formatted"), meta),
     };
     println!("{}", escape(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)));
     Ok(())

@@ -34,7 +34,10 @@ const REPLICAS: u16 = 3;
 pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
     let dir_error = |why: &str| Exit::Directory { path: options.data.clone(), why: why.to_owned() };
     if options.data.join("meta.properties").exists() {
-        return Err(dir_error("a node stores there, not a cluster: choose another with --data"));
+        return Err(dir_error(
+            "it holds the data of a single node, not of a local cluster: choose another directory with \
+         --data",
+        ));
     }
     let failed = |error: std::io::Error| dir_error(&error.to_string());
     // The first start creates all node directories before it formats any, so the highest one gives the
@@ -43,8 +46,8 @@ pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
     let formatted = (1..=existing).any(|id| dir(&options.data, id).join("meta.properties").exists());
     if existing > options.nodes || formatted && existing < options.nodes {
         return Err(dir_error(&format!(
-            "a cluster of {existing} nodes stores there, and the controllers of a cluster stay the same: start it with \
-             --nodes {existing}, or another with --data"
+            "it holds a cluster of {existing} nodes, and the set of controllers cannot change: pass \
+             --nodes {existing}, or choose another directory with --data"
         )));
     }
     let ports = ports(options).map_err(|error| Exit::Address(error.to_string()))?;
@@ -65,8 +68,8 @@ pub fn reject_cluster_dir(data_dir: &Path) -> Result<(), Exit> {
         return Ok(());
     }
     let why = format!(
-        "a cluster stores there: start it by `tidemark local --data {}`, or choose another directory by \
-         log.dirs",
+        "it holds a local cluster: start that with `tidemark local --data {}`, or set log.dirs to \
+         another directory",
         data_dir.display()
     );
     Err(Exit::Directory { path: data_dir.to_owned(), why })
@@ -146,8 +149,12 @@ fn dir(data: &Path, id: u16) -> PathBuf {
 fn ports(options: &Local) -> std::io::Result<Vec<u16>> {
     let count = 2 * options.nodes;
     if options.port > 0 {
-        let out_of_range =
-            || std::io::Error::other(format!("there are no {count} ports from {} on", options.port));
+        let out_of_range = || {
+            std::io::Error::other(format!(
+                "the cluster needs {count} consecutive ports, but --port {} is too high for that",
+                options.port
+            ))
+        };
         let last = options.port.checked_add(count - 1).ok_or_else(out_of_range)?;
         return Ok((options.port..=last).collect());
     }
@@ -162,7 +169,7 @@ fn ports(options: &Local) -> std::io::Result<Vec<u16>> {
 fn check_free(ports: &[u16]) -> Result<(), Exit> {
     for port in ports {
         if let Err(why) = TcpListener::bind(("127.0.0.1", *port)) {
-            let why = format!("can't listen on 127.0.0.1:{port}: {why}; --port chooses others");
+            let why = format!("cannot listen on 127.0.0.1:{port}: {why}; choose other ports with --port");
             return Err(Exit::Address(why));
         }
     }
@@ -185,7 +192,7 @@ async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<NodePla
         match Node::start(node.id, &node.arguments, &changes) {
             Ok(started) => drop(cluster.nodes.insert(node.id, started)),
             Err(error) => {
-                cluster.failed.push(format!("node {} could not be started: {error}", node.id));
+                cluster.failed.push(format!("cannot start node {}: {error}", node.id));
                 cluster.stop();
                 break;
             }
@@ -211,10 +218,13 @@ async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[NodePlan]) ->
     for node in nodes {
         let (disk, found) = &known[&node.id];
         let mut settings = node.read(arguments)?;
-        assert_eq!(settings.node_id, BrokerId(node.id.into()), "the node's own settings come last");
+        assert_eq!(settings.node_id, BrokerId(node.id.into()), "per-node settings override the common ones");
         if let Some(found) = found {
             if *found != cluster {
-                return Err(failed(node, format!("it belongs to cluster {found}, others to {cluster}")));
+                return Err(failed(
+                    node,
+                    format!("it belongs to cluster {found}, but other nodes belong to cluster {cluster}"),
+                ));
             }
             continue;
         }
@@ -249,7 +259,7 @@ impl Cluster {
                     self.stop();
                 }
                 changed = self.changed.recv() => {
-                    let (id, change) = changed.expect("nodes that run tell of their end");
+                    let (id, change) = changed.expect("every running node reports its exit");
                     self.handle_event(id, change, addresses);
                 }
             }
@@ -282,11 +292,11 @@ impl Cluster {
         if self.stopping && status.success() {
             return;
         }
-        let why = format!("node {id} ended: {status}");
+        let why = format!("node {id} exited ({status})");
         if self.serving.values().all(|serves| *serves) || self.stopping {
-            warn!("{why}; it is not started again");
+            warn!("{why} and will not be restarted");
         } else {
-            error!("{why}, before the cluster was ready");
+            error!("{why} before the cluster was ready");
             self.stop();
         }
         self.failed.push(why);

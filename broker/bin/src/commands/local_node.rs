@@ -42,7 +42,7 @@ impl Node {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;
         let input = child.stdin.take();
-        let stdout = child.stdout.take().expect("its output is piped");
+        let stdout = child.stdout.take().expect("stdout is piped");
         let ready_sender = changes.clone();
         std::thread::spawn(move || {
             for line in BufReader::new(stdout).lines().map_while(Result::ok) {
@@ -75,12 +75,12 @@ impl Node {
 
 /// Forwards a node's log until the node exits, and returns its exit status.
 fn forward_log(id: u16, mut child: Child) -> ExitStatus {
-    let mut log = BufReader::new(child.stderr.take().expect("its log is piped"));
+    let mut log = BufReader::new(child.stderr.take().expect("stderr is piped"));
     let mut line = Vec::new();
     while matches!((&mut log).take(LINE_BYTES_MAX).read_until(b'\n', &mut line), Ok(read) if read > 0) {
         let text = String::from_utf8_lossy(&line);
         eprintln!("node {id} | {}", text.trim_end());
         line.clear();
     }
-    child.wait().expect("the child is ours")
+    child.wait().expect("the node is a child of this process")
 }

@@ -25,11 +25,11 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
         supervised: false,
     };
     let options = Local { nodes: count, port: 9092, data: PathBuf::from("data") };
-    let ports = ports(&options).expect("there are as many");
+    let ports = ports(&options).expect("enough ports");
     let common = common(&arguments, count, &pairs(file));
     let node = |id| {
         let planned = NodePlan::new(&arguments, &options, &common, &ports, id);
-        planned.read(&arguments).expect("they fit together")
+        planned.read(&arguments).expect("the settings are valid")
     };
     (1..=count).map(node).collect()
 }
@@ -40,7 +40,7 @@ fn replication(settings: &BrokerSettings) -> (u16, Option<&str>) {
 }
 
 #[test]
-fn topics_have_as_many_replicas_as_fit_the_cluster() {
+fn replication_defaults_fit_the_cluster_size() {
     for (count, expected) in [(1, (1, "1")), (2, (2, "1")), (3, (3, "2")), (5, (3, "2"))] {
         for settings in nodes(count, &[], &[]) {
             assert_eq!(replication(&settings), (expected.0, Some(expected.1)), "{count} nodes");
@@ -49,7 +49,7 @@ fn topics_have_as_many_replicas_as_fit_the_cluster() {
 }
 
 #[test]
-fn what_is_said_of_replicas_counts() {
+fn explicit_replication_settings_override_the_defaults() {
     let one = [("default.replication.factor", "1"), ("min.insync.replicas", "1")];
     assert_eq!(replication(&nodes(3, &one, &[])[0]), (1, Some("1")));
     assert_eq!(replication(&nodes(3, &one[..1], &[])[0]), (1, Some("2")));
@@ -58,7 +58,7 @@ fn what_is_said_of_replicas_counts() {
 }
 
 #[test]
-fn each_node_is_told_to_be_where_it_listens() {
+fn each_node_advertises_its_own_listener() {
     for (settings, id) in nodes(3, &SINGLE_BROKER_SETTINGS, &[]).into_iter().zip(1..) {
         assert_eq!(settings.node_id, BrokerId(id));
         let advertised: Vec<String> = settings.advertised_listeners.iter().map(ToString::to_string).collect();

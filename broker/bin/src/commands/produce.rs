@@ -128,10 +128,10 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
     if let Some(Separator(separator)) = &options.key_separator {
         if separator.is_empty() {
-            return Err(Exit::Usage("--key-separator may not be empty".to_owned()));
+            return Err(Exit::Usage("--key-separator must not be empty".to_owned()));
         }
         if separator.contains(&b'\n') || (separator.contains(&b'\r') && !options.keep_bytes) {
-            return Err(Exit::Usage("--key-separator may not contain a line end".to_owned()));
+            return Err(Exit::Usage("--key-separator must not contain a line ending".to_owned()));
         }
     }
     bootstrap::run(arguments, |rt| produce(rt, options))
@@ -148,7 +148,7 @@ async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
     {
         let count = topic.partitions.len();
         return Err(Exit::Client(format!(
-            "topic {:?} has {count} partitions, and none {partition}",
+            "topic {:?} has {count} partitions: partition {partition} does not exist",
             options.topic
         )));
     }
@@ -158,7 +158,10 @@ async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
     };
     drop(admin);
     if std::io::stdin().is_terminal() {
-        eprintln_escaped!("each line becomes a record of topic {}; Ctrl-D ends it", options.topic);
+        eprintln_escaped!(
+            "each line is written to topic {} as a record; press Ctrl-D to finish",
+            options.topic
+        );
     }
     let producer = Producer::start(&rt, cluster, options.config(format.bytes_max))
         .map_err(|error| Exit::Usage(error.to_string()))?;
@@ -233,7 +236,7 @@ impl ProduceLoop<'_> {
                     self.report.too_long(number, length, format.bytes_max);
                     continue;
                 }
-                Err(why) => Err(format!("standard input: {why}")),
+                Err(why) => Err(format!("cannot read standard input: {why}")),
             };
             match parsed {
                 Ok((record, reservation)) => {
@@ -299,7 +302,7 @@ fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
         None => (None, line),
         Some(Separator(separator)) => {
             let at = line.windows(separator.len()).position(|window| window == separator);
-            let at = at.ok_or("there is no key separator in it")?;
+            let at = at.ok_or("the key separator is missing")?;
             (Some(line.slice(..at)), line.slice(at + separator.len()..))
         }
     };
@@ -377,7 +380,7 @@ impl Report {
     fn too_long(&mut self, line: u64, length: usize, bytes_max: usize) {
         self.sent += 1;
         let why = format!(
-            "it has {length} bytes, and the limit is {bytes_max}: raise the topic's max.message.bytes"
+            "it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes"
         );
         self.print_error(line, &why);
         self.undelivered += 1;
@@ -386,7 +389,7 @@ impl Report {
     fn failed(&mut self, line: u64, why: &Undelivered) {
         self.print_error(line, why);
         if matches!(why.cause, producer::Cause::NoProducerId(_)) && self.undelivered + self.unknown == 0 {
-            eprintln_escaped!("(this cluster has no idempotent producers: --no-idempotence does without)");
+            eprintln_escaped!("(this cluster does not support idempotent producers: use --no-idempotence)");
         }
         match why.definite {
             true => self.undelivered += 1,
@@ -399,7 +402,7 @@ impl Report {
         if reported < REPORTED_ERRORS_MAX {
             eprintln_escaped!("line {line} was not delivered: {why}");
         } else if reported == REPORTED_ERRORS_MAX {
-            eprintln_escaped!("and more");
+            eprintln_escaped!("further delivery errors are not shown");
         }
     }
 
@@ -409,7 +412,8 @@ impl Report {
         let unknown = sent - delivered - undelivered;
         let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");
         format!(
-            "{input_error}a second signal: of {sent} records {delivered} are told as delivered, {undelivered} as not, of {unknown} nobody knows"
+            "{input_error}interrupted by a second signal: of {sent} records, {delivered} were \
+             delivered, {undelivered} were not, and {unknown} may or may not have been"
         )
     }
 
@@ -431,7 +435,7 @@ impl Report {
         };
         let unknown = match unknown {
             0 => String::new(),
-            unknown => format!(", and of {unknown} nobody knows"),
+            unknown => format!(", and {unknown} may or may not have been"),
         };
         Err(Exit::Client(format!("{input_error}{delivered} records were delivered{undelivered}{unknown}")))
     }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn what_lasts_for_a_second_is_said_once() {
+fn wait_is_reported_once_after_a_second() {
     let at = |ms: u64| Instant(ms * 1_000_000);
     let (none, both) = (BTreeSet::new(), BTreeSet::from([Wait::Broker, Wait::Leader(3)]));
     let mut waits = Waits::new();

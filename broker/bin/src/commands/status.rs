@@ -31,12 +31,12 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
 
 async fn status(rt: TokioRuntime, options: &Status) -> Result<(), Exit> {
     let mut admin = bootstrap::connect(&rt, &options.bootstrap.cluster("tidemark-status")).await?;
-    let slow = || "some answers take long: waiting".to_owned();
+    let slow = || "waiting for the brokers to respond".to_owned();
     let status = bootstrap::with_progress(&rt, slow, admin.status()).await;
     let status = status.map_err(|error: AdminError| Exit::Client(error.to_string()))?;
     match io::stdout().write_all(render(&status).as_bytes()) {
         Err(why) if why.kind() != ErrorKind::BrokenPipe => {
-            Err(Exit::Client(format!("standard output: {why}")))
+            Err(Exit::Client(format!("cannot write to standard output: {why}")))
         }
         _ if status.is_healthy() => Ok(()),
         _ => Err(Exit::Unhealthy),
@@ -46,14 +46,17 @@ async fn status(rt: TokioRuntime, options: &Status) -> Result<(), Exit> {
 fn render(status: &ClusterStatus) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut output = String::new();
-    let mut line = |line: String| writeln!(output, "{}", escape(&line)).expect("a string takes everything");
-    let cluster = cluster_id.as_deref().unwrap_or("without an id");
+    let mut line =
+        |line: String| writeln!(output, "{}", escape(&line)).expect("writing to a string cannot fail");
+    let cluster = cluster_id.as_deref().unwrap_or("(no ID)");
     line(match controller {
         Some(id) => format!("cluster {cluster}, active controller {id}"),
-        None => format!("cluster {cluster}, no active controller: a majority of the controllers has to run"),
+        None => {
+            format!("cluster {cluster}, no active controller: a majority of the controllers must be running")
+        }
     });
     if !behind.is_empty() {
-        line(format!("controllers that are away or behind: {}", list(behind)));
+        line(format!("controllers that are offline or lagging: {}", list(behind)));
     }
     line(String::new());
     line(format!("{:<8}{:<28}{:>8}{:>10}{:>12}", "broker", "address", "leads", "replicas", "stored"));
@@ -64,7 +67,7 @@ fn render(status: &ClusterStatus) -> String {
         let leads = partitions().filter(|(_, partition)| partition.leader == Some(*id)).count();
         let replicas = partitions().filter(|(_, partition)| partition.replicas.contains(id)).count();
         let address = endpoint.as_ref().map_or("away".to_owned(), ToString::to_string);
-        let stored = bytes.map_or("no answer".to_owned(), format_size);
+        let stored = bytes.map_or("no response".to_owned(), format_size);
         line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
     }
     line(String::new());
@@ -80,15 +83,17 @@ fn render(status: &ClusterStatus) -> String {
     line(match unhealthy.len() {
         // Without an active controller, the ISRs do not reflect later broker failures.
         0 if controller.is_none() => {
-            format!("{topics}, {all}: all replicas were in sync when there was a controller")
+            format!("{topics}, {all}: all replicas were in sync when a controller was last active")
         }
-        0 if !behind.is_empty() => format!("{topics}, {all}: in sync, but not all controllers are"),
+        0 if !behind.is_empty() => {
+            format!("{topics}, {all}: in sync, but a controller is offline or lagging")
+        }
         0 => format!("{topics}, {all}: all replicas are in sync"),
-        unhealthy => format!("{topics}, {all}, {unhealthy} of which lack something:"),
+        unhealthy => format!("{topics}, {all}, {unhealthy} offline or under-replicated:"),
     });
     for (name, partition) in unhealthy.iter().take(LINES_MAX) {
         let min_isr_warning = if is_below_min_isr(name, partition) {
-            "; below min.insync.replicas: refuses acks=all"
+            "; below min.insync.replicas: rejects acks=all"
         } else {
             ""
         };
@@ -119,9 +124,9 @@ fn overflow_line(all: usize) -> Option<String> {
 /// Describes the problem of an unhealthy partition.
 fn describe_problem(partition: &PartitionDescription) -> String {
     match partition.leader {
-        None => "nobody leads".to_owned(),
+        None => "no leader".to_owned(),
         Some(leader) => {
-            format!("led by {leader}, not in sync: {}", list(&partition.missing().collect::<Vec<_>>()))
+            format!("leader {leader}, not in sync: {}", list(&partition.missing().collect::<Vec<_>>()))
         }
     }
 }

@@ -38,7 +38,7 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
 }
 
 #[test]
-fn what_is_well_is_counted() {
+fn healthy_partitions_are_counted() {
     let output = render(&cluster(&[1, 2], 1));
     assert!(output.contains("cluster id, active controller 1\n"), "{output}");
     assert!(output.contains("host2:9092"), "{output}");
@@ -46,39 +46,42 @@ fn what_is_well_is_counted() {
     assert!(output.contains("1 topic, 1 partition: all replicas are in sync\n"), "{output}");
     assert!(
         output.find("b   ").unwrap() < output.find("a   ").unwrap(),
-        "who has most to read comes first: {output}"
+        "the group with the most lag comes first: {output}"
     );
 }
 
 #[test]
-fn what_is_not_is_named_as_far_as_there_is_room() {
+fn unhealthy_partitions_are_listed_up_to_the_limit() {
     let output = render(&cluster(&[1], 12));
     assert!(output.contains("away"), "{output}");
-    assert!(output.contains("12 of which lack something:\n  tide-0: led by 1, not in sync: 2\n"), "{output}");
+    assert!(
+        output.contains("12 offline or under-replicated:\n  tide-0: leader 1, not in sync: 2\n"),
+        "{output}"
+    );
     assert!(output.contains("  and 2 more\n"), "{output}");
-    assert!(render(&cluster(&[], 1)).contains("tide-0: nobody leads\n"));
+    assert!(render(&cluster(&[], 1)).contains("tide-0: no leader\n"));
     assert!(output.lines().count() <= 40, "{output}");
 }
 
 #[test]
-fn partitions_that_refuse_what_is_to_be_safe_are_marked_and_come_first() {
+fn partitions_below_min_isr_are_marked_and_listed_first() {
     let mut status = cluster(&[1, 2], 12);
     status.min_in_sync.insert("tide".to_owned(), 2);
     let partitions = &mut status.topics[0].partitions;
     partitions.iter_mut().for_each(|at| at.replicas.push(3));
     partitions[11].in_sync.pop();
     let output = render(&status);
-    let marked = "  tide-11: led by 1, not in sync: 2, 3; below min.insync.replicas: refuses acks=all\n";
-    let first = format!("lack something:\n{marked}  tide-0: led by 1, not in sync: 3\n");
+    let marked = "  tide-11: leader 1, not in sync: 2, 3; below min.insync.replicas: rejects acks=all\n";
+    let first = format!("under-replicated:\n{marked}  tide-0: leader 1, not in sync: 3\n");
     assert!(output.contains(&first), "{output}");
     status.topics[0].partitions[5].leader = None;
     let output = render(&status);
-    assert!(output.contains("lack something:\n  tide-5: nobody leads\n  tide-11: "), "{output}");
+    assert!(output.contains("under-replicated:\n  tide-5: no leader\n  tide-11: "), "{output}");
 }
 
 /// A rolling upgrade waits for this line, or for the exit code, after each node.
 #[test]
-fn all_is_in_sync_only_while_somebody_would_notice_otherwise() {
+fn all_in_sync_is_reported_only_with_a_healthy_quorum() {
     let all_in_sync = "all replicas are in sync";
     let healthy = cluster(&[1, 2], 1);
     assert!(render(&healthy).contains(all_in_sync) && healthy.is_healthy());
@@ -90,7 +93,7 @@ fn all_is_in_sync_only_while_somebody_would_notice_otherwise() {
     );
     let behind = ClusterStatus { behind: vec![3], ..healthy.clone() };
     let output = render(&behind);
-    assert!(output.contains("away or behind: 3\n") && !output.contains(all_in_sync), "{output}");
+    assert!(output.contains("offline or lagging: 3\n") && !output.contains(all_in_sync), "{output}");
     let mut unresponsive = healthy;
     unresponsive.brokers[1].bytes = None;
     for unhealthy in [without, behind, unresponsive, cluster(&[1], 1), cluster(&[], 1)] {
@@ -99,7 +102,7 @@ fn all_is_in_sync_only_while_somebody_would_notice_otherwise() {
 }
 
 #[test]
-fn sizes_are_for_people() {
+fn sizes_use_decimal_units() {
     let output: Vec<String> = [0, 999, 1_000, 1_500_000, u64::MAX].into_iter().map(format_size).collect();
     assert_eq!(output, ["0 B", "999 B", "1.0 KB", "1.5 MB", "18446.7 PB"]);
 }

@@ -68,8 +68,7 @@ pub fn unsent_lines_message(first: u64, held: u64, lines: &mut Lines) -> Option<
         count += u64::from(line.is_ok());
     }
     // The reader thread may hold one more line, hence "at least".
-    (count > 0)
-        .then(|| format!("stopped before line {first}: at least {count} that had been read were not sent"))
+    (count > 0).then(|| format!("stopped before line {first}: at least {count} lines were read but not sent"))
 }
 
 /// Divides its input into lines.
@@ -155,9 +154,9 @@ impl MemoryBudget {
 
     /// Reserves `bytes`, blocking until they are available or nothing else is reserved.
     fn reserve(budget: &Arc<MemoryBudget>, bytes: usize) -> Reservation {
-        let reserved = budget.reserved.lock().expect("nobody panics with it");
+        let reserved = budget.reserved.lock().expect("the lock is not poisoned");
         let is_short = |reserved: &mut usize| *reserved > 0 && *reserved + bytes > budget.bytes;
-        let mut reserved = budget.released.wait_while(reserved, is_short).expect("nobody panics with it");
+        let mut reserved = budget.released.wait_while(reserved, is_short).expect("the lock is not poisoned");
         *reserved += bytes;
         Reservation { budget: budget.clone(), bytes }
     }
@@ -165,7 +164,7 @@ impl MemoryBudget {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        *self.budget.reserved.lock().expect("nobody panics with it") -= self.bytes;
+        *self.budget.reserved.lock().expect("the lock is not poisoned") -= self.bytes;
         self.budget.released.notify_one();
     }
 }

@@ -46,7 +46,7 @@ fn keep_bytes_ends_lines_at_lf_and_changes_nothing() {
 }
 
 #[test]
-fn utf16_input_is_refused_by_name() {
+fn utf16_input_is_rejected_by_name() {
     for (input, name) in [(&b"\xff\xfek\0\n\0"[..], "UTF-16LE"), (b"\0k\0,\0v\0\n", "UTF-16BE")] {
         assert!(split(input, false, 64).unwrap_err().to_string().contains(name), "{name}");
     }
@@ -62,35 +62,37 @@ fn a_line_over_the_limit_is_measured_and_the_next_one_is_read() {
 }
 
 #[test]
-fn whoever_brings_too_much_waits_until_others_have_gone() {
+fn oversized_reservation_waits_until_the_budget_is_unused() {
     let budget = Arc::new(MemoryBudget::new(10));
     let (first, second) = (MemoryBudget::reserve(&budget, 6), MemoryBudget::reserve(&budget, 4));
     let (sender, receiver) = std::sync::mpsc::channel();
     let waiting = budget.clone();
     let third = std::thread::spawn(move || {
         let reservation = MemoryBudget::reserve(&waiting, 20);
-        sender.send(()).expect("the test waits");
+        sender.send(()).expect("the test is receiving");
         drop(reservation);
     });
     drop(first);
-    assert!(receiver.recv_timeout(Duration::from_millis(50)).is_err(), "somebody else has some");
+    assert!(receiver.recv_timeout(Duration::from_millis(50)).is_err(), "another reservation is still held");
     drop(second);
-    receiver.recv_timeout(Duration::from_secs(60)).expect("what is larger than all of it goes alone");
-    third.join().expect("it has its part");
+    receiver
+        .recv_timeout(Duration::from_secs(60))
+        .expect("an oversized reservation succeeds once the budget is unused");
+    third.join().expect("the thread got its reservation");
     assert_eq!(*budget.reserved.lock().unwrap(), 0);
 }
 
 #[test]
 fn lines_that_were_read_and_not_sent_are_counted() {
     let (sender, mut lines) = mpsc::channel(3);
-    (0..3).for_each(|_| assert!(sender.try_send(line()).is_ok(), "there is room"));
+    (0..3).for_each(|_| assert!(sender.try_send(line()).is_ok(), "the channel has capacity"));
     let message = unsent_lines_message(8, 1, &mut lines).expect("four lines");
-    assert_eq!(message, "stopped before line 8: at least 4 that had been read were not sent");
-    assert!(sender.try_send(line()).is_err(), "no more are taken");
+    assert_eq!(message, "stopped before line 8: at least 4 lines were read but not sent");
+    assert!(sender.try_send(line()).is_err(), "the channel is closed");
 }
 
 #[test]
-fn a_signal_between_lines_leaves_nothing_behind() {
+fn signal_between_lines_reports_no_unsent_lines() {
     let (_sender, mut lines) = mpsc::channel(3);
     assert_eq!(unsent_lines_message(8, 0, &mut lines), None);
 }

@@ -117,7 +117,7 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, options: &Topics) -> Re
     };
     match io::stdout().write_all(output.as_bytes()) {
         Err(why) if why.kind() != ErrorKind::BrokenPipe => {
-            Err(Exit::Client(format!("standard output: {why}")))
+            Err(Exit::Client(format!("cannot write to standard output: {why}")))
         }
         _ => Ok(()),
     }
@@ -128,7 +128,7 @@ fn warn_of_ignored(new: &NewTopic) {
     let is_ignored = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Known(entry) if entry.effect == Effect::AcceptedWithoutEffect);
     let ignored: Vec<&str> = new.configs.iter().map(|(name, _)| name.as_str()).filter(is_ignored).collect();
     if !ignored.is_empty() {
-        eprintln_escaped!("configs that a Tidemark broker stores and ignores: {}", ignored.join(", "));
+        eprintln_escaped!("Tidemark stores these configs but ignores them: {}", ignored.join(", "));
     }
 }
 

@@ -30,7 +30,7 @@ fn references_are_replaced_once_and_other_text_stays() {
 }
 
 #[test]
-fn an_unknown_provider_class_or_variable_is_refused_by_name() {
+fn unknown_provider_class_or_variable_is_rejected_by_name() {
     assert_rejected(resolved("${vault:a:b}", &[]), "unknown config provider vault");
     assert_rejected(resolved("r", &[("env.class", "com.example.Vault")]), "env: the class com.example.Vault");
     assert_rejected(resolved("${env:A}${env:B}", &[]), "A is not set; broker.rack: cannot resolve ${env:B}");

@@ -138,15 +138,15 @@ impl fmt::Display for ConsumeError {
         let ConsumeError { topic, partition, offset, trouble } = self;
         write!(f, "{topic}-{partition} at offset {offset}: ")?;
         match trouble {
-            ConsumeErrorKind::OutOfRange => f.write_str("there is nothing at this offset"),
+            ConsumeErrorKind::OutOfRange => f.write_str("the offset is out of range"),
             ConsumeErrorKind::Truncated { diverges_at: Some(at) } => {
-                write!(f, "the log was truncated: it is another one from offset {at} on")
+                write!(f, "the log was truncated and diverges at offset {at}")
             }
             ConsumeErrorKind::Truncated { diverges_at: None } => f.write_str("the log was truncated"),
-            ConsumeErrorKind::Recreated => f.write_str("the topic was deleted and created anew"),
+            ConsumeErrorKind::Recreated => f.write_str("the topic was deleted and recreated"),
             ConsumeErrorKind::NoTopic => f.write_str("the topic does not exist, or was deleted"),
-            ConsumeErrorKind::NothingCommitted => f.write_str("the group has committed nothing"),
-            ConsumeErrorKind::Corrupt(why) => write!(f, "the records are damaged: {why}"),
+            ConsumeErrorKind::NothingCommitted => f.write_str("the group has no committed offset"),
+            ConsumeErrorKind::Corrupt(why) => write!(f, "the records are corrupt: {why}"),
             ConsumeErrorKind::Refused(code) => write!(f, "{code:?}: {}", code.description()),
         }
     }

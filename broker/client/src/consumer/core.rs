@@ -198,7 +198,10 @@ impl Core {
         self.next_request += 1;
         let keys = query.partitions();
         for key in &keys {
-            self.positions.get_mut(key).expect("it has a task").in_flight(request, node);
+            self.positions
+                .get_mut(key)
+                .expect("a partition with a task is assigned")
+                .in_flight(request, node);
         }
         let is_fetch = matches!(query, Query::Records(_));
         self.in_flight.insert(request, InFlight { node, since: now, is_fetch, partitions: keys });
@@ -214,7 +217,7 @@ impl Core {
         now: Instant,
         random: u64,
     ) -> bool {
-        let in_flight = self.in_flight.remove(&request).expect("a request under way");
+        let in_flight = self.in_flight.remove(&request).expect("the request is in flight");
         let mut stale = false;
         for key in in_flight.partitions {
             // The partition may have been reassigned or unassigned since the request.
@@ -275,7 +278,7 @@ impl Core {
         for key in round_robin(&self.positions, self.last_served.as_ref()) {
             let position = self.positions.get_mut(&key).expect("listed");
             while position.has_fetched() && polled.len() < self.config.poll_records_max {
-                let from = position.offset().expect("it was fetched from there");
+                let from = position.offset().expect("a partition with fetched records has an offset");
                 match position.fetched().next(from, self.config.batch_bytes_max) {
                     Ok(Next::Record(record, epoch, next)) => {
                         position.advance(next, epoch);

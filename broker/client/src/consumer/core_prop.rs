@@ -146,7 +146,7 @@ impl World {
         assert_eq!(self.core.next_error(), None);
         let at = self.core.position(&("t".to_string(), 0)).and_then(Position::offset);
         if let Some(at) = at.filter(|at| *at < self.next) {
-            assert!(self.truncated > 0, "it went back to {at} without need");
+            assert!(self.truncated > 0, "the consumer rewound to {at} without a truncation");
             self.truncated -= 1;
             // Discard the values read from the truncated part of the log.
             self.seen.split_off(&at);
@@ -228,7 +228,7 @@ impl World {
     fn poll(&mut self) {
         for record in self.core.poll() {
             let value = std::str::from_utf8(&record.value.unwrap()).unwrap().parse().unwrap();
-            assert!(record.offset >= self.next, "it went back while it was polled");
+            assert!(record.offset >= self.next, "the consumer went backwards within a poll");
             self.seen.insert(record.offset, value);
             self.next = record.offset + 1;
         }
@@ -282,7 +282,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(500))]
 
     #[test]
-    fn what_was_read_last_is_what_is_there(steps in steps()) {
+    fn last_value_read_at_each_offset_matches_log(steps in steps()) {
         let mut world = World::new();
         for step in steps {
             world.step(step);

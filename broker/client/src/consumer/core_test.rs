@@ -68,7 +68,7 @@ fn batch(values: i64) -> PartitionResult {
 }
 
 #[test]
-fn each_broker_is_asked_for_its_partitions_and_one_at_a_time() {
+fn each_broker_has_one_fetch_in_flight() {
     let (mut core, metadata) = (core(4, 10), metadata(&[1, 2, 1, -1]));
     assert_eq!(next_requests(&mut core, &metadata), [(1, 0, vec![0, 2]), (2, 1, vec![1])]);
     assert_eq!(next_requests(&mut core, &metadata), []);
@@ -76,12 +76,12 @@ fn each_broker_is_asked_for_its_partitions_and_one_at_a_time() {
     core.assign(key(0), Start::At(5));
     assert_eq!(next_requests(&mut core, &metadata), []);
     core.handle_response(0, BTreeMap::from([(key(0), batch(1)), (key(2), batch(1))]), NOW, 0);
-    assert_eq!(core.poll().len(), 1, "of what was assigned anew nothing has come");
+    assert_eq!(core.poll().len(), 1, "the old response is ignored for the reassigned partition");
     assert_eq!(next_requests(&mut core, &metadata), [(1, 2, vec![0, 2])]);
 }
 
 #[test]
-fn a_poll_ends_at_its_limit_and_the_next_begins_elsewhere() {
+fn poll_stops_at_limit_and_resumes_with_next_partition() {
     let (mut core, metadata) = (core(2, 2), metadata(&[1, 1]));
     let request = next_requests(&mut core, &metadata)[0].1;
     core.handle_response(request, BTreeMap::from([(key(0), batch(3)), (key(1), batch(3))]), NOW, 0);
@@ -96,7 +96,7 @@ fn a_poll_ends_at_its_limit_and_the_next_begins_elsewhere() {
 }
 
 #[test]
-fn errors_stop_their_partition_and_are_told_once() {
+fn error_stops_its_partition_and_is_reported_once() {
     let (mut core, metadata) = (core(3, 10), metadata(&[1, 1, 1]));
     let request = next_requests(&mut core, &metadata)[0].1;
     let corrupt = PartitionResult::Records { records: Bytes::from(vec![0; 70]), high_watermark: 1 };
@@ -105,7 +105,7 @@ fn errors_stop_their_partition_and_are_told_once() {
         (key(1), corrupt),
         (key(2), PartitionResult::Error(ErrorCode::NotLeaderOrFollower)),
     ]);
-    assert!(core.handle_response(request, results, NOW, 0), "metadata may be wrong");
+    assert!(core.handle_response(request, results, NOW, 0), "the metadata is marked stale");
     assert_eq!(core.poll(), []);
     let rejected = core.next_error().unwrap();
     assert_eq!(
@@ -114,12 +114,12 @@ fn errors_stop_their_partition_and_are_told_once() {
     );
     assert!(matches!(core.next_error().unwrap().trouble, ConsumeErrorKind::Corrupt(_)));
     assert_eq!(core.next_error(), None);
-    assert!(next_requests(&mut core, &metadata).is_empty(), "the third waits its time");
+    assert!(next_requests(&mut core, &metadata).is_empty(), "the third partition is backing off");
     assert!(core.wake(NOW).is_some());
 }
 
 #[test]
-fn what_an_answer_does_not_speak_of_is_asked_for_again() {
+fn partition_missing_from_response_is_retried() {
     let (mut core, metadata) = (core(1, 10), metadata(&[1]));
     let request = next_requests(&mut core, &metadata)[0].1;
     assert!(
@@ -133,7 +133,7 @@ fn what_an_answer_does_not_speak_of_is_asked_for_again() {
 }
 
 #[test]
-fn a_topic_that_was_created_anew_is_read_anew() {
+fn recreated_topic_resets_position() {
     let (mut core, mut metadata) = (core(1, 10), metadata(&[1]));
     next_requests(&mut core, &metadata);
     metadata.update(&response(&[2], 2), NOW, 0);
@@ -144,7 +144,7 @@ fn a_topic_that_was_created_anew_is_read_anew() {
 
 /// Otherwise a group member whose first metadata names a former leader would read the whole partition again.
 #[test]
-fn a_leader_of_the_past_does_not_say_what_is_in_the_log() {
+fn former_leader_is_not_trusted_to_validate_position() {
     let config = ConsumerConfig { reset: Reset::Earliest, ..ConsumerConfig::default() };
     let (mut core, metadata) = (Core::new(config), metadata(&[1]));
     core.assign(key(0), Start::After(Progress { offset: 7, leader_epoch: 3 }));
@@ -162,16 +162,16 @@ fn a_leader_of_the_past_does_not_say_what_is_in_the_log() {
         now = now + Duration::from_secs(2);
         stale
     };
-    assert!(send(&mut core), "somebody else leads");
+    assert!(send(&mut core), "the consumer looks for a newer leader");
     assert_eq!(core.position(&key(0)).and_then(Position::offset), Some(7));
-    assert!((0..100).any(|_| !send(&mut core)), "but if nobody does for long");
-    assert_eq!(core.position(&key(0)).and_then(Position::offset), None, "it begins anew");
+    assert!((0..100).any(|_| !send(&mut core)), "the consumer eventually accepts the response");
+    assert_eq!(core.position(&key(0)).and_then(Position::offset), None, "the position is reset");
 }
 
 /// One broker with stale metadata may report an unknown topic, so the consumer waits for the error to
 /// persist.
 #[test]
-fn a_topic_that_is_gone_is_told_when_it_has_been_for_long() {
+fn deleted_topic_is_reported_after_timeout() {
     let (mut core, mut metadata) = (core(1, 10), metadata(&[1]));
     let mut unknown_topic = response(&[], 0);
     unknown_topic.topics[0].error_code = ErrorCode::UnknownTopicOrPartition as i16;
@@ -182,8 +182,8 @@ fn a_topic_that_is_gone_is_told_when_it_has_been_for_long() {
     };
     assert_eq!(apply(&mut core, &unknown_topic, 0), None);
     assert_eq!(apply(&mut core, &unknown_topic, 9), None);
-    assert_eq!(apply(&mut core, &response(&[1], 1), 10), None, "it was not");
+    assert_eq!(apply(&mut core, &response(&[1], 1), 10), None, "the topic exists after all");
     assert_eq!(apply(&mut core, &unknown_topic, 11), None);
     assert_eq!(apply(&mut core, &unknown_topic, 21), Some(ConsumeErrorKind::NoTopic));
-    assert_eq!(apply(&mut core, &unknown_topic, 22), None, "told once");
+    assert_eq!(apply(&mut core, &unknown_topic, 22), None, "the error is reported once");
 }

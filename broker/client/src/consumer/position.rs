@@ -82,9 +82,11 @@ impl Position {
         let (state, offset, last_epoch) = match (start, start.timestamp()) {
             (Start::At(offset), _) => (State::Fetching, offset, LeaderEpoch::UNKNOWN),
             (Start::After(read), _) => (State::Fetching, read.offset, LeaderEpoch(read.leader_epoch)),
-            (_, timestamp) => {
-                (State::Resetting(timestamp.expect("all else has a name")), 0, LeaderEpoch::UNKNOWN)
-            }
+            (_, timestamp) => (
+                State::Resetting(timestamp.expect("every other start has a timestamp")),
+                0,
+                LeaderEpoch::UNKNOWN,
+            ),
         };
         Position {
             state,
@@ -258,7 +260,7 @@ impl Position {
 
     /// Applies a ListOffsets result.
     pub(super) fn on_offset_listed(&mut self, offset: Option<i64>, epoch: LeaderEpoch) {
-        assert!(matches!(self.state, State::Resetting(_)), "nobody asked");
+        assert!(matches!(self.state, State::Resetting(_)), "ListOffsets result while not resetting");
         self.failures = 0;
         match offset {
             Some(offset) => {
@@ -278,7 +280,7 @@ impl Position {
         end: Option<(LeaderEpoch, i64)>,
         config: &ConsumerConfig,
     ) -> Result<(), ConsumeErrorKind> {
-        assert_eq!(self.state, State::Validating, "nobody asked");
+        assert_eq!(self.state, State::Validating, "OffsetForLeaderEpoch result while not validating");
         self.failures = 0;
         match end {
             Some((_, end)) if end >= self.offset => self.state = State::Fetching,
@@ -306,7 +308,7 @@ impl Position {
 
     /// Applies a Fetch result, which may be empty.
     pub(super) fn on_fetched(&mut self, fetched: FetchBuffer, high_watermark: i64) {
-        assert!(self.fetched.is_empty(), "what is left would be lost");
+        assert!(self.fetched.is_empty(), "buffered records would be overwritten");
         self.failures = 0;
         self.fetched = fetched;
         self.high_watermark = Some(high_watermark);
@@ -336,7 +338,7 @@ impl Position {
 
     /// Moves the position forward. All records before `to` have been returned or skipped.
     pub(super) fn advance(&mut self, to: i64, epoch: LeaderEpoch) {
-        assert!(to >= self.offset, "a position goes forward");
+        assert!(to >= self.offset, "the position must not move backwards");
         (self.offset, self.last_epoch) = (to, epoch);
     }
 
@@ -344,9 +346,9 @@ impl Position {
         let start = match reset {
             Reset::Earliest => Start::Earliest,
             Reset::Latest => Start::Latest,
-            Reset::Error => unreachable!("refused before"),
+            Reset::Error => unreachable!("callers handle Reset::Error"),
         };
-        self.state = State::Resetting(start.timestamp().expect("it has a name"));
+        self.state = State::Resetting(start.timestamp().expect("earliest and latest have a timestamp"));
         (self.last_epoch, self.high_watermark) = (LeaderEpoch::UNKNOWN, None);
     }
 }

@@ -33,7 +33,7 @@ fn validating() -> Position {
 }
 
 #[test]
-fn it_begins_where_it_is_told_to() {
+fn first_task_depends_on_start() {
     let task = |start| Position::new(start).task(leader(1, 0), NOW);
     assert_eq!(task(Start::Earliest), Some(Task::List(-2)));
     assert_eq!(task(Start::Latest), Some(Task::List(-1)));
@@ -41,42 +41,46 @@ fn it_begins_where_it_is_told_to() {
     assert_eq!(task(Start::At(7)), Some(Task::Fetch(7)));
     let read = |leader_epoch| Start::After(Progress { offset: 7, leader_epoch });
     assert_eq!(task(read(-1)), Some(Task::Fetch(7)));
-    assert_eq!(task(read(0)), Some(Task::Validate(LeaderEpoch(0))), "the log may have lost it");
+    assert_eq!(task(read(0)), Some(Task::Validate(LeaderEpoch(0))), "the log may have been truncated");
 }
 
 #[test]
-fn an_offset_that_is_listed_is_fetched_from() {
+fn fetch_starts_at_listed_offset() {
     let mut position = Position::new(Start::Time(5));
     assert_eq!(position.offset(), None);
     position.on_offset_listed(None, LeaderEpoch::UNKNOWN);
-    assert_eq!(position.task(leader(1, 0), NOW), Some(Task::List(-1)), "nothing is as late: the end");
+    assert_eq!(
+        position.task(leader(1, 0), NOW),
+        Some(Task::List(-1)),
+        "no record is that late, so the latest offset is listed"
+    );
     position.on_offset_listed(Some(8), LeaderEpoch(0));
     assert_eq!((position.offset(), position.task(leader(1, 0), NOW)), (Some(8), Some(Task::Fetch(8))));
 }
 
 #[test]
-fn where_it_was_found_stays_known_while_it_is_read() {
+fn resolved_start_is_kept_while_reading() {
     let mut position = Position::new(Start::Latest);
     assert_eq!(position.resolved_start(), None);
     position.on_offset_listed(Some(8), LeaderEpoch(2));
     position.advance(10, LeaderEpoch(3));
     assert_eq!(position.resolved_start(), Some(Progress { offset: 8, leader_epoch: 2 }));
-    assert_eq!(fetching().resolved_start(), None, "nobody had to look for it");
+    assert_eq!(fetching().resolved_start(), None, "an explicit offset needs no lookup");
 }
 
 #[test]
-fn one_thing_is_asked_at_a_time_unless_another_leads() {
+fn one_request_is_in_flight_unless_leader_changes() {
     let mut position = fetching();
     position.in_flight(7, 1);
     assert_eq!(position.task(leader(1, 3), NOW), None);
     // The same broker leads in a newer epoch, so its response is still expected.
     assert_eq!(position.task(leader(1, 4), NOW), None);
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Validate(LeaderEpoch(3))));
-    assert!(!position.accept_response(7), "given up");
+    assert!(!position.accept_response(7), "the old request was abandoned");
 }
 
 #[test]
-fn a_newer_epoch_is_validated_before_anything_is_fetched() {
+fn new_leader_epoch_is_validated_before_fetching() {
     let mut position = validating();
     position.on_epoch_end(Some((LeaderEpoch(3), 10)), &config(Reset::Error)).unwrap();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(10)));
@@ -89,7 +93,7 @@ fn a_newer_epoch_is_validated_before_anything_is_fetched() {
 /// Records fetched before a leader change are validated after they are returned, even if they were the first
 /// ones read.
 #[test]
-fn what_was_fetched_from_another_leader_is_validated_afterwards() {
+fn buffered_records_from_old_leader_are_validated_after_draining() {
     let mut position = Position::new(Start::At(0));
     assert_eq!(position.task(leader(1, 3), NOW), Some(Task::Fetch(0)));
     position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 9);
@@ -100,7 +104,7 @@ fn what_was_fetched_from_another_leader_is_validated_afterwards() {
 }
 
 #[test]
-fn a_log_that_was_truncated_is_read_from_where_it_diverges() {
+fn truncation_rewinds_to_diverging_offset_or_stops() {
     let mut position = validating();
     position.on_epoch_end(Some((LeaderEpoch(2), 6)), &config(Reset::Latest)).unwrap();
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(6)));
@@ -119,7 +123,7 @@ fn a_log_that_was_truncated_is_read_from_where_it_diverges() {
 }
 
 #[test]
-fn what_is_out_of_range_is_reset_or_stops() {
+fn out_of_range_offset_resets_or_stops() {
     for (reset, task) in [(Reset::Earliest, -2), (Reset::Latest, -1)] {
         let mut position = fetching();
         position.out_of_range(&config(reset)).unwrap();
@@ -136,17 +140,21 @@ fn replaced(mut position: Position, reset: Reset) -> (Position, Result<(), Consu
     assert_eq!(position.check_topic_id(old, &config(reset)), Ok(()));
     position.in_flight(7, 1);
     let checked = position.check_topic_id(new, &config(reset));
-    assert_eq!(position.check_topic_id(new, &config(reset)), Ok(()), "told once");
+    assert_eq!(position.check_topic_id(new, &config(reset)), Ok(()), "the error is reported once");
     (position, checked)
 }
 
 #[test]
-fn a_topic_that_was_created_anew_is_begun_anew_or_stops() {
+fn recreated_topic_resets_or_stops() {
     for (reset, name) in [(Reset::Earliest, -2), (Reset::Latest, -1)] {
         let (mut position, checked) = replaced(fetching(), reset);
-        assert_eq!((checked, position.accept_response(7)), (Ok(()), false), "the old topic's");
+        assert_eq!(
+            (checked, position.accept_response(7)),
+            (Ok(()), false),
+            "the request for the old topic is abandoned"
+        );
         assert_eq!(position.task(leader(2, 0), NOW), Some(Task::List(name)));
-        assert_eq!(position.epoch(), LeaderEpoch(0), "epochs count anew");
+        assert_eq!(position.epoch(), LeaderEpoch(0), "epochs restart at 0");
     }
     let (mut stopped, checked) = replaced(fetching(), Reset::Error);
     assert_eq!((checked, stopped.task(leader(2, 0), NOW)), (Err(ConsumeErrorKind::Recreated), None));
@@ -157,7 +165,7 @@ fn a_topic_that_was_created_anew_is_begun_anew_or_stops() {
 
 /// Buffered records of the old topic are returned first. An unknown topic ID is ignored.
 #[test]
-fn a_new_topic_waits_for_what_is_left_of_the_old_one() {
+fn recreated_topic_is_handled_after_buffer_is_drained() {
     let mut position = fetching();
     position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
     let (mut position, checked) = replaced(position, Reset::Error);
@@ -171,7 +179,7 @@ fn a_new_topic_waits_for_what_is_left_of_the_old_one() {
 }
 
 #[test]
-fn nothing_is_asked_while_something_is_left_or_before_its_time() {
+fn no_request_is_sent_while_buffered_or_backing_off() {
     let mut position = fetching();
     position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
     assert_eq!((position.task(leader(1, 3), NOW), position.is_at_end()), (None, false));
@@ -186,7 +194,7 @@ fn nothing_is_asked_while_something_is_left_or_before_its_time() {
 }
 
 #[test]
-fn the_end_is_where_nothing_was_left() {
+fn position_is_at_end_when_it_reaches_high_watermark() {
     let mut position = fetching();
     assert!(!position.is_at_end());
     position.on_fetched(FetchBuffer::new(Bytes::new()), 10);
@@ -196,7 +204,7 @@ fn the_end_is_where_nothing_was_left() {
 }
 
 #[test]
-fn a_broker_that_does_not_validate_is_believed() {
+fn validation_is_skipped_if_broker_does_not_support_it() {
     let mut position = validating();
     assert!(position.skip_validation());
     assert_eq!(position.task(leader(2, 4), NOW), Some(Task::Fetch(10)));
@@ -206,7 +214,7 @@ fn a_broker_that_does_not_validate_is_believed() {
 /// After an election only ListOffsets is reliable, because the high watermark in a Fetch response may be
 /// stale.
 #[test]
-fn a_position_that_is_only_located_reads_nothing() {
+fn locate_only_position_never_fetches() {
     let mut position = Position::locating(Start::Latest);
     assert_eq!(position.task(leader(1, 0), NOW), Some(Task::List(-1)));
     position.failed(NOW, &config(Reset::Error), 200);

@@ -36,7 +36,7 @@ fn read(bytes: Vec<Bytes>, from: i64) -> Result<(Values, i64, i32), BatchError> 
 }
 
 #[test]
-fn reading_begins_within_a_batch() {
+fn reading_can_start_within_a_batch() {
     let bytes = vec![batch(10, 1, &["a", "b", "c"]).build(), batch(13, 2, &["d"]).build()];
     let (read, at, epoch) = read(bytes, 11).unwrap();
     assert_eq!(read, [(11, "b".into()), (12, "c".into()), (13, "d".into())]);
@@ -44,7 +44,7 @@ fn reading_begins_within_a_batch() {
 }
 
 #[test]
-fn control_batches_and_gaps_are_passed_over() {
+fn control_batches_and_gaps_are_skipped() {
     let control = batch(3, 1, &["marker"]).control().build();
     let (seen, at, epoch) = read(vec![batch(0, 0, &["a"]).build(), control.clone()], 0).unwrap();
     assert_eq!((seen, at, epoch), (vec![(0, "a".into())], 4, 1));
@@ -66,7 +66,7 @@ fn control_batches_and_gaps_are_passed_over() {
 }
 
 #[test]
-fn half_a_batch_at_the_end_is_left_for_later() {
+fn trailing_partial_batch_is_ignored() {
     let whole = batch(0, 0, &["a"]).build();
     for len in [1, 17, 60, whole.len() - 1] {
         let half = batch(1, 0, &["b"]).build().slice(..len.min(whole.len() - 1));
@@ -75,7 +75,7 @@ fn half_a_batch_at_the_end_is_left_for_later() {
 }
 
 #[test]
-fn what_is_damaged_is_not_handed_out() {
+fn corrupt_or_oversized_batch_is_rejected() {
     let mut bytes = batch(0, 0, &["a", "b"]).build().to_vec();
     let last = bytes.len() - 1;
     bytes[last] ^= 1;
@@ -86,7 +86,7 @@ fn what_is_damaged_is_not_handed_out() {
 
 /// Valid records that precede the corruption in a batch are not returned, either before or after the error.
 #[test]
-fn nothing_of_a_damaged_batch_is_handed_out_after_its_error() {
+fn no_record_of_corrupt_batch_is_returned_after_error() {
     let mut plain = BatchBuilder::new(Offset(0), LeaderEpoch(0));
     ["a", "b"].iter().for_each(|value| plain.push(Timestamp(5), None, Some(value.as_bytes())));
     let whole = plain.build();

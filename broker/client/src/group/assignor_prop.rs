@@ -39,14 +39,15 @@ fn check_complete(members: &[Subscriber], topics: &BTreeMap<String, i32>, plan: 
                 .filter(|(_, partitions)| partitions.contains(&place))
                 .map(|(name, _)| name)
                 .collect();
-            assert_eq!(readers.len(), 1, "{place:?} is read by {readers:?}");
-            let reader = members.iter().find(|member| member.member == *readers[0]).expect("a member");
-            assert!(reader.topics.contains(topic), "{readers:?} does not want {topic}");
+            assert_eq!(readers.len(), 1, "{place:?} is assigned to {readers:?}");
+            let reader =
+                members.iter().find(|member| member.member == *readers[0]).expect("the owner is a member");
+            assert!(reader.topics.contains(topic), "{readers:?} does not subscribe to {topic}");
         }
     }
     let given: usize = plan.values().map(BTreeSet::len).sum();
     let expected: i32 = topics.iter().filter(|(topic, _)| subscribed(topic)).map(|(_, count)| count).sum();
-    assert_eq!(given, expected as usize, "something else was given");
+    assert_eq!(given, expected as usize, "an unexpected partition was assigned");
 }
 
 /// Checks that no member has two more partitions than another member that could take one of them.
@@ -56,7 +57,7 @@ fn check_fair(members: &[Subscriber], plan: &Plan) {
             for other in members.iter().filter(|member| member.topics.contains(topic)) {
                 assert!(
                     partitions.len() <= plan[&other.member].len() + 1,
-                    "{topic} belongs to {}",
+                    "a partition of {topic} should move to {}",
                     other.member
                 );
             }
@@ -66,7 +67,7 @@ fn check_fair(members: &[Subscriber], plan: &Plan) {
 
 proptest! {
     #[test]
-    fn range_divides_every_topic((members, topics) in group()) {
+    fn range_splits_every_topic_evenly((members, topics) in group()) {
         let plan = Assignor::Range.assign(&members, &topics);
         check_complete(&members, &topics, &plan);
         for topic in topics.keys() {
@@ -83,14 +84,14 @@ proptest! {
     }
 
     #[test]
-    fn a_cooperative_group_comes_to_rest((mut members, topics) in group()) {
+    fn cooperative_assignment_converges((mut members, topics) in group()) {
         for generation in 4.. {
             let plan = Assignor::CooperativeSticky.assign(&members, &topics);
             for (name, partitions) in &plan {
                 for other in members.iter().filter(|member| member.member != *name) {
-                    let own = &members.iter().find(|member| member.member == *name).expect("a member").owned;
+                    let own = &members.iter().find(|member| member.member == *name).expect("the owner is a member").owned;
                     let mut taken = partitions.difference(own).filter(|place| other.owned.contains(place));
-                    prop_assert_eq!(taken.next(), None, "{} still reads it", other.member);
+                    prop_assert_eq!(taken.next(), None, "{} still owns the partition", other.member);
                 }
             }
             let converged = members.iter().all(|member| member.owned == plan[&member.member]);
@@ -99,7 +100,7 @@ proptest! {
                 check_fair(&members, &plan);
                 break;
             }
-            prop_assert!(generation < 8, "it does not come to rest");
+            prop_assert!(generation < 8, "the assignment does not converge");
             for member in &mut members {
                 (member.owned, member.generation) = (plan[&member.member].clone(), generation);
             }
@@ -108,7 +109,7 @@ proptest! {
 
     /// A member that joins or leaves causes no unnecessary moves.
     #[test]
-    fn everybody_keeps_a_fair_share_of_what_they_have(before in 1..6usize, after in 1..6usize, count in 1..40i32) {
+    fn members_keep_fair_share_of_their_partitions(before in 1..6usize, after in 1..6usize, count in 1..40i32) {
         let topics = BTreeMap::from([("t".to_string(), count)]);
         let member = |at: usize| Subscriber {
             member: format!("m{at}"),

@@ -22,7 +22,7 @@ fn topics(topics: &[(&str, i32)]) -> BTreeMap<String, i32> {
 
 /// The example in the documentation of Kafka's RangeAssignor.
 #[test]
-fn range_gives_neighbours_of_every_topic_and_the_rest_to_the_first() {
+fn range_assigns_contiguous_partitions_and_remainder_to_first_members() {
     let members = [member("c0", None, &["t0", "t1"], &[]), member("c1", None, &["t0", "t1"], &[])];
     let plan = Assignor::Range.assign(&members, &topics(&[("t0", 3), ("t1", 3)]));
     assert_eq!(plan["c0"], partitions(&[("t0", 0), ("t0", 1), ("t1", 0), ("t1", 1)]));
@@ -30,7 +30,7 @@ fn range_gives_neighbours_of_every_topic_and_the_rest_to_the_first() {
 }
 
 #[test]
-fn range_knows_static_members_by_the_names_that_they_keep() {
+fn range_orders_static_members_by_instance_id() {
     let members = [
         member("a", None, &["t"], &[]),
         member("z-first", Some("i1"), &["t"], &[]),
@@ -44,7 +44,7 @@ fn range_knows_static_members_by_the_names_that_they_keep() {
 
 /// KIP-429: the old owner revokes a partition before the new owner gets it.
 #[test]
-fn what_somebody_reads_goes_to_nobody_else_in_the_same_generation() {
+fn owned_partition_does_not_move_within_one_generation() {
     let (all, rest) = (&[("t", 0), ("t", 1), ("t", 2), ("t", 3)], &[("t", 0), ("t", 1)]);
     let mut members = [member("a", None, &["t"], all), member("b", None, &["t"], &[])];
     let plan = Assignor::CooperativeSticky.assign(&members, &topics(&[("t", 4)]));
@@ -57,7 +57,7 @@ fn what_somebody_reads_goes_to_nobody_else_in_the_same_generation() {
 }
 
 #[test]
-fn of_two_who_say_that_they_have_it_whoever_was_given_it_last_does() {
+fn conflicting_ownership_is_resolved_by_newer_generation() {
     let mut members = [member("a", None, &["t"], &[("t", 0)]), member("b", None, &["t"], &[("t", 0)])];
     members[1].generation = 2;
     let plan = Assignor::CooperativeSticky.assign(&members, &topics(&[("t", 1)]));
@@ -65,7 +65,7 @@ fn of_two_who_say_that_they_have_it_whoever_was_given_it_last_does() {
 }
 
 #[test]
-fn names_are_kafkas() {
+fn assignor_names_match_kafka() {
     assert_eq!(Assignor::by_name("range"), Some(Assignor::Range));
     assert_eq!(Assignor::by_name("cooperative-sticky"), Some(Assignor::CooperativeSticky));
     assert_eq!(Assignor::by_name("roundrobin"), None);

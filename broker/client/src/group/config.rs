@@ -169,10 +169,10 @@ impl CommitError {
 impl fmt::Display for GroupConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            GroupConfigError::Group => "a group needs a name",
-            GroupConfigError::Topics => "a member needs a topic to read",
-            GroupConfigError::Assignors => "a member needs an assignor",
-            GroupConfigError::Heartbeats => "heartbeats have to come more often than a session ends",
+            GroupConfigError::Group => "the group ID must not be empty",
+            GroupConfigError::Topics => "a member must subscribe to at least one topic",
+            GroupConfigError::Assignors => "a member needs at least one assignor",
+            GroupConfigError::Heartbeats => "the heartbeat interval must be shorter than the session timeout",
         })
     }
 }
@@ -182,7 +182,7 @@ impl fmt::Display for MemberError {
         match self {
             MemberError::Partition(error) => error.fmt(f),
             MemberError::Refused(code) => {
-                write!(f, "the group's coordinator refuses: {code:?}: {}", code.description())
+                write!(f, "the group coordinator rejected the member: {code:?}: {}", code.description())
             }
             MemberError::Closed => f.write_str("the member has left"),
         }
@@ -192,11 +192,11 @@ impl fmt::Display for MemberError {
 impl fmt::Display for CommitError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CommitError::Rebalancing => f.write_str("the group rebalances"),
-            CommitError::NotOwned => f.write_str("the partitions are not this member's any more"),
-            CommitError::Unsent => f.write_str("the group has no coordinator at the moment"),
+            CommitError::Rebalancing => f.write_str("the group is rebalancing"),
+            CommitError::NotOwned => f.write_str("the member no longer owns the partitions"),
+            CommitError::Unsent => f.write_str("no group coordinator is available"),
             CommitError::Refused(code) => write!(f, "{code:?}: {}", code.description()),
-            CommitError::Unanswered => f.write_str("the coordinator did not answer"),
+            CommitError::Unanswered => f.write_str("the coordinator did not respond"),
         }
     }
 }

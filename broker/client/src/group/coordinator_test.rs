@@ -10,23 +10,23 @@ fn backoff() -> Backoff {
 }
 
 #[test]
-fn one_that_is_known_is_asked_for_again_when_it_is_doubted_or_lost() {
+fn lookup_repeats_when_coordinator_is_suspected_or_lost() {
     let mut coordinator = Coordinator::default();
     assert!(coordinator.needs_lookup(NOW));
     assert!(!coordinator.found(1));
     assert!(!coordinator.needs_lookup(NOW));
     coordinator.suspect();
     assert!(coordinator.needs_lookup(NOW) && coordinator.node() == Some(1));
-    assert!(!coordinator.found(1), "the same");
+    assert!(!coordinator.found(1), "the coordinator is unchanged");
     assert!(coordinator.found(2), "another");
     assert!(coordinator.lost(NOW, backoff(), 200));
-    assert!(!coordinator.lost(NOW, backoff(), 200), "it was lost before");
+    assert!(!coordinator.lost(NOW, backoff(), 200), "the coordinator was already lost");
     assert_eq!((coordinator.node(), coordinator.needs_lookup(NOW)), (None, false));
     assert!(coordinator.needs_lookup(NOW + 100 * MS));
 }
 
 #[test]
-fn whoever_does_not_say_is_not_waited_for() {
+fn lookup_is_retried_after_timeout() {
     let mut coordinator = Coordinator::default();
     coordinator.lookup_sent(NOW);
     assert!(!coordinator.needs_lookup(NOW + (LOOKUP_TIMEOUT - MS)));

@@ -51,7 +51,7 @@ impl Member {
             let _ = self.commands.send(Command::Poll { deadline, polled }).await;
             self.polling = Some(polling);
         }
-        let polling = self.polling.as_mut().expect("it polls");
+        let polling = self.polling.as_mut().expect("a poll is in progress");
         let polled = polling.await.unwrap_or(Err(MemberError::Closed));
         self.polling = None;
         polled

@@ -529,7 +529,10 @@ impl Membership {
                 generation_id: self.identity.generation,
                 rack_id: None,
             };
-            (*assignor, consumer_protocol::encode(&subscription).expect("names of topics are short"))
+            (
+                *assignor,
+                consumer_protocol::encode(&subscription).expect("topic names are short enough to encode"),
+            )
         };
         self.config.assignors.iter().map(subscription).collect()
     }
@@ -550,14 +553,17 @@ impl Membership {
     }
 
     fn assert_invariants(&self) {
-        assert!(self.revoked.is_subset(&self.held), "the group takes what the owner has");
-        assert!(self.held.is_disjoint(&self.lost), "what is lost is not read");
+        assert!(self.revoked.is_subset(&self.held), "only owned partitions can be revoked");
+        assert!(self.held.is_disjoint(&self.lost), "a lost partition is not owned");
         let joining = matches!(self.state, State::Joining | State::Assigning { .. } | State::Syncing(_));
         assert!(
             !joining || self.config.is_cooperative() || self.held.is_empty(),
-            "it has let go of everything"
+            "an eager member revokes all partitions before it rejoins"
         );
-        assert!(self.held.is_empty() || self.identity.generation >= 0, "a generation gave it what it has");
+        assert!(
+            self.held.is_empty() || self.identity.generation >= 0,
+            "a member with partitions has a generation"
+        );
     }
 }
 

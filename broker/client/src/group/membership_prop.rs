@@ -230,7 +230,7 @@ impl World {
         let client = &mut self.clients[member];
         let next = client.core.held().iter().min_by_key(|place| client.positions[*place]).cloned();
         if let Some(place) = next.filter(|_| client.waits && client.core.may_return_records()) {
-            let position = client.positions.get_mut(&place).expect("it was begun");
+            let position = client.positions.get_mut(&place).expect("an owned partition has a position");
             client.handed.push((place, *position));
             *position += 1;
             client.waits = false;
@@ -263,12 +263,12 @@ impl World {
 
     fn begin(&mut self, member: usize, place: TopicPartition, from: i64) {
         let skipped = (0..from).find(|offset| !self.done.contains(&(place.clone(), *offset)));
-        assert_eq!(skipped, None, "nobody has dealt with it, and {place:?} goes on at {from}");
+        assert_eq!(skipped, None, "an unprocessed record was skipped: {place:?} resumes at {from}");
         // An evicted member may not know it yet. It can still read, but it cannot commit.
         let is_member = |client: &Client| self.model.has_member(&client.core.identity.member);
         for (at, other) in self.clients.iter().enumerate().filter(|(at, _)| *at != member) {
             let both = is_member(&self.clients[member]) && is_member(other) && other.reads.contains(&place);
-            assert!(!both, "{place:?} is read by {at}, too");
+            assert!(!both, "{place:?} is also read by member {at}");
         }
         let client = &mut self.clients[member];
         client.positions.insert(place.clone(), from);
@@ -328,12 +328,12 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
-    fn members_that_let_go_of_everything_share_fairly(steps in steps()) {
+    fn eager_members_converge_to_balanced_assignment(steps in steps()) {
         run(&[Assignor::Range, Assignor::CooperativeSticky], steps);
     }
 
     #[test]
-    fn members_that_read_on_share_fairly(steps in steps()) {
+    fn cooperative_members_converge_to_balanced_assignment(steps in steps()) {
         run(&[Assignor::CooperativeSticky], steps);
     }
 }

@@ -25,7 +25,8 @@ fn respond(
     now: Instant,
     response: impl FnOnce(&GroupRequest) -> GroupResponse,
 ) -> GroupRequest {
-    let NumberedRequest { id: request, body } = member.next_request_to_send(now).expect("it asks");
+    let NumberedRequest { id: request, body } =
+        member.next_request_to_send(now).expect("the member has a request to send");
     let response = response(&body);
     member.handle_response(request, response, now, 0);
     body
@@ -75,10 +76,10 @@ fn heartbeat(member: &mut Membership, response: GroupResponse) {
 }
 
 #[test]
-fn it_joins_again_with_the_id_that_it_is_given() {
+fn member_rejoins_with_assigned_member_id() {
     let mut member = Membership::new(config(&[Assignor::Range]), NOW);
     member.coordinator_found(1, NOW);
-    assert_eq!(member.next_request_to_send(NOW), None, "its owner has not polled");
+    assert_eq!(member.next_request_to_send(NOW), None, "the application has not polled yet");
     assert_eq!(member.next_change(NOW), None);
     respond(&mut member, NOW, |_| GroupResponse::MemberIdRequired("m".into()));
     let body = respond(&mut member, NOW, |_| GroupResponse::NoResponse);
@@ -86,11 +87,15 @@ fn it_joins_again_with_the_id_that_it_is_given() {
 }
 
 #[test]
-fn everything_is_given_away_before_an_eager_member_joins_again() {
+fn eager_member_revokes_all_partitions_before_rejoining() {
     let mut member = eager(&[0, 1]);
     heartbeat(&mut member, GroupResponse::Error(ErrorCode::RebalanceInProgress));
     assert_eq!(member.next_change(NOW), Some(Change::Revoked(vec![key(0), key(1)])));
-    assert_eq!(member.next_request_to_send(NOW), None, "its owner may still work on them");
+    assert_eq!(
+        member.next_request_to_send(NOW),
+        None,
+        "the application may still be processing the partitions"
+    );
     member.commit(CommitReason::Application, Offsets::from([(key(0), read(3))]), NOW);
     respond(&mut member, NOW, |_| GroupResponse::Done);
     assert_eq!(member.committed(), Some(Ok(())));
@@ -104,24 +109,24 @@ fn read(offset: i64) -> Progress {
 }
 
 #[test]
-fn a_cooperative_member_reads_on_and_gives_away_what_others_get() {
+fn cooperative_member_revokes_only_reassigned_partitions() {
     let mut member = cooperative(&[0, 1]);
     heartbeat(&mut member, GroupResponse::Error(ErrorCode::RebalanceInProgress));
     let change = join_generation(&mut member, 6, &[1]);
     let kept = Assignment { generation: 6, kept: vec![key(1)], added: vec![] };
     assert_eq!(change, Some(Change::Assigned(kept)));
-    assert_eq!(member.held().len(), 2, "it has not been told yet");
+    assert_eq!(member.held().len(), 2, "the application has not been notified yet");
     assert_eq!(member.next_change(NOW), Some(Change::Revoked(vec![key(0)])));
     member.polled(NOW);
     assert_eq!(member.held(), &BTreeSet::from([key(1)]));
     assert!(
         matches!(member.next_request_to_send(NOW).unwrap().body, GroupRequest::Join(..)),
-        "for whoever gets it"
+        "the member rejoins so that the partition can move"
     );
 }
 
 #[test]
-fn whom_the_coordinator_does_not_know_loses_everything() {
+fn unknown_member_or_illegal_generation_loses_all_partitions() {
     let errors = [(ErrorCode::UnknownMemberId, ""), (ErrorCode::IllegalGeneration, "m")];
     for (error, id) in errors {
         let mut member = cooperative(&[0]);
@@ -130,7 +135,7 @@ fn whom_the_coordinator_does_not_know_loses_everything() {
         member.commit(CommitReason::Application, Offsets::from([(key(0), read(3))]), NOW);
         assert_eq!(member.committed(), Some(Err(CommitError::NotOwned)));
         assert_eq!(member.next_change(NOW), Some(Change::Lost(vec![key(0)])));
-        assert_eq!(member.next_request_to_send(NOW), None, "its owner has not polled since");
+        assert_eq!(member.next_request_to_send(NOW), None, "the application has not polled again");
         member.polled(NOW);
         assert_eq!(member.next_change(NOW), None);
         assert!(matches!(member.next_request_to_send(NOW).unwrap().body, GroupRequest::Join(..)));
@@ -138,9 +143,9 @@ fn whom_the_coordinator_does_not_know_loses_everything() {
 }
 
 #[test]
-fn a_refusal_of_who_it_was_before_says_nothing() {
+fn error_for_previous_generation_is_ignored() {
     let mut member = cooperative(&[0]);
-    let late = member.next_request_to_send(member.next_heartbeat).expect("a heartbeat");
+    let late = member.next_request_to_send(member.next_heartbeat).expect("a heartbeat is due");
     member.needs_rejoin = true;
     assert!(join_generation(&mut member, 6, &[0]).is_some());
     member.handle_response(late.id, GroupResponse::Error(ErrorCode::IllegalGeneration), NOW, 0);
@@ -148,28 +153,28 @@ fn a_refusal_of_who_it_was_before_says_nothing() {
 }
 
 #[test]
-fn another_coordinator_finds_the_member_as_it_was() {
+fn member_keeps_generation_after_coordinator_change() {
     for error in [ErrorCode::NotCoordinator, ErrorCode::CoordinatorNotAvailable] {
         let mut member = cooperative(&[0]);
         heartbeat(&mut member, GroupResponse::Error(error));
         assert_eq!(member.coordinator().node(), None);
         member.coordinator_found(2, NOW);
-        let next = member.next_request_to_send(member.next_heartbeat).expect("at once").body;
+        let next = member.next_request_to_send(member.next_heartbeat).expect("a heartbeat is due").body;
         assert!(matches!(next, GroupRequest::Heartbeat(identity) if identity.generation == 5));
         assert_eq!(member.held().len(), 1);
     }
 }
 
 #[test]
-fn whoever_has_lost_its_name_to_another_ends() {
+fn fenced_instance_id_is_fatal() {
     let mut member = eager(&[0]);
     heartbeat(&mut member, GroupResponse::Error(ErrorCode::FencedInstanceId));
     assert_eq!(member.fatal_error(), Some(ErrorCode::FencedInstanceId));
-    assert!(member.leave(NOW), "there is nobody to leave");
+    assert!(member.leave(NOW), "a fenced member sends no LeaveGroup");
 }
 
 #[test]
-fn an_owner_that_hangs_is_left_by_its_member() {
+fn member_leaves_after_max_poll_interval() {
     let mut member = eager(&[0]);
     let late = NOW + member.config.poll_interval_max;
     member.tick(late, 0);
@@ -180,30 +185,30 @@ fn an_owner_that_hangs_is_left_by_its_member() {
 }
 
 #[test]
-fn a_coordinator_that_is_silent_is_given_up_within_the_session() {
+fn unresponsive_coordinator_is_dropped_within_session_timeout() {
     let mut member = eager(&[0]);
     let sent_at = member.next_heartbeat;
-    member.next_request_to_send(sent_at).expect("a heartbeat");
+    member.next_request_to_send(sent_at).expect("a heartbeat is due");
     member.tick(sent_at + member.config.session_timeout / 2, 0);
     assert_eq!(member.coordinator().node(), None);
 }
 
 #[test]
-fn a_join_that_takes_long_has_somebody_else_asked_who_coordinates() {
+fn slow_join_triggers_coordinator_lookup() {
     let mut member = Membership::new(config(&[Assignor::Range]), NOW);
     member.coordinator_found(1, NOW);
     assert_eq!(member.next_change(NOW), None);
-    let join = member.next_request_to_send(NOW).expect("a join");
+    let join = member.next_request_to_send(NOW).expect("a JoinGroup request is due");
     let later = NOW + member.config.heartbeat_interval;
     member.tick(later, 0);
     assert!(member.coordinator().needs_lookup(later));
     member.coordinator_found(1, later);
-    assert_eq!(member.next_request_to_send(later), None, "it is the same: the join may still be answered");
+    assert_eq!(member.next_request_to_send(later), None, "same coordinator: the response may still arrive");
     member.coordinator_found(2, later);
     member.handle_response(join.id, GroupResponse::Joined(joined(1)), later, 0);
     assert!(
         matches!(member.next_request_to_send(later).unwrap().body, GroupRequest::Join(..)),
-        "it is another"
+        "new coordinator: the member joins again"
     );
 }
 
@@ -235,14 +240,14 @@ fn leader() -> (Membership, GroupRequest) {
         let members = ["m", "n"].map(|name| (name.to_string(), None, subscription.clone()));
         GroupResponse::Joined(Joined { members: Some(members.into()), assignor: "range".into(), ..joined(1) })
     });
-    assert_eq!(member.next_request_to_send(NOW), None, "it knows no partitions");
+    assert_eq!(member.next_request_to_send(NOW), None, "the leader has no metadata yet");
     member.on_metadata(&metadata(3));
     let body = respond(&mut member, NOW, |_| GroupResponse::Synced(assignment(&[0, 1])));
     (member, body)
 }
 
 #[test]
-fn the_leader_assigns_and_looks_out_for_new_partitions() {
+fn leader_assigns_and_rejoins_when_partitions_are_added() {
     let (mut member, body) = leader();
     let GroupRequest::Sync(_, Assignor::Range, assignments) = body else { panic!("{body:?}") };
     assert_eq!(assignments, [("m".into(), assignment(&[0, 1])), ("n".into(), assignment(&[2]))]);
@@ -253,7 +258,7 @@ fn the_leader_assigns_and_looks_out_for_new_partitions() {
 }
 
 #[test]
-fn the_leader_has_the_group_let_go_of_a_topic_that_is_gone() {
+fn leader_rebalances_after_topic_is_deleted() {
     let (mut member, _) = leader();
     let mut metadata = metadata(3);
     let broker = MetadataResponseBroker { host: "b".into(), port: 1, ..Default::default() };
@@ -268,12 +273,12 @@ fn the_leader_has_the_group_let_go_of_a_topic_that_is_gone() {
     {
         metadata.update(&response, at, 0);
         member.on_metadata(&metadata);
-        assert_eq!(member.needs_rejoin, rejoins, "a broker may be behind");
+        assert_eq!(member.needs_rejoin, rejoins, "the broker's metadata may be stale until the timeout");
     }
 }
 
 #[test]
-fn what_a_member_commits_by_itself_is_committed_before_it_is_given_away() {
+fn auto_commit_completes_before_revocation() {
     let mut member = eager(&[0]);
     member.config.auto_commit = Some(Duration::from_secs(5));
     member.next_commit = NOW + Duration::from_secs(5);
@@ -291,7 +296,7 @@ fn what_a_member_commits_by_itself_is_committed_before_it_is_given_away() {
 }
 
 #[test]
-fn nobody_waits_for_the_offsets_of_a_topic_that_is_gone() {
+fn commit_for_deleted_topic_does_not_block_revocation() {
     let mut member = eager(&[0]);
     member.config.auto_commit = Some(Duration::from_secs(5));
     heartbeat(&mut member, GroupResponse::Error(ErrorCode::RebalanceInProgress));
@@ -302,11 +307,11 @@ fn nobody_waits_for_the_offsets_of_a_topic_that_is_gone() {
 }
 
 #[test]
-fn a_join_under_way_brings_nobody_back_whom_the_group_refuses() {
+fn late_join_response_does_not_clear_fatal_error() {
     let mut member = Membership::new(config(&[Assignor::Range]), NOW);
     member.coordinator_found(1, NOW);
     assert_eq!(member.next_change(NOW), None);
-    let join = member.next_request_to_send(NOW).expect("a join");
+    let join = member.next_request_to_send(NOW).expect("a JoinGroup request is due");
     // The slow join triggered a coordinator lookup, which fails.
     member.coordinator_not_found(Some(ErrorCode::GroupAuthorizationFailed), NOW, 0);
     member.handle_response(join.id, GroupResponse::Joined(joined(1)), NOW, 0);

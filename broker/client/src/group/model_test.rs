@@ -209,7 +209,8 @@ impl Model {
         let subscription =
             |(name, state): (&String, &ModelMember)| (name.clone(), None, state.subscription.clone());
         for (member, caller) in std::mem::take(&mut self.joining) {
-            self.group.members.get_mut(&member).expect("it joins").last_heartbeat = now;
+            self.group.members.get_mut(&member).expect("a joining member is in the group").last_heartbeat =
+                now;
             let members = (Some(&member) == leader.as_ref())
                 .then(|| self.group.members.iter().map(subscription).collect());
             let identity = MemberGeneration { member, generation: self.group.generation };

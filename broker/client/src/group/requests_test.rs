@@ -13,7 +13,7 @@ fn commit_outcome(codes: &[ErrorCode]) -> GroupResponse {
 }
 
 #[test]
-fn a_topic_that_is_gone_hides_no_other_refusal() {
+fn unknown_topic_error_does_not_hide_other_errors() {
     let (unknown_topic, other_error) = (ErrorCode::UnknownTopicOrPartition, ErrorCode::IllegalGeneration);
     assert_eq!(commit_outcome(&[ErrorCode::None, ErrorCode::None]), GroupResponse::Done);
     assert_eq!(commit_outcome(&[unknown_topic, ErrorCode::None]), GroupResponse::Error(unknown_topic));

@@ -49,9 +49,9 @@ type RequestLog = Arc<Mutex<Vec<ApiKey>>>;
 /// `join_error` and assigns the partition to the member.
 fn broker(received: RequestLog, join_error: ErrorCode) -> MockHost {
     Box::new(move |request| {
-        let api = ApiKey::from_key(request.api_key).expect("an API");
+        let api = ApiKey::from_key(request.api_key).expect("known API key");
         if !matches!(api, ApiKey::ApiVersions | ApiKey::Metadata | ApiKey::Fetch) {
-            received.lock().expect("nobody panicked").push(api);
+            received.lock().expect("mutex is not poisoned").push(api);
         }
         match api {
             ApiKey::ApiVersions => mock_runtime::api_versions(request, &APIS),
@@ -79,14 +79,14 @@ fn broker(received: RequestLog, join_error: ErrorCode) -> MockHost {
             ApiKey::SyncGroup => {
                 let topic = AssignedTopicPartition { topic: "t".into(), partitions: vec![0] };
                 let given = ConsumerProtocolAssignment { assigned_partitions: vec![topic], user_data: None };
-                let assignment = consumer_protocol::encode(&given).expect("it is short");
+                let assignment = consumer_protocol::encode(&given).expect("the assignment encodes");
                 mock_runtime::respond(request, &SyncGroupResponse { assignment, ..Default::default() })
             }
             ApiKey::OffsetFetch => mock_runtime::respond(request, &committed()),
             ApiKey::OffsetCommit => mock_runtime::respond(request, &OffsetCommitResponse::default()),
             ApiKey::Heartbeat => mock_runtime::respond(request, &HeartbeatResponse::default()),
             ApiKey::LeaveGroup => mock_runtime::respond(request, &LeaveGroupResponse::default()),
-            other => panic!("a member asked {other:?}"),
+            other => panic!("unexpected request: {other:?}"),
         }
     })
 }
@@ -141,11 +141,11 @@ fn run(join_error: ErrorCode, test: impl AsyncFnOnce(MockRuntime, Member)) -> Ve
             test(runtime, member).await;
         },
     );
-    std::mem::take(&mut received.lock().expect("nobody panicked"))
+    std::mem::take(&mut received.lock().expect("mutex is not poisoned"))
 }
 
 #[test]
-fn it_goes_on_where_the_group_is_and_commits_what_was_read_before_it_leaves() {
+fn member_resumes_at_committed_offset_and_commits_before_leaving() {
     let received = run(ErrorCode::None, async |runtime, mut member| {
         let key = ("t".to_string(), 0);
         let added = vec![(key, Some(Progress { offset: 2, leader_epoch: -1 }))];
@@ -160,7 +160,7 @@ fn it_goes_on_where_the_group_is_and_commits_what_was_read_before_it_leaves() {
 }
 
 #[test]
-fn heartbeats_go_on_while_its_owner_is_busy() {
+fn heartbeats_continue_between_polls() {
     let received = run(ErrorCode::None, async |runtime, mut member| {
         poll(&runtime, &mut member).await.unwrap();
         runtime.sleep_until(runtime.now() + Duration::from_secs(31)).await;
@@ -169,7 +169,7 @@ fn heartbeats_go_on_while_its_owner_is_busy() {
 }
 
 #[test]
-fn an_owner_hears_why_its_member_is_refused() {
+fn poll_returns_fatal_join_error() {
     run(ErrorCode::GroupMaxSizeReached, async |runtime, mut member| {
         let result = Err(MemberError::Refused(ErrorCode::GroupMaxSizeReached));
         assert_eq!(poll(&runtime, &mut member).await, result);
@@ -177,7 +177,7 @@ fn an_owner_hears_why_its_member_is_refused() {
 }
 
 #[test]
-fn a_commit_that_nobody_can_take_in_time_is_not_sent() {
+fn commit_before_joining_is_not_sent() {
     let received = run(ErrorCode::None, async |runtime, mut member| {
         let offsets = Offsets::from([(("t".to_string(), 0), Progress { offset: 1, leader_epoch: -1 })]);
         let result = member.commit(&offsets, runtime.now() + Duration::from_secs(1)).await;
@@ -187,7 +187,7 @@ fn a_commit_that_nobody_can_take_in_time_is_not_sent() {
 }
 
 #[test]
-fn a_record_is_told_with_how_far_that_is() {
+fn record_progress_is_next_offset_and_epoch() {
     let record = Consumed {
         topic: "t".into(),
         partition: 1,

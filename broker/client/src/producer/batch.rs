@@ -126,7 +126,7 @@ impl Batch {
         self.close();
         let Body::Closed { batch, .. } = &mut self.body else { unreachable!("closed above") };
         if let (Some(identity), Some(sequence)) = (identity, self.sequence) {
-            let mut header = BatchHeader::parse(batch).expect("built here");
+            let mut header = BatchHeader::parse(batch).expect("the batch was built locally");
             if (header.producer_id, header.producer_epoch, header.base_sequence)
                 != (identity.id, identity.epoch, sequence)
             {

@@ -113,9 +113,11 @@ impl fmt::Display for ProducerConfigError {
         match self {
             ProducerConfigError::IdempotentWithoutAll => f.write_str("an idempotent producer needs acks=all"),
             ProducerConfigError::InFlight(given) => {
-                write!(f, "{given} requests under way where 1 to 5 are allowed")
+                write!(f, "the limit of in-flight requests is {given}, but must be from 1 to 5")
             }
-            ProducerConfigError::BatchBytes => f.write_str("a batch may not be larger than a request"),
+            ProducerConfigError::BatchBytes => {
+                f.write_str("the batch size must not exceed the maximum request size")
+            }
         }
     }
 }

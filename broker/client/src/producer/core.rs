@@ -276,7 +276,7 @@ impl Core {
                 continue;
             }
             bytes_left = bytes_left.saturating_sub(bytes);
-            let partition_queue = self.queues.get_mut(&key).expect("looked up before");
+            let partition_queue = self.queues.get_mut(&key).expect("the queue was looked up above");
             let (id, batch) = partition_queue.take(request, node, leader, identity, &self.config);
             ids.insert(key.clone(), id);
             self.last_served = Some(key.clone());
@@ -300,7 +300,7 @@ impl Core {
         others: &Attempt,
         moment: Moment,
     ) {
-        let in_flight = self.in_flight.remove(&request).expect("a request under way");
+        let in_flight = self.in_flight.remove(&request).expect("the request is in flight");
         let context = QueueContext {
             now: moment.now,
             config: &self.config,
@@ -309,7 +309,7 @@ impl Core {
         };
         for (key, id) in in_flight.batches {
             let attempt = attempts.remove(&key).unwrap_or_else(|| others.clone());
-            let partition_queue = self.queues.get_mut(&key).expect("lanes stay");
+            let partition_queue = self.queues.get_mut(&key).expect("partition queues are never removed");
             partition_queue.on_attempt_ended((request, id), attempt, context, &mut self.take_outcomes);
         }
     }
@@ -379,7 +379,7 @@ impl Core {
                 if metadata.topic(&topic).is_none() && fatal.is_none() && !overdue {
                     break;
                 }
-                let first = queue.pop_front().expect("a first one");
+                let first = queue.pop_front().expect("the queue is not empty");
                 self.waiting_charge -= first.record.bytes_max();
                 let cause = match fatal {
                     Some(code) => Cause::Refused { code, words: None },
@@ -400,7 +400,7 @@ impl Core {
     /// Adds a record to its partition's queue. The topic's metadata must be known.
     fn enqueue(&mut self, waiting: WaitingRecord, metadata: &Metadata, moment: Moment) {
         let WaitingRecord { ticket, record, wall_ms, created } = waiting;
-        let topic = metadata.topic(&record.topic).expect("its topic is known");
+        let topic = metadata.topic(&record.topic).expect("the topic's metadata is known");
         let partition = match record.partition {
             Some(partition) => topic.partitions.contains_key(&partition).then_some(partition),
             None => self.partitioner.choose(

@@ -198,7 +198,7 @@ impl World {
         let moment = self.moment();
         self.core.tick(&self.metadata, moment);
         for (ticket, outcome) in self.core.take_outcomes() {
-            assert!(self.outcomes.insert(ticket, outcome).is_none(), "record {ticket} has two fates");
+            assert!(self.outcomes.insert(ticket, outcome).is_none(), "record {ticket} has two outcomes");
         }
     }
 
@@ -254,7 +254,7 @@ impl World {
         }
         let at = busy[connection % busy.len()];
         let node = self.connections[at].node;
-        let mut request = self.connections[at].requests.pop_front().expect("it is busy");
+        let mut request = self.connections[at].requests.pop_front().expect("the connection has a request");
         for (partition, batch) in std::mem::take(&mut request.batches) {
             let due = self.parts[partition].append(node, &batch, fault);
             request.due.push((partition, due));
@@ -283,7 +283,7 @@ impl World {
             };
             attempts.insert(("t".to_string(), *partition as i32), attempt);
         }
-        let request = self.connections[at].processed.pop_front().expect("looked at");
+        let request = self.connections[at].processed.pop_front().expect("checked above");
         let moment = self.moment();
         self.core.handle_response(request.request, attempts, &Attempt::Lost, moment);
     }
@@ -346,14 +346,15 @@ impl World {
             let steps = steps.chain((0..5 * NODES).map(|n| Step::Respond { node: n % NODES }));
             steps.chain([Step::Wait { ms: 50 }]).for_each(|step| self.step(step));
         }
-        panic!("it does not come to an end: {:?}", self.core);
+        panic!("the producer does not settle: {:?}", self.core);
     }
 
     fn check(&self) {
         for (ticket, partition) in &self.pushed {
             let log = &self.parts[*partition].log;
             let offsets: Vec<usize> = (0..log.len()).filter(|at| log[*at].ticket == *ticket).collect();
-            let outcome = self.outcomes.get(ticket).unwrap_or_else(|| panic!("record {ticket} has no fate"));
+            let outcome =
+                self.outcomes.get(ticket).unwrap_or_else(|| panic!("record {ticket} has no outcome"));
             match outcome {
                 Ok(delivered) => {
                     assert_eq!(offsets.len(), 1, "record {ticket} was delivered and is at {offsets:?}");
@@ -370,7 +371,7 @@ impl World {
         }
         for part in &self.parts {
             let tickets: Vec<u64> = part.log.iter().map(|written| written.ticket).collect();
-            assert!(tickets.is_sorted(), "records in another order than they were given: {tickets:?}");
+            assert!(tickets.is_sorted(), "records are not in submission order: {tickets:?}");
         }
     }
 }
@@ -402,7 +403,7 @@ impl ModelPartition {
             Fault::Unknown => return PendingResponse::Now(rejected(ErrorCode::UnknownServerError)),
             _ => {}
         }
-        batch::check_crc(bytes).expect("a batch is signed");
+        batch::check_crc(bytes).expect("the batch has a valid CRC");
         let header = BatchHeader::parse(bytes).unwrap();
         let producer = (header.producer_id.0, header.producer_epoch);
         let (first, last) = (header.base_sequence, header.last_sequence());
@@ -494,7 +495,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn what_is_delivered_is_there_once_and_in_order(
+    fn delivered_records_are_in_log_once_and_in_order(
         steps in steps(),
         in_flight_max in 1..=5usize,
         seed in any::<u64>(),
@@ -514,7 +515,7 @@ proptest! {
 }
 
 #[test]
-fn without_trouble_everything_is_delivered() {
+fn all_records_are_delivered_without_faults() {
     let mut world = World::new(5, 1);
     for n in 0..40 {
         world.step(Step::Push { partition: n % PARTITIONS });

@@ -158,7 +158,7 @@ fn sequences(sent: &[Sent]) -> Vec<(i16, i32)> {
 }
 
 #[test]
-fn a_first_batch_goes_alone_and_then_five_are_under_way() {
+fn first_batch_is_sent_alone_then_five_are_in_flight() {
     let mut fixture = Fixture::new();
     (0..8).for_each(|_| _ = fixture.push(0));
     assert_eq!(sequences(&fixture.send_to(1)), [(0, 0)]);
@@ -171,16 +171,16 @@ fn a_first_batch_goes_alone_and_then_five_are_under_way() {
 }
 
 #[test]
-fn what_is_refused_for_good_lets_those_behind_it_begin_anew() {
+fn fatal_error_resends_later_batches_in_new_epoch() {
     let mut fixture = Fixture::established();
     let tickets: Vec<u64> = (0..3).map(|_| fixture.push(0)).collect();
     assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2), (0, 3)]);
     fixture.reject(1, 0, ErrorCode::MessageTooLarge);
     assert!(fixture.outcomes[&tickets[0]].as_ref().is_err_and(|error| error.definite));
     fixture.push(0);
-    assert_eq!(fixture.send_to(1), [], "no broker would take what comes now");
+    assert_eq!(fixture.send_to(1), [], "the broker would reject the next sequence");
     fixture.reject(2, 0, ErrorCode::OutOfOrderSequenceNumber);
-    assert_eq!(fixture.send_to(1), [], "another attempt is under way");
+    assert_eq!(fixture.send_to(1), [], "another attempt is still in flight");
     fixture.reject(3, 0, ErrorCode::OutOfOrderSequenceNumber);
     let again = fixture.send_to(1);
     assert_eq!(again, [Sent { request: 4, partition: 0, producer: (1, 1), sequence: 0 }]);
@@ -193,14 +193,18 @@ fn what_is_refused_for_good_lets_those_behind_it_begin_anew() {
 }
 
 #[test]
-fn what_may_have_been_written_is_not_sent_in_another_epoch() {
+fn possibly_written_batch_is_not_resent_in_new_epoch() {
     let mut fixture = Fixture::established();
     let (lost, behind) = (fixture.push(0), fixture.push(0));
     assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2)]);
     fixture.respond(1, 0, Attempt::Lost);
     fixture.reject(2, 0, ErrorCode::OutOfOrderSequenceNumber);
     fixture.now_ms += 100;
-    assert_eq!(sequences(&fixture.send_to(1)), [(0, 1)], "under its own sequence, and alone");
+    assert_eq!(
+        sequences(&fixture.send_to(1)),
+        [(0, 1)],
+        "the batch is retried alone, with its original sequence"
+    );
     // The broker has lost the producer's state.
     fixture.reject(3, 0, ErrorCode::OutOfOrderSequenceNumber);
     let error = fixture.outcomes[&lost].clone().unwrap_err();
@@ -211,7 +215,7 @@ fn what_may_have_been_written_is_not_sent_in_another_epoch() {
 }
 
 #[test]
-fn a_duplicate_is_delivered_nobody_knows_where() {
+fn duplicate_sequence_counts_as_delivered_without_offset() {
     let mut fixture = Fixture::established();
     let ticket = fixture.push(0);
     fixture.send_to(1);
@@ -220,7 +224,7 @@ fn a_duplicate_is_delivered_nobody_knows_where() {
 }
 
 #[test]
-fn a_producer_that_is_not_known_any_more_begins_anew() {
+fn lost_producer_state_bumps_epoch() {
     for code in [ErrorCode::UnknownProducerId, ErrorCode::OutOfOrderSequenceNumber] {
         let mut fixture = Fixture::established();
         fixture.push(0);
@@ -231,7 +235,7 @@ fn a_producer_that_is_not_known_any_more_begins_anew() {
 }
 
 #[test]
-fn a_producer_that_is_fenced_gets_another_id() {
+fn fenced_producer_requests_new_id() {
     let mut fixture = Fixture::established();
     let ticket = fixture.push(0);
     fixture.send_to(1);
@@ -245,7 +249,7 @@ fn a_producer_that_is_fenced_gets_another_id() {
 }
 
 #[test]
-fn what_is_overdue_is_told_and_what_was_never_sent_is_told_for_sure() {
+fn delivery_timeout_is_definite_only_for_unsent_batches() {
     let mut fixture = Fixture::established();
     let (in_flight, lost) = (fixture.push(0), fixture.push(0));
     fixture.send_to(1);
@@ -266,7 +270,7 @@ fn what_is_overdue_is_told_and_what_was_never_sent_is_told_for_sure() {
 }
 
 #[test]
-fn a_later_batch_that_is_taken_vouches_for_those_before_it() {
+fn acknowledged_batch_closes_earlier_sequence_gap() {
     let mut fixture = Fixture::established();
     (0..2).for_each(|_| _ = fixture.push(0));
     fixture.send_to(1);
@@ -280,7 +284,7 @@ fn a_later_batch_that_is_taken_vouches_for_those_before_it() {
 }
 
 #[test]
-fn another_leader_is_asked_at_once_and_the_silent_one_is_given_up() {
+fn leader_change_resends_without_waiting_for_old_leader() {
     let mut fixture = Fixture::established();
     let ticket = fixture.push(0);
     fixture.send_to(1);
@@ -288,7 +292,7 @@ fn another_leader_is_asked_at_once_and_the_silent_one_is_given_up() {
     fixture.now_ms += 500;
     assert_eq!(fixture.core.unresponsive_brokers(fixture.moment().now), BTreeSet::from([1]));
     fixture.set_leader(2, 1);
-    assert_eq!(sequences(&fixture.send_to(2)), [(0, 1)], "the same sequence, elsewhere");
+    assert_eq!(sequences(&fixture.send_to(2)), [(0, 1)], "the same sequence is sent to the new leader");
     fixture.respond(2, 0, Attempt::Acknowledged { base: Some(1) });
     // A late response from the old leader is ignored.
     fixture.reject(1, 0, ErrorCode::NotLeaderOrFollower);
@@ -297,13 +301,13 @@ fn another_leader_is_asked_at_once_and_the_silent_one_is_given_up() {
 }
 
 #[test]
-fn a_refusal_that_may_pass_is_waited_out() {
+fn retriable_error_backs_off_and_keeps_order() {
     let mut fixture = Fixture::established();
     let ticket = fixture.push(0);
     fixture.send_to(1);
     fixture.reject(1, 0, ErrorCode::NotEnoughReplicas);
     fixture.push(0);
-    assert_eq!(fixture.send_to(1), [], "nothing overtakes it");
+    assert_eq!(fixture.send_to(1), [], "no later batch overtakes the retry");
     assert_eq!(fixture.core.wake(fixture.moment().now), Some(Instant((fixture.now_ms + 100) * 1_000_000)));
     fixture.now_ms += 100;
     assert_eq!(sequences(&fixture.send_to(1)), [(0, 1), (0, 2)]);
@@ -311,11 +315,11 @@ fn a_refusal_that_may_pass_is_waited_out() {
     fixture.reject(2, 0, ErrorCode::NotEnoughReplicas);
     let error = fixture.outcomes[&ticket].clone().unwrap_err();
     assert_eq!(error.cause, Cause::Overdue { last: Some(ErrorCode::NotEnoughReplicas) });
-    assert!(error.definite, "every attempt was refused before anything was written");
+    assert!(error.definite, "every attempt was rejected before the append");
 }
 
 #[test]
-fn without_idempotence_there_is_no_producer() {
+fn non_idempotent_producer_uses_no_producer_id() {
     let config = ProducerConfig { idempotent: false, acks: Acks::Leader, ..ProducerConfig::default() };
     let mut fixture = Fixture::with(config);
     (0..3).for_each(|_| _ = fixture.push(0));
@@ -328,7 +332,7 @@ fn without_idempotence_there_is_no_producer() {
 }
 
 #[test]
-fn records_wait_for_their_topic_and_hear_when_it_can_never_be() {
+fn records_wait_for_metadata_and_fail_on_invalid_topic() {
     let mut fixture = Fixture::new();
     let record = |topic: &str| Record { topic: topic.into(), ..Record::default() };
     let (waiting, invalid) = (fixture.submit(record("later")), fixture.submit(record("in valid")));
@@ -358,7 +362,7 @@ fn records_wait_for_their_topic_and_hear_when_it_can_never_be() {
 }
 
 #[test]
-fn what_can_never_be_sent_is_told_at_once() {
+fn invalid_partition_or_oversized_record_fails_immediately() {
     let mut fixture = Fixture::new();
     let ticket = fixture.push(7);
     let record = Record { topic: "t".into(), value: Some(vec![0; 2 << 20].into()), ..Record::default() };
@@ -369,7 +373,7 @@ fn what_can_never_be_sent_is_told_at_once() {
 }
 
 #[test]
-fn brokers_that_give_no_id_end_it_with_that_reason() {
+fn fatal_init_producer_id_error_fails_records() {
     let mut fixture = Fixture::new();
     let ticket = fixture.push(0);
     let moment = fixture.moment();
@@ -390,7 +394,7 @@ fn brokers_that_give_no_id_end_it_with_that_reason() {
 
 /// Any broker can serve InitProducerId. If one hangs, the producer tries another and uses the first response.
 #[test]
-fn nobody_waits_for_one_broker_alone_to_be_named() {
+fn slow_init_producer_id_is_repeated_and_first_response_wins() {
     let mut fixture = Fixture::new();
     fixture.push(0);
     let moment = fixture.moment();
@@ -412,7 +416,7 @@ fn nobody_waits_for_one_broker_alone_to_be_named() {
 }
 
 #[test]
-fn rules_that_make_no_sense_are_refused() {
+fn invalid_config_is_rejected() {
     let check = |config: ProducerConfig| config.check().is_ok();
     let base = ProducerConfig::default;
     assert!(check(base()));

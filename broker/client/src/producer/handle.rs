@@ -26,7 +26,7 @@ pub struct Producer {
 }
 
 /// A future that resolves to the outcome of one record.
-#[must_use = "a record whose fate nobody wants to know"]
+#[must_use = "delivery errors are lost unless the outcome is awaited"]
 pub struct Delivery(oneshot::Receiver<Result<Delivered, Undelivered>>);
 
 impl Producer {

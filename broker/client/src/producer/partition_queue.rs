@@ -114,7 +114,7 @@ impl PartitionQueue {
         }
         let mut batch = Batch::new(self.next_batch, config.compression, context.now);
         self.next_batch += 1;
-        assert!(batch.push(ticket, record, wall_ms, config.batch_bytes), "a new batch takes a record");
+        assert!(batch.push(ticket, record, wall_ms, config.batch_bytes), "a new batch accepts any record");
         self.waiting.push_back(batch);
     }
 
@@ -152,7 +152,7 @@ impl PartitionQueue {
         if let Some(at) = retrying {
             let batch = &self.sent[at];
             let BatchState::BackingOff { not_before, epoch } = batch.state else {
-                unreachable!("sent and not in flight")
+                unreachable!("a sent batch is in flight or backing off")
             };
             let due = not_before <= context.now || leader.epoch > epoch;
             return (at == 0 && due).then(|| batch.bytes_max());
@@ -185,7 +185,7 @@ impl PartitionQueue {
     ) -> (u64, Bytes) {
         let retry = self.sent.front().is_some_and(|first| !first.is_in_flight());
         if !retry {
-            let mut batch = self.waiting.pop_front().expect("one that is ready");
+            let mut batch = self.waiting.pop_front().expect("a batch is ready");
             let records = batch.close();
             if config.idempotent {
                 self.identity = self.identity.or(identity);
@@ -197,7 +197,7 @@ impl PartitionQueue {
         }
         let identity = self.identity;
         let batch = if retry { self.sent.front_mut() } else { self.sent.back_mut() };
-        let batch = batch.expect("put there, or found there");
+        let batch = batch.expect("`sent` is not empty");
         batch.state = BatchState::InFlight { request, node, epoch: leader.epoch };
         let sent = (batch.id, batch.bytes(identity));
         self.assert_invariants(config);
@@ -242,7 +242,7 @@ impl PartitionQueue {
     pub(super) fn tick(&mut self, context: QueueContext<'_>, outcomes: &mut Vec<RecordOutcome>) {
         let overdue = |batch: &Batch| batch.created + context.config.delivery_timeout <= context.now;
         while self.waiting.front().is_some_and(overdue) {
-            let batch = self.waiting.pop_front().expect("a first one");
+            let batch = self.waiting.pop_front().expect("the queue is not empty");
             self.charge -= batch.charge;
             report_expired(batch, false, outcomes);
         }
@@ -257,7 +257,7 @@ impl PartitionQueue {
                 let cause = Cause::Overdue { last: batch.last_error };
                 report_failure(&mut batch.tickets, &Undelivered { cause, definite: false }, outcomes);
             } else {
-                let batch = self.sent.remove(at).expect("found there");
+                let batch = self.sent.remove(at).expect("the index is valid");
                 self.charge -= batch.charge;
                 self.open_gap(Gap::After(batch.id), context.config);
                 let maybe_written = batch.maybe_written;
@@ -297,7 +297,7 @@ impl PartitionQueue {
     }
 
     fn on_acknowledged(&mut self, at: usize, base: Option<i64>, outcomes: &mut Vec<RecordOutcome>) {
-        let batch = self.sent.remove(at).expect("found there");
+        let batch = self.sent.remove(at).expect("the index is valid");
         self.charge -= batch.charge;
         self.established = true;
         if let Some(Gap::After(id)) = self.gap
@@ -337,7 +337,7 @@ impl PartitionQueue {
                 self.schedule_retry(at, false, Some(code), context);
             }
             ErrorClass::Fatal { maybe_written } => {
-                let mut batch = self.sent.remove(at).expect("found there");
+                let mut batch = self.sent.remove(at).expect("the index is valid");
                 self.charge -= batch.charge;
                 let maybe_written = maybe_written || batch.maybe_written;
                 let gap = if maybe_written { Gap::After(batch.id) } else { Gap::Certain };
@@ -361,14 +361,14 @@ impl PartitionQueue {
         context: QueueContext<'_>,
     ) {
         let batch = &mut self.sent[at];
-        let BatchState::InFlight { epoch, .. } = batch.state else { unreachable!("an attempt that ended") };
+        let BatchState::InFlight { epoch, .. } = batch.state else { unreachable!("the batch was in flight") };
         batch.maybe_written |= maybe_written;
         batch.failures = batch.failures.saturating_add(1);
         batch.last_error = code;
         let not_before = context.now + context.config.backoff.after(batch.failures, context.random);
         batch.state = BatchState::BackingOff { not_before, epoch };
         if batch.tickets.is_empty() {
-            let batch = self.sent.remove(at).expect("found there");
+            let batch = self.sent.remove(at).expect("the index is valid");
             self.charge -= batch.charge;
             self.open_gap(Gap::After(batch.id), context.config);
         }
@@ -387,7 +387,7 @@ impl PartitionQueue {
 
     /// Restarts the sequence at 0 in a new epoch, or with a new producer ID.
     fn bump_epoch(&mut self, outcomes: &mut Vec<RecordOutcome>) {
-        assert!(!self.sent.iter().any(Batch::is_in_flight), "attempts are under way");
+        assert!(!self.sent.iter().any(Batch::is_in_flight), "attempts are still in flight");
         while let Some(mut batch) = self.sent.pop_back() {
             if batch.maybe_written {
                 // Resending it in a new epoch could write it twice.
@@ -416,15 +416,18 @@ impl PartitionQueue {
     }
 
     fn assert_invariants(&self, config: &ProducerConfig) {
-        assert!(self.sent.len() <= config.in_flight_max, "more batches than a broker remembers");
+        assert!(self.sent.len() <= config.in_flight_max, "more sent batches than a broker can deduplicate");
         let ids = self.sent.iter().chain(&self.waiting).map(|batch| batch.id);
-        assert!(ids.is_sorted(), "batches in the order of their records");
+        assert!(ids.is_sorted(), "batches are in submission order");
         if config.idempotent {
-            assert!(self.sent.iter().all(|batch| batch.sequence.is_some()), "what is sent has a sequence");
+            assert!(
+                self.sent.iter().all(|batch| batch.sequence.is_some()),
+                "every sent batch has a sequence"
+            );
         }
-        assert!(self.waiting.iter().all(|batch| !batch.maybe_written), "what waits is nowhere");
+        assert!(self.waiting.iter().all(|batch| !batch.maybe_written), "a waiting batch is not in the log");
         let charge: usize = self.sent.iter().chain(&self.waiting).map(|batch| batch.charge).sum();
-        assert_eq!(self.charge, charge, "what is charged");
+        assert_eq!(self.charge, charge, "the charge equals the sum over all batches");
     }
 }
 

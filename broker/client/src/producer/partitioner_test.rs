@@ -6,7 +6,7 @@ use model::LeaderEpoch;
 
 /// The cases of Kafka's own test (UtilsTest.testMurmur2), without the sign bit.
 #[test]
-fn keys_are_hashed_as_kafka_does() {
+fn murmur2_matches_kafka() {
     let cases: [(&[u8], i32); 6] = [
         (b"21", -973_932_308),
         (b"foobar", -790_332_482),
@@ -27,7 +27,7 @@ fn topic(leaders: &[Option<i32>]) -> Topic {
 }
 
 #[test]
-fn a_key_has_one_partition_whoever_leads_it() {
+fn key_partition_does_not_depend_on_leaders() {
     let mut partitioner = Partitioner::default();
     for topic in [topic(&[Some(1), Some(1), Some(1)]), topic(&[Some(1), None, None])] {
         let mut choose = |random| partitioner.choose(("t", &topic), Some(b"foobar"), 10, 100, random);
@@ -39,7 +39,7 @@ fn a_key_has_one_partition_whoever_leads_it() {
 }
 
 #[test]
-fn without_a_key_a_partition_is_kept_for_a_batch_and_has_a_leader() {
+fn keyless_records_stick_to_online_partition_for_one_batch() {
     let mut partitioner = Partitioner::default();
     let topic = topic(&[Some(1), None, Some(2)]);
     let chosen: Vec<Option<i32>> =

@@ -92,7 +92,7 @@ impl fmt::Display for Undelivered {
         self.cause.fmt(f)?;
         match self.definite {
             true => Ok(()),
-            false => f.write_str(" (it may have been written all the same)"),
+            false => f.write_str(" (the record may still have been written)"),
         }
     }
 }
@@ -102,18 +102,21 @@ impl fmt::Display for Cause {
         match self {
             Cause::Refused { code, words: Some(words) } => write!(f, "{code:?}: {words}"),
             Cause::Refused { code, words: None } => write!(f, "{code:?}: {}", code.description()),
-            Cause::Overdue { last: None } => f.write_str("no answer in time"),
+            Cause::Overdue { last: None } => f.write_str("delivery timed out with no response"),
             Cause::Overdue { last: Some(code) } => {
-                write!(f, "not delivered in time; the last answer was {code:?}: {}", code.description())
+                write!(f, "delivery timed out; the last error was {code:?}: {}", code.description())
             }
-            Cause::Forgotten => f.write_str("the broker has forgotten what it had of this producer"),
+            Cause::Forgotten => f.write_str("the broker has lost this producer's state"),
             Cause::TooLarge { bytes, bytes_max } => {
-                write!(f, "it may take {bytes} bytes, {bytes_max} are allowed (max.request.size)")
+                write!(
+                    f,
+                    "the record needs up to {bytes} bytes, but the limit is {bytes_max} (max.request.size)"
+                )
             }
             Cause::NoPartition => f.write_str("the topic has no such partition"),
-            Cause::TooManyTopics => f.write_str("more topics than one producer follows"),
+            Cause::TooManyTopics => f.write_str("too many topics for one producer"),
             Cause::NoProducerId(code) => {
-                write!(f, "the brokers give no producer id ({code:?}); produce without idempotence")
+                write!(f, "cannot get a producer ID ({code:?}); produce without idempotence")
             }
             Cause::Closed => f.write_str("the producer was closed"),
         }

@@ -53,7 +53,7 @@ fn fresh(metadata: &Metadata) -> bool {
 }
 
 #[test]
-fn a_topic_without_an_id_is_asked_by_name() {
+fn topic_without_id_is_sent_by_name() {
     let outgoing =
         || ProduceBatches { request: 0, batches: vec![(("t".into(), 0), Bytes::from_static(b"batch"))] };
     let config = ProducerConfig::default();
@@ -64,18 +64,18 @@ fn a_topic_without_an_id_is_asked_by_name() {
 }
 
 #[test]
-fn an_answer_by_id_is_about_the_topic_of_that_id() {
+fn response_is_matched_by_topic_id() {
     let key = ("t".to_string(), 0);
     let mut known = metadata(ID);
     let attempts = read(&response(ErrorCode::None, None), &mut known);
     assert_eq!(attempts[&key], Attempt::Acknowledged { base: Some(7) });
     assert!(fresh(&known));
     let attempts = read(&response(ErrorCode::None, None), &mut metadata(Uuid([8; 16])));
-    assert!(attempts.is_empty(), "of another topic of that name");
+    assert!(attempts.is_empty(), "the response is for another topic with the same name");
 }
 
 #[test]
-fn who_does_not_lead_says_who_does_or_makes_metadata_stale() {
+fn not_leader_error_applies_hint_or_marks_metadata_stale() {
     let code = ErrorCode::NotLeaderOrFollower;
     let mut hinted = metadata(ID);
     read(&response(code, Some((2, 4))), &mut hinted);

@@ -240,7 +240,7 @@ impl<R: Runtime> Task<R> {
     /// Reports outcomes to the callers and completes finished flushes.
     fn report_outcomes(&mut self) {
         for (ticket, outcome) in self.core.take_outcomes() {
-            let waiting = self.pending.remove(&ticket).expect("a record has one fate");
+            let waiting = self.pending.remove(&ticket).expect("a record has exactly one outcome");
             // The caller may have dropped its `Delivery`.
             let _ = waiting.send(outcome);
         }

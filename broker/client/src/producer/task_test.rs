@@ -41,7 +41,7 @@ fn broker(init_result: Option<ErrorCode>) -> MockHost {
             };
             mock_runtime::respond(request, &ProduceResponse { responses: vec![topic], ..Default::default() })
         }
-        other => panic!("a producer asked {other:?}"),
+        other => panic!("unexpected request: {other:?}"),
     })
 }
 
@@ -76,7 +76,7 @@ fn time_to_deliver(brokers: &[(i32, Option<ErrorCode>)]) -> Duration {
 /// The failing broker has an open connection and has just served Metadata, but may be suspended or
 /// partitioned from the controller.
 #[test]
-fn an_id_comes_from_another_broker_when_one_gives_none() {
+fn init_producer_id_fails_over_to_another_broker() {
     let good = Some(ErrorCode::None);
     for failing in [None, Some(ErrorCode::CoordinatorLoadInProgress)] {
         let took = time_to_deliver(&[(1, failing), (2, good), (3, good)]);

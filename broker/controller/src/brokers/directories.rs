@@ -29,7 +29,7 @@ pub(crate) fn moves(
     }
     let mut image = image.clone();
     for (record, at) in before.iter().zip(0..) {
-        image.replay(next.plus(at), record).expect("what is decided can be replayed");
+        image.replay(next.plus(at), record).expect("generated records can be replayed");
     }
     let mut records = Vec::new();
     for topic in image.topics() {

@@ -75,7 +75,7 @@ pub(crate) fn heartbeat(
         NextState::Available => registration::unfence(image, id, epoch, settings)?,
         NextState::ControlledShutdown => registration::shut_down(image, id, epoch, settings)?,
     };
-    let session = sessions.get_mut(id, epoch).expect("a broker that is registered has a session");
+    let session = sessions.get_mut(id, epoch).expect("a registered broker has a session");
     session.settled = matches!(next, NextState::Available) && changes.records.is_empty();
     match next {
         NextState::ControlledShutdown if !changes.records.is_empty() || session.shutdown_at.is_none() => {
@@ -96,10 +96,9 @@ pub(crate) fn heartbeat(
 }
 
 fn next(image: &ClusterImage, sessions: &mut Sessions, request: &Heartbeat) -> NextState {
-    let broker = image.broker(request.id).expect("its epoch was checked");
+    let broker = image.broker(request.id).expect("the broker epoch was checked");
     let applied = sessions.applied_by_others(image, request.id);
-    let session =
-        sessions.get_mut(request.id, request.epoch).expect("a broker that is registered has a session");
+    let session = sessions.get_mut(request.id, request.epoch).expect("a registered broker has a session");
     if broker.fenced {
         return match (request.want_shutdown, request.want_fence) {
             (true, _) => NextState::ShutdownNow,

@@ -31,7 +31,7 @@ fn fenced(fixture: &Fixture, id: i32) -> bool {
 }
 
 #[test]
-fn a_broker_is_available_once_it_has_applied_its_registration() {
+fn broker_is_unfenced_after_applying_its_registration() {
     let mut fixture = Fixture::with_brokers(&[1]);
     topic(&mut fixture, "orders", 1);
     // A new incarnation's epoch is the offset of the decision's first record. The registration is the last
@@ -49,11 +49,11 @@ fn a_broker_is_available_once_it_has_applied_its_registration() {
     assert_eq!(leader(&fixture, "orders"), (Some(1), vec![1]));
     let records = fixture.log.len();
     assert_eq!(fixture.heartbeat(1), AVAILABLE);
-    assert_eq!(fixture.log.len(), records, "nothing changes, nothing is written");
+    assert_eq!(fixture.log.len(), records, "an unchanged state writes no records");
 }
 
 #[test]
-fn after_a_failover_a_broker_catches_up_with_the_new_controllers_log() {
+fn broker_must_catch_up_with_new_controller_after_failover() {
     let mut fixture = Fixture::new();
     fixture.register(1);
     fixture.commit();
@@ -66,7 +66,7 @@ fn after_a_failover_a_broker_catches_up_with_the_new_controllers_log() {
 }
 
 #[test]
-fn a_broker_is_fenced_when_it_asks_for_it() {
+fn want_fence_fences_broker() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     topic(&mut fixture, "orders", 2);
     assert_eq!(fixture.heartbeat_with(1, |request| request.want_fence = true), FENCED);
@@ -75,7 +75,7 @@ fn a_broker_is_fenced_when_it_asks_for_it() {
 }
 
 #[test]
-fn a_shutdown_waits_until_the_others_know_the_new_leaders() {
+fn controlled_shutdown_waits_for_other_brokers_to_apply_leader_changes() {
     let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
     topic(&mut fixture, "orders", 3);
     for id in 1..=3 {
@@ -86,19 +86,22 @@ fn a_shutdown_waits_until_the_others_know_the_new_leaders() {
     assert_eq!(leader(&fixture, "orders"), (Some(2), vec![2, 3]));
     let moved = Offset(fixture.end.0 - 1);
     fixture.commit();
-    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "nobody has applied it");
+    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "no other broker has applied the change");
     fixture.heartbeat(2);
     fixture.heartbeat_with(3, |request| request.metadata_offset = Offset(moved.0 - 1));
-    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "3 has not");
+    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "broker 3 has not applied the change");
     fixture.heartbeat_with(3, |request| request.metadata_offset = moved);
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), SHUTDOWN_NOW);
     assert!(fenced(&fixture, 1));
-    assert!(!fixture.controller.in_session(fixture.now, BrokerId(1)), "its next incarnation need not wait");
+    assert!(
+        !fixture.controller.in_session(fixture.now, BrokerId(1)),
+        "the next incarnation can register immediately"
+    );
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), SHUTDOWN_NOW);
 }
 
 #[test]
-fn a_shutdown_that_was_not_appended_counts_from_when_it_is() {
+fn controlled_shutdown_waits_for_retried_leader_changes() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     topic(&mut fixture, "orders", 2);
     fixture.heartbeat(2);
@@ -123,13 +126,13 @@ fn a_shutdown_that_was_not_appended_counts_from_when_it_is() {
     assert_eq!((moved.reply, moved.records.is_empty()), (AVAILABLE, false));
     fixture.append(moved);
     fixture.commit();
-    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "2 has not applied it");
+    assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE, "broker 2 has not applied the change");
     fixture.heartbeat(2);
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), SHUTDOWN_NOW);
 }
 
 #[test]
-fn a_shutdown_goes_on_under_a_new_controller() {
+fn controlled_shutdown_continues_after_failover() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     topic(&mut fixture, "a", 2);
     topic(&mut fixture, "b", 2);
@@ -142,21 +145,21 @@ fn a_shutdown_goes_on_under_a_new_controller() {
     fixture.controller.committed_to(before.plus(2));
     fixture.resign();
     fixture.lead();
-    assert!(fixture.image().leads_any(BrokerId(1)), "it still leads the other one");
+    assert!(fixture.image().leads_any(BrokerId(1)), "broker 1 still leads the other partition");
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE);
     assert!(!fixture.image().leads_any(BrokerId(1)));
     fixture.commit();
     assert_eq!(
         fixture.heartbeat_with(1, want_shutdown),
         AVAILABLE,
-        "2 has not told this controller anything"
+        "broker 2 has sent this controller no heartbeat"
     );
     fixture.heartbeat(2);
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), SHUTDOWN_NOW);
 }
 
 #[test]
-fn who_leads_nothing_or_is_fenced_shuts_down_at_once() {
+fn broker_without_leaderships_or_with_want_fence_shuts_down_immediately() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     assert_eq!(fixture.heartbeat_with(2, want_shutdown), SHUTDOWN_NOW);
     assert!(fenced(&fixture, 2));
@@ -170,7 +173,7 @@ fn who_leads_nothing_or_is_fenced_shuts_down_at_once() {
 }
 
 #[test]
-fn the_last_broker_may_go_although_nobody_takes_over() {
+fn last_broker_can_shut_down_without_successor() {
     let mut fixture = Fixture::with_brokers(&[1]);
     topic(&mut fixture, "orders", 1);
     assert_eq!(fixture.heartbeat_with(1, want_shutdown), AVAILABLE);
@@ -179,7 +182,7 @@ fn the_last_broker_may_go_although_nobody_takes_over() {
 }
 
 #[test]
-fn heartbeats_of_the_past_are_refused() {
+fn stale_or_unknown_broker_heartbeat_is_rejected() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let old_epoch = fixture.epoch_of(1);
     fixture.register(1);

@@ -233,7 +233,7 @@ fn check_limits(
     }
     Err(ApiError::new(
         Reason::InvalidRegistration,
-        "No node has such an id, or so many endpoints or features.",
+        "The node ID is negative, or there are too many endpoints or features.",
     ))
 }
 

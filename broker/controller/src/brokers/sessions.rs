@@ -190,7 +190,7 @@ impl Sessions {
             if now < deadline {
                 return None;
             }
-            let session = self.brokers.get_mut(&id).expect("just found");
+            let session = self.brokers.get_mut(&id).expect("the session was found above");
             if image.broker(id).is_some_and(|broker| broker.epoch == session.epoch && !broker.fenced) {
                 session.deadline = Some(now + FENCE_RETRY_DELAY);
                 return Some((id, session.epoch));
@@ -204,11 +204,11 @@ impl Sessions {
     pub(crate) fn assert_invariants(&self, image: &ClusterImage) {
         let registered = image.brokers().map(|broker| (broker.id, broker.epoch));
         let known = self.brokers.iter().map(|(id, session)| (*id, session.epoch));
-        assert!(registered.eq(known), "a session for every registered broker, of its epoch");
+        assert!(registered.eq(known), "every registered broker has a session with its epoch");
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             assert!(
                 self.brokers[&broker.id].deadline.is_some(),
-                "{} is available and not watched",
+                "unfenced broker {} has no session deadline",
                 broker.id
             );
         }

@@ -137,7 +137,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_silent_are_fenced_and_nobody_else(steps in prop::collection::vec(step(), 1..60)) {
+    fn brokers_are_fenced_exactly_when_session_expires(steps in prop::collection::vec(step(), 1..60)) {
         let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
         let mut topic = fixture.topic("orders");
         (topic.partitions, topic.replication_factor) = (3, 2);

@@ -26,7 +26,7 @@ fn three_brokers() -> Fixture {
 }
 
 #[test]
-fn a_broker_that_falls_silent_is_fenced_when_its_session_ends() {
+fn broker_is_fenced_when_its_session_expires() {
     let mut fixture = three_brokers();
     assert_eq!(fixture.controller.next_deadline(), Some(Instant(0) + seconds(9)));
     assert_eq!(fixture.advance(seconds(5)), []);
@@ -38,13 +38,13 @@ fn a_broker_that_falls_silent_is_fenced_when_its_session_ends() {
     assert_eq!(fixture.controller.next_deadline(), Some(Instant(0) + seconds(14)));
     assert_eq!(fixture.advance(seconds(60)), [1, 2]);
     let balance = Instant(0) + seconds(300);
-    assert_eq!(fixture.controller.next_deadline(), Some(balance), "nobody is left to be watched");
+    assert_eq!(fixture.controller.next_deadline(), Some(balance), "no session deadline remains");
     fixture.commit();
-    assert!(!fixture.heartbeat(3).fenced, "a broker that is heard of again is available again");
+    assert!(!fixture.heartbeat(3).fenced, "a heartbeat unfences the broker again");
 }
 
 #[test]
-fn a_controller_that_was_held_up_fences_nobody_for_what_it_could_not_hear() {
+fn stalled_controller_extends_sessions() {
     let mut fixture = three_brokers();
     fixture.now = fixture.now + seconds(20);
     fixture.controller.extend_sessions(fixture.now);
@@ -55,11 +55,11 @@ fn a_controller_that_was_held_up_fences_nobody_for_what_it_could_not_hear() {
     fixture.heartbeat(1);
     assert_eq!(fixture.advance(Duration::from_millis(1)), [2, 3]);
     fixture.controller.extend_sessions(fixture.now);
-    assert!(fenced(&fixture, 3), "who is fenced stays so");
+    assert!(fenced(&fixture, 3), "a fenced broker stays fenced");
 }
 
 #[test]
-fn brokers_are_fenced_one_after_the_other_the_longest_silent_first() {
+fn brokers_are_fenced_in_order_of_expiry() {
     let mut fixture = three_brokers();
     let mut topic = fixture.topic("orders");
     (topic.partitions, topic.replication_factor) = (1, 3);
@@ -73,20 +73,20 @@ fn brokers_are_fenced_one_after_the_other_the_longest_silent_first() {
 }
 
 #[test]
-fn a_fencing_that_was_not_appended_is_decided_again() {
+fn fencing_is_retried_if_not_appended() {
     let mut fixture = three_brokers();
     fixture.now = fixture.now + seconds(9);
     let decision = fixture.controller.expire(fixture.now).unwrap();
     assert!(matches!(decision.reply, TimedAction::Fenced(BrokerId(1), _)));
     fixture.heartbeat(2);
     fixture.heartbeat(3);
-    assert_eq!(fixture.controller.expire(fixture.now), None, "not at once");
+    assert_eq!(fixture.controller.expire(fixture.now), None, "the retry is delayed");
     assert_eq!(fixture.controller.next_deadline(), Some(fixture.now + seconds(1)));
     assert_eq!(fixture.advance(seconds(1)), [1]);
 }
 
 #[test]
-fn a_new_controller_gives_everybody_a_fresh_session() {
+fn new_controller_starts_fresh_sessions() {
     let mut fixture = three_brokers();
     fixture.fence(3);
     fixture.commit();
@@ -97,13 +97,13 @@ fn a_new_controller_gives_everybody_a_fresh_session() {
     assert_eq!(fixture.advance(seconds(100)), []);
     fixture.lead();
     assert!(fixture.controller.in_session(fixture.now, BrokerId(1)));
-    assert!(!fixture.controller.in_session(fixture.now, BrokerId(3)), "nothing is known of a fenced one");
+    assert!(!fixture.controller.in_session(fixture.now, BrokerId(3)), "a fenced broker has no live session");
     assert_eq!(fixture.controller.next_deadline(), Some(fixture.now + seconds(9)));
     assert_eq!(fixture.advance(seconds(9)), [1, 2]);
 }
 
 #[test]
-fn a_living_broker_keeps_its_place_and_a_dead_one_does_not() {
+fn live_session_blocks_duplicate_registration() {
     let mut fixture = three_brokers();
     let rejected = |fixture: &mut Fixture| {
         let request = registration(1, Uuid::from_random_bits(fixture.next_random(), 1));
@@ -116,24 +116,28 @@ fn a_living_broker_keeps_its_place_and_a_dead_one_does_not() {
     let decision = fixture.controller.fence_dead_broker(BrokerId(1), epoch).unwrap();
     fixture.append(decision);
     assert!(fenced(&fixture, 1));
-    assert_eq!(rejected(&mut fixture), None, "found dead");
+    assert_eq!(rejected(&mut fixture), None, "the broker was found dead");
     let again = fixture.controller.fence_dead_broker(BrokerId(1), epoch).unwrap();
     assert_eq!(again, Decision::nothing(()));
     fixture.heartbeat(1);
-    assert_eq!(rejected(&mut fixture), Some(Reason::DuplicateBrokerRegistration), "it was not dead");
+    assert_eq!(
+        rejected(&mut fixture),
+        Some(Reason::DuplicateBrokerRegistration),
+        "a heartbeat revived the session"
+    );
     fixture.now = fixture.now + seconds(9);
-    assert_eq!(rejected(&mut fixture), None, "silent for too long");
+    assert_eq!(rejected(&mut fixture), None, "the session has expired");
 }
 
 #[test]
-fn what_is_said_of_a_past_incarnation_changes_nothing() {
+fn stale_broker_epoch_does_not_affect_session() {
     let mut fixture = three_brokers();
     let old_epoch = fixture.epoch_of(1);
     fixture.register(1);
     fixture.commit();
     assert!(
         !fixture.controller.in_session(fixture.now, BrokerId(1)),
-        "a new incarnation has yet to be heard of"
+        "a new incarnation has made no contact yet"
     );
     fixture.controller.record_contact(fixture.now, BrokerId(1), old_epoch);
     assert!(!fixture.controller.in_session(fixture.now, BrokerId(1)));

@@ -112,7 +112,7 @@ impl ClusterImage {
 impl Changes {
     /// Adds the partition changes of one topic, which exists in at least one of the images.
     fn topic(&mut self, before: Option<&Arc<Topic>>, after: Option<&Arc<Topic>>) {
-        let topic = after.or(before).expect("a topic that changed");
+        let topic = after.or(before).expect("the topic exists in one of the images");
         let nothing = imbl::OrdMap::new();
         let before = before.map_or(&nothing, |topic| &topic.partitions);
         let after = after.map_or(&nothing, |topic| &topic.partitions);

@@ -156,7 +156,7 @@ impl ClusterImage {
 
     /// Every partition that has `broker` in its ISR.
     pub fn partitions_in_sync_on(&self, broker: BrokerId) -> impl Iterator<Item = PartitionKey> + '_ {
-        assert_ne!(broker, BrokerId::NONE, "nobody is in no ISR");
+        assert_ne!(broker, BrokerId::NONE, "BrokerId::NONE is never in an ISR");
         indexed_under(&self.members, broker)
     }
 
@@ -269,11 +269,11 @@ impl ClusterImage {
                 }
             }
         }
-        assert_eq!(members, self.members.len(), "the index lists nothing else");
-        assert_eq!(replicas, self.replicas, "replicas are counted");
-        assert_eq!(imbalanced, self.imbalanced.len(), "the index of leaders lists nothing else");
-        assert_eq!(moving, self.moving.len(), "the index of moves lists nothing else");
-        assert_eq!(eligible, self.eligible.len(), "the index of eligible leaders lists nothing else");
+        assert_eq!(members, self.members.len(), "the ISR index has no extra entries");
+        assert_eq!(replicas, self.replicas, "the replica counts are correct");
+        assert_eq!(imbalanced, self.imbalanced.len(), "the preferred leader index has no extra entries");
+        assert_eq!(moving, self.moving.len(), "the reassignment index has no extra entries");
+        assert_eq!(eligible, self.eligible.len(), "the ELR index has no extra entries");
         for (resource, configs) in &self.configs {
             assert!(!configs.is_empty(), "{resource:?} is listed without a config");
         }

@@ -21,7 +21,7 @@ fn fixture(quotas: &[(Entity<'_>, f64)]) -> Fixture {
 }
 
 #[test]
-fn the_closest_quota_counts_and_tells_who_shares_it() {
+fn most_specific_quota_applies_and_determines_bucket() {
     let (user, client) = ("user", "client-id");
     let steps: [(Entity<'_>, f64, [Option<&str>; 2]); 8] = [
         (&[(client, None)], 1.0, [None, Some("c")]),
@@ -44,7 +44,7 @@ fn the_closest_quota_counts_and_tells_who_shares_it() {
 }
 
 #[test]
-fn whom_no_quota_means_may_do_everything() {
+fn client_without_matching_quota_is_unlimited() {
     let fixture = fixture(&[(&[("user", Some("u")), ("client-id", Some("c"))], 1.0)]);
     assert_eq!(fixture.image().allowance("u", "other", RATE), None);
     assert_eq!(fixture.image().allowance("u", "c", "consumer_byte_rate"), None);
@@ -52,7 +52,7 @@ fn whom_no_quota_means_may_do_everything() {
 }
 
 #[test]
-fn an_address_has_its_own_rate_of_connections_or_that_of_all_others() {
+fn ip_uses_own_connection_rate_or_default() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let entry = |ip: Option<&str>, rate: f64| AlteredQuotas {
         entity: vec![("ip".to_owned(), ip.map(str::to_owned))],
@@ -68,7 +68,7 @@ fn an_address_has_its_own_rate_of_connections_or_that_of_all_others() {
         let decision = fixture.controller.alter_quotas(&request).unwrap();
         assert!(fixture.append(decision).iter().all(Result::is_ok));
         assert_eq!(rate(&fixture, "10.0.0.1"), Some(5.0));
-        assert_eq!(rate(&fixture, "2001:db8::1"), Some(6.0), "however it is written");
+        assert_eq!(rate(&fixture, "2001:db8::1"), Some(6.0), "the spelling of the address is irrelevant");
         assert_eq!(rate(&fixture, "10.0.0.2"), default_rate);
     }
 }

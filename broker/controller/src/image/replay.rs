@@ -65,13 +65,13 @@ pub enum ReplayError {
 impl fmt::Display for ReplayError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ReplayError::TopicExists(name) => write!(f, "topic {name} exists already"),
+            ReplayError::TopicExists(name) => write!(f, "topic {name} already exists"),
             ReplayError::UnknownTopic(id) => write!(f, "no topic has the id {id}"),
             ReplayError::UnknownPartition(key) => write!(f, "there is no partition {key}"),
             ReplayError::Directories(key) => {
-                write!(f, "partition {key} has not one directory for each replica")
+                write!(f, "partition {key} does not have one directory per replica")
             }
-            ReplayError::Value { field, value } => write!(f, "{field} is {value}, which means nothing"),
+            ReplayError::Value { field, value } => write!(f, "invalid value for {field}: {value}"),
             ReplayError::UnknownBroker(id, epoch) => {
                 write!(f, "broker {id} is not registered with epoch {epoch}")
             }
@@ -79,7 +79,9 @@ impl fmt::Display for ReplayError {
             ReplayError::UnsupportedFeature { name, level } => {
                 write!(f, "feature {name} is finalized at level {level}, which is not supported")
             }
-            ReplayError::Transaction => f.write_str("a metadata transaction begins or ends out of turn"),
+            ReplayError::Transaction => {
+                f.write_str("a metadata transaction is nested or ends without a begin record")
+            }
             ReplayError::Unsupported(record) => write!(f, "{record} is not supported"),
         }
     }
@@ -247,7 +249,7 @@ impl ClusterImage {
             self.eligible.insert((*broker, key));
         }
         for broker in before.iter().flat_map(|before| &before.replicas) {
-            let count = self.replicas.get_mut(broker).expect("a replica that was counted");
+            let count = self.replicas.get_mut(broker).expect("the replica was counted");
             *count -= 1;
             if *count == 0 {
                 self.replicas.remove(broker);
@@ -325,7 +327,7 @@ impl ClusterImage {
         let mut entity = QuotaEntity::new();
         for part in &record.entity {
             let kind = EntityKind::from_name(&part.entity_type)
-                .ok_or(ReplayError::Unsupported("a quota for an unknown kind of entity"))?;
+                .ok_or(ReplayError::Unsupported("a quota for an unknown entity type"))?;
             entity.insert(kind, part.entity_name.as_deref().map(|name| kind.canonical_name(name)));
         }
         let mut quotas = self.quotas.get(&entity).map_or_else(Quotas::new, |quotas| Quotas::clone(quotas));

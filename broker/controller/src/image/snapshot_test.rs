@@ -45,7 +45,7 @@ fn populated() -> Fixture {
 }
 
 #[test]
-fn records_come_in_kafkas_order_and_give_the_image_again() {
+fn snapshot_has_kafka_order_and_reproduces_image() {
     let fixture = populated();
     let image = fixture.controller.committed();
     let types: Vec<_> = image.records().map(|record| record.record_type()).collect();
@@ -58,7 +58,7 @@ fn records_come_in_kafkas_order_and_give_the_image_again() {
 }
 
 #[test]
-fn a_transaction_in_progress_is_left_out() {
+fn open_transaction_is_omitted() {
     let fixture = populated();
     let before = fixture.image().clone();
     let mut image = before.clone();
@@ -70,6 +70,6 @@ fn a_transaction_in_progress_is_left_out() {
 }
 
 #[test]
-fn the_image_of_an_empty_log_has_no_records() {
+fn empty_image_has_no_records() {
     assert_eq!(ClusterImage::new(cluster_id()).records().count(), 0);
 }

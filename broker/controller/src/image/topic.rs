@@ -101,8 +101,8 @@ impl Partition {
     /// Checks the invariants of partitions that this controller writes. The leader is in the ISR, all listed
     /// brokers are replicas, replicas are distinct, and each has a directory.
     pub fn assert_invariants(&self) {
-        assert!(!self.replicas.is_empty(), "a partition without replicas");
-        assert_eq!(self.replicas.len(), self.directories.len(), "a directory for each replica");
+        assert!(!self.replicas.is_empty(), "a partition has at least one replica");
+        assert_eq!(self.replicas.len(), self.directories.len(), "each replica has a directory");
         let mut sorted = self.replicas.clone();
         sorted.sort_unstable();
         sorted.dedup();
@@ -114,12 +114,15 @@ impl Partition {
         let both = self.adding.iter().chain(&self.removing);
         assert!(
             both.clone().all(|broker| self.is_replica(*broker)),
-            "who comes or goes is among the replicas"
+            "adding and removing brokers are replicas"
         );
-        assert!(!self.adding.iter().any(|broker| self.removing.contains(broker)), "nobody comes and goes");
-        assert!(self.removing.len() < self.replicas.len(), "somebody stays");
+        assert!(
+            !self.adding.iter().any(|broker| self.removing.contains(broker)),
+            "no replica is both added and removed"
+        );
+        assert!(self.removing.len() < self.replicas.len(), "at least one replica remains");
         let known = !self.elr.is_empty() || !self.last_known_elr.is_empty();
-        assert!(!self.isr.is_empty() || known, "somebody may lead when he is back");
+        assert!(!self.isr.is_empty() || known, "an empty ISR needs an ELR or a last known leader");
     }
 }
 

@@ -79,22 +79,25 @@ pub(crate) fn alter_partitions(
         let key = requested.key;
         let checked = match altered.insert(key) {
             true => check(image, request.leader, requested),
-            false => reject(Reason::InvalidUpdateVersion, format!("Partition {key} is altered twice.")),
+            false => reject(
+                Reason::InvalidUpdateVersion,
+                format!("Partition {key} appears more than once in the request."),
+            ),
         };
         if checked.as_ref().is_err_and(|rejection| rejection.reason == Reason::IneligibleReplica) {
             records.push(bump_partition_epoch(key).into());
         }
         let outcome = checked.and_then(|partition| {
-            let rules = rules.for_topic(image.topic(key.topic).expect("it has the partition"));
+            let rules = rules.for_topic(image.topic(key.topic).expect("the partition was validated"));
             let Some(record) = alter(image, request.leader, requested, partition, rules) else {
                 return Ok(altered_state(request.leader, partition));
             };
-            let after = partition.changed(key, &record).expect("what is decided can be replayed");
+            let after = partition.changed(key, &record).expect("generated records can be replayed");
             records.push(record.into());
             if after.leader == Some(request.leader) {
                 return Ok(altered_state(request.leader, &after));
             }
-            assert!(partition.is_moving(), "a leader that is in sync and keeps its replica stays");
+            assert!(partition.is_moving(), "only a completed reassignment replaces the leader");
             reject(Reason::NewLeaderElected, format!("The reassignment of {key} is complete."))
         });
         outcomes.push((key, outcome));
@@ -164,8 +167,10 @@ fn check<'a>(
     let (version, expected) = (partition.partition_epoch, requested.partition_epoch);
     if epoch > known || expected > version {
         // The broker has newer metadata than this node, so it came from a newer controller.
-        let message =
-            format!("Partition {key} is known here at leader epoch {known}, partition epoch {version}.");
+        let message = format!(
+            "This controller has partition {key} at the older leader epoch {known}, partition epoch \
+             {version}."
+        );
         return reject(Reason::NotController, message);
     }
     if epoch < known {
@@ -185,18 +190,22 @@ fn check<'a>(
     let distinct: BTreeSet<_> = isr.iter().collect();
     if distinct.len() < isr.len() || !isr.iter().all(|id| partition.is_replica(*id)) || !isr.contains(&leader)
     {
-        let message =
-            format!("The ISR of {key} can't be {isr:?}: its replicas are {:?}.", partition.replicas);
+        let message = format!("Invalid ISR for {key}: {isr:?}; the replicas are {:?}.", partition.replicas);
         return reject(Reason::InvalidRequest, message);
     }
     let recovers = requested.recovery == LeaderRecovery::Recovering;
     if recovers && (isr.len() > 1 || partition.recovery == LeaderRecovery::Recovered) {
-        let message = format!("The leader of {key} has recovered, or has yet to recover alone.");
+        let message = format!(
+            "The leader of {key} cannot be RECOVERING after it has recovered or with other ISR members."
+        );
         return reject(Reason::InvalidRequest, message);
     }
     for (id, epoch) in &requested.isr {
         ineligible(image, *id, *epoch).map_or(Ok(()), |why| {
-            reject(Reason::IneligibleReplica, format!("Broker {id} can't be in the ISR of {key}: {why}."))
+            reject(
+                Reason::IneligibleReplica,
+                format!("Broker {id} is ineligible for the ISR of {key}: {why}."),
+            )
         })?;
     }
     Ok(partition)

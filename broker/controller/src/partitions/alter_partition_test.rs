@@ -59,15 +59,15 @@ fn state(fixture: &Fixture) -> (Vec<i32>, Vec<i32>, i32, i32) {
 }
 
 #[test]
-fn an_isr_shrinks_and_grows_and_who_left_a_small_one_stays_eligible() {
+fn replica_that_leaves_isr_below_min_isr_joins_elr() {
     let mut fixture = three_replicas();
     assert_eq!(alter(&mut fixture, &[1, 2]), "[1, 2] at 1");
     assert_eq!(state(&fixture), (vec![1, 2], vec![], 0, 1));
     assert_eq!(alter(&mut fixture, &[1]), "[1] at 2");
     assert_eq!(state(&fixture), (vec![1], vec![2], 0, 2));
-    assert_eq!(alter(&mut fixture, &[1]), "[1] at 2", "as it is");
+    assert_eq!(alter(&mut fixture, &[1]), "[1] at 2", "an unchanged ISR writes nothing");
     fixture.fence(1);
-    assert_eq!(state(&fixture), (vec![2], vec![1], 1, 3), "2 has everything committed");
+    assert_eq!(state(&fixture), (vec![2], vec![1], 1, 3), "broker 2 has all committed records");
     let mut fixture = three_replicas();
     alter(&mut fixture, &[1]);
     assert_eq!(alter(&mut fixture, &[1, 3]), "[1, 3] at 2");
@@ -75,7 +75,7 @@ fn an_isr_shrinks_and_grows_and_who_left_a_small_one_stays_eligible() {
 }
 
 #[test]
-fn what_is_refused() {
+fn invalid_requests_are_rejected() {
     let rejected = |leader: i32, change: &dyn Fn(&mut AlterPartition)| {
         let mut fixture = three_replicas();
         alter(&mut fixture, &[1, 2]);
@@ -112,12 +112,16 @@ fn what_is_refused() {
         assert_eq!(rejected(1, &|isr_change| isr_change.isr = isr(ids)), "InvalidRequest", "{ids:?}");
     }
     assert_eq!(rejected(1, &|isr_change| isr_change.recovery = LeaderRecovery::Recovering), "InvalidRequest");
-    assert_eq!(rejected(1, &|isr_change| isr_change.isr = isr(&[1, 3])), "IneligibleReplica", "3 is fenced");
+    assert_eq!(
+        rejected(1, &|isr_change| isr_change.isr = isr(&[1, 3])),
+        "IneligibleReplica",
+        "broker 3 is fenced"
+    );
     assert_eq!(rejected(1, &|isr_change| isr_change.isr[1].1 = Some(BrokerEpoch(1))), "IneligibleReplica");
 }
 
 #[test]
-fn a_broker_on_its_way_down_and_one_of_the_past_are_refused() {
+fn shutting_down_replica_and_stale_broker_epoch_are_rejected() {
     let mut fixture = three_replicas();
     fixture.shut_down(2);
     assert_eq!(alter(&mut fixture, &[1, 2, 3]), "IneligibleReplica");
@@ -131,20 +135,20 @@ fn a_broker_on_its_way_down_and_one_of_the_past_are_refused() {
 }
 
 #[test]
-fn a_partition_is_altered_once_per_request() {
+fn duplicate_partition_in_request_is_rejected() {
     let mut fixture = three_replicas();
     let twice = vec![isr_change(&fixture, &[1, 2]), isr_change(&fixture, &[1, 3])];
     assert_eq!(send(&mut fixture, 1, twice), ["[1, 2] at 1", "InvalidUpdateVersion"]);
 }
 
 #[test]
-fn a_leader_that_was_elected_uncleanly_recovers_alone() {
+fn uncleanly_elected_leader_recovers_before_isr_expands() {
     let mut fixture = three_replicas();
     fixture.fence(2);
     fixture.fence(3);
     fixture.register(1);
     fixture.unfence(1);
-    assert_eq!(partition(&fixture).1.leader, None, "3 has everything committed");
+    assert_eq!(partition(&fixture).1.leader, None, "only broker 3 has all committed records");
     let request = crate::ElectLeaders { kind: crate::ElectionKind::Unclean, partitions: None };
     fixture.elect(&request);
     fixture.unfence(2);
@@ -155,14 +159,18 @@ fn a_leader_that_was_elected_uncleanly_recovers_alone() {
     };
     assert_eq!(recovering(&mut fixture, &[1, 2]), "InvalidRequest");
     let version = state(&fixture).3;
-    assert_eq!(recovering(&mut fixture, &[1]), format!("[1] at {version}"), "as it is");
+    assert_eq!(
+        recovering(&mut fixture, &[1]),
+        format!("[1] at {version}"),
+        "an unchanged state writes nothing"
+    );
     assert_eq!(alter(&mut fixture, &[1, 2]), format!("[1, 2] at {}", version + 1));
     assert_eq!(partition(&fixture).1.recovery, LeaderRecovery::Recovered);
-    assert_eq!(recovering(&mut fixture, &[1]), "InvalidRequest", "it has recovered");
+    assert_eq!(recovering(&mut fixture, &[1]), "InvalidRequest", "the leader has already recovered");
 }
 
 #[test]
-fn a_copy_that_comes_when_another_was_refused_takes_nobody_in() {
+fn delayed_copy_of_rejected_request_does_not_expand_isr() {
     let mut fixture = three_replicas();
     alter(&mut fixture, &[1, 2]);
     let copy = isr_change(&fixture, &[1, 2, 3]);
@@ -174,14 +182,14 @@ fn a_copy_that_comes_when_another_was_refused_takes_nobody_in() {
 }
 
 #[test]
-fn whoever_is_in_sync_again_leads_from_the_directory_that_it_has() {
+fn replica_that_rejoins_isr_can_lead_from_new_directory() {
     let mut fixture = three_replicas();
     alter(&mut fixture, &[1, 2]);
     fixture.fence(2);
     fixture.replace_disk(1);
-    assert_eq!(state(&fixture).0, [], "the last leader's records are gone");
+    assert_eq!(state(&fixture).0, [], "the last leader lost its records");
     fixture.unfence(2);
-    assert_eq!(state(&fixture).0, [2], "it has everything");
+    assert_eq!(state(&fixture).0, [2], "broker 2 has all committed records");
     let isr_change = isr_change(&fixture, &[2, 1]);
     send(&mut fixture, 2, vec![isr_change]);
     fixture.fence(2);
@@ -190,7 +198,7 @@ fn whoever_is_in_sync_again_leads_from_the_directory_that_it_has() {
 }
 
 #[test]
-fn a_move_to_a_replica_whose_disk_was_replaced_ends_with_it_as_the_leader() {
+fn reassignment_to_replica_with_replaced_disk_elects_it() {
     let mut fixture = three_replicas();
     alter(&mut fixture, &[1, 2]);
     fixture.fence(1);

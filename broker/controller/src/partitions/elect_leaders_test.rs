@@ -63,7 +63,7 @@ fn imbalanced() -> Fixture {
 }
 
 #[test]
-fn preferred_leaders_lead_again_when_they_are_in_sync() {
+fn preferred_leader_is_elected_once_in_isr() {
     let mut fixture = imbalanced();
     let preferred = ElectionKind::Preferred;
     assert_eq!(
@@ -78,12 +78,16 @@ fn preferred_leaders_lead_again_when_they_are_in_sync() {
     all_in_sync(&mut fixture, "a");
     assert_eq!(elect(&mut fixture, preferred, Some(&[("a", &[0])])), ["a-0 elected"]);
     assert_eq!(leaders(&fixture, "a"), [Some(1), Some(2), Some(2)]);
-    assert_eq!(elect(&mut fixture, preferred, None), ["a-1 elected"], "what needs no election is not listed");
+    assert_eq!(
+        elect(&mut fixture, preferred, None),
+        ["a-1 elected"],
+        "partitions that need no election are omitted"
+    );
     assert_eq!(leaders(&fixture, "a"), [Some(1), Some(1), Some(2)]);
 }
 
 #[test]
-fn a_partition_that_is_named_several_times_gets_one_election_and_an_outcome_each_time() {
+fn duplicate_partition_gets_one_election_and_repeated_result() {
     let mut fixture = imbalanced();
     all_in_sync(&mut fixture, "a");
     let before = fixture.end;
@@ -93,7 +97,7 @@ fn a_partition_that_is_named_several_times_gets_one_election_and_an_outcome_each
 }
 
 #[test]
-fn an_unclean_election_on_request_needs_no_config() {
+fn requested_unclean_election_needs_no_topic_config() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     assign(&mut fixture, "a", &[&[1, 2], &[2, 1]]);
     fixture.fence(2);
@@ -121,7 +125,7 @@ fn an_unclean_election_on_request_needs_no_config() {
 
 /// All brokers lose power and one does not return, so the contents of its log are unknown.
 #[test]
-fn who_is_silent_after_a_power_cut_is_waited_for_until_an_unclean_election() {
+fn missing_replica_blocks_election_until_unclean_is_requested() {
     let mut fixture = Fixture::with_brokers(&[1, 2, 3]);
     assign(&mut fixture, "a", &[&[1, 2, 3]]);
     fixture.register(1);
@@ -139,7 +143,7 @@ fn who_is_silent_after_a_power_cut_is_waited_for_until_an_unclean_election() {
 
 /// The only replica's disk was replaced. An operator who accepts the data loss can elect the empty replica.
 #[test]
-fn an_unclean_election_takes_a_replica_whose_disk_was_replaced() {
+fn unclean_election_accepts_replica_with_replaced_disk() {
     let mut fixture = Fixture::with_brokers(&[1]);
     assign(&mut fixture, "a", &[&[1]]);
     fixture.fence(1);
@@ -149,11 +153,11 @@ fn an_unclean_election_takes_a_replica_whose_disk_was_replaced() {
     assert_eq!(leaders(&fixture, "a"), [Some(1)]);
     fixture.fence(1);
     fixture.unfence(1);
-    assert_eq!(leaders(&fixture, "a"), [Some(1)], "its record names the new one");
+    assert_eq!(leaders(&fixture, "a"), [Some(1)], "the partition record has the new directory");
 }
 
 #[test]
-fn an_unclean_election_prefers_whoever_has_something_to_an_empty_disk() {
+fn unclean_election_prefers_lagging_replica_to_empty_disk() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     assign(&mut fixture, "a", &[&[1, 2]]);
     // Broker 2 falls behind, and then the leader's disk is replaced.
@@ -167,7 +171,7 @@ fn an_unclean_election_prefers_whoever_has_something_to_an_empty_disk() {
 }
 
 #[test]
-fn an_election_that_finds_nobody_takes_nobody_away() {
+fn failed_election_keeps_current_leader() {
     let mut fixture = imbalanced();
     fixture.commit();
     // Broker 2 starts a controlled shutdown, and the batch that moves its leaderships is lost.
@@ -185,7 +189,7 @@ fn an_election_that_finds_nobody_takes_nobody_away() {
 }
 
 #[test]
-fn the_controller_restores_preferred_leaders_by_the_clock() {
+fn controller_elects_preferred_leaders_periodically() {
     let mut fixture = imbalanced();
     all_in_sync(&mut fixture, "a");
     fixture.heartbeat(1);
@@ -203,7 +207,7 @@ fn the_controller_restores_preferred_leaders_by_the_clock() {
 }
 
 #[test]
-fn a_round_is_bounded_and_the_next_one_follows_soon() {
+fn balancing_round_is_bounded_and_followed_by_another() {
     let mut fixture = Fixture::with_brokers(&[1, 2]);
     assign(&mut fixture, "a", &[&[1, 2][..]; BALANCE_MAX + 1]);
     fixture.batch_max = usize::MAX;

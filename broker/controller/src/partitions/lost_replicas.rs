@@ -88,7 +88,9 @@ fn lose(
     }
     let mut complete = partition.isr.iter().chain(&partition.elr);
     if record.leader == BrokerId::NONE.0 || complete.all(|id| *id == broker) {
-        let message = format!("Nobody but broker {broker} is known to have all of {key}, and can lead it.");
+        let message = format!(
+            "No replica other than broker {broker} is known to have all records of {key} and can lead it."
+        );
         return reject(Reason::EligibleLeadersNotAvailable, message);
     }
     Ok(record)

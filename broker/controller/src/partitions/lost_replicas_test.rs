@@ -38,7 +38,7 @@ fn state(fixture: &Fixture) -> (Option<i32>, Vec<i32>, Vec<i32>, i32) {
 }
 
 #[test]
-fn a_leader_that_has_lost_its_replica_follows_another() {
+fn leader_with_lost_replica_is_replaced() {
     let mut fixture = three_replicas(2);
     assert_eq!(lose(&mut fixture, 1), Ok(()));
     assert_eq!(state(&fixture), (Some(2), vec![2, 3], vec![], 1));
@@ -46,16 +46,16 @@ fn a_leader_that_has_lost_its_replica_follows_another() {
 }
 
 #[test]
-fn the_leaders_epoch_ends_though_it_stays_and_whoever_was_lost_was_not_in_sync() {
+fn lost_follower_bumps_leader_epoch_even_outside_isr() {
     let mut fixture = three_replicas(1);
     assert_eq!(lose(&mut fixture, 3), Ok(()));
     assert_eq!(state(&fixture), (Some(1), vec![1, 2], vec![], 1));
-    assert_eq!(lose(&mut fixture, 3), Ok(()), "something is damaged in the new one, too");
+    assert_eq!(lose(&mut fixture, 3), Ok(()), "the rebuilt replica is corrupt too");
     assert_eq!(state(&fixture), (Some(1), vec![1, 2], vec![], 2));
 }
 
 #[test]
-fn who_was_lost_is_not_eligible_and_counts_again_when_it_is_in_sync() {
+fn lost_replica_is_not_in_elr_and_can_rejoin_isr() {
     let mut fixture = three_replicas(3);
     assert_eq!(lose(&mut fixture, 3), Ok(()));
     assert_eq!(state(&fixture), (Some(1), vec![1, 2], vec![], 1));
@@ -73,7 +73,7 @@ fn who_was_lost_is_not_eligible_and_counts_again_when_it_is_in_sync() {
 }
 
 #[test]
-fn what_nobody_else_has_is_not_given_up() {
+fn loss_of_only_complete_replica_is_rejected() {
     let mut fixture = three_replicas(1);
     fixture.fence(2);
     fixture.fence(3);
@@ -84,19 +84,23 @@ fn what_nobody_else_has_is_not_given_up() {
 }
 
 #[test]
-fn who_leads_alone_gives_way_to_one_that_is_eligible_and_back() {
+fn sole_isr_member_is_replaced_once_elr_member_returns() {
     let mut fixture = three_replicas(2);
     fixture.fence(3);
     fixture.fence(2);
     assert_eq!(state(&fixture), (Some(1), vec![1], vec![2], 0));
-    assert_eq!(lose(&mut fixture, 1), Err(Reason::EligibleLeadersNotAvailable), "2 has all, and is away");
+    assert_eq!(
+        lose(&mut fixture, 1),
+        Err(Reason::EligibleLeadersNotAvailable),
+        "broker 2 is complete but fenced"
+    );
     fixture.unfence(2);
     assert_eq!(lose(&mut fixture, 1), Ok(()));
     assert_eq!(state(&fixture), (Some(2), vec![2], vec![], 1));
 }
 
 #[test]
-fn strangers_and_brokers_of_the_past_are_refused() {
+fn non_replica_and_stale_broker_epoch_are_rejected() {
     let mut fixture = three_replicas(2);
     fixture.register(4);
     assert_eq!(lose(&mut fixture, 4), Err(Reason::InvalidRequest));

@@ -105,19 +105,22 @@ impl Model {
         after.assert_invariants();
         self.check_copies(&before, &after);
         assert!(after.leader.is_none_or(|leader| self.available.contains(&leader)));
-        assert!(after.isr.len() < self.rules.min_isr || after.elr.is_empty(), "a large ISR needs no ELR");
+        assert!(
+            after.isr.len() < self.rules.min_isr || after.elr.is_empty(),
+            "the ELR is empty at or above the minimum ISR"
+        );
         if after.leader.is_none() {
             assert!(
                 !after.isr.iter().chain(&after.elr).any(|id| self.available.contains(id)),
-                "one could lead"
+                "an eligible replica was not elected"
             );
         }
         let Some(leader) = after.leader.filter(|_| after.leader_epoch != before.leader_epoch) else { return };
         if after.recovery == LeaderRecovery::Recovered {
-            assert!(self.end(leader) >= self.committed, "{leader} lacks what is committed: {after:?}");
+            assert!(self.end(leader) >= self.committed, "leader {leader} lacks committed records: {after:?}");
         } else {
             let known = before.isr.iter().chain(&before.elr).filter(|id| Some(**id) != lost);
-            assert_eq!(known.count(), 0, "one is known to have everything: {before:?}");
+            assert_eq!(known.count(), 0, "unclean election despite a complete replica: {before:?}");
             // The election was marked as unclean, so the model accepts the loss.
             self.committed = self.committed.min(self.end(leader));
             let mut target = Target::of_partition(&after, Election::Online);
@@ -265,7 +268,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1000, ..ProptestConfig::default() })]
 
     #[test]
-    fn clean_leaders_have_what_is_committed_and_moves_arrive(
+    fn clean_leaders_have_committed_records_and_reassignments_complete(
         min_isr in 1..5usize,
         steps in prop::collection::vec(step(), 1..60),
     ) {

@@ -69,7 +69,7 @@ fn lost(id: i32) -> impl FnOnce(&mut Target) {
 }
 
 #[test]
-fn who_leaves_a_large_isr_is_forgotten_and_who_leaves_a_small_one_stays_eligible() {
+fn removed_replica_joins_elr_only_below_min_isr() {
     let becomes = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
         becomes(&partition(isr, elr, &[]), ELR, available, without(removed))
     };
@@ -77,11 +77,15 @@ fn who_leaves_a_large_isr_is_forgotten_and_who_leaves_a_small_one_stays_eligible
     assert_eq!(becomes(&[1, 2], &[], 2, &[1]), "isr [1], elr [2]");
     assert_eq!(becomes(&[1, 2], &[], 1, &[2, 3]), "isr [2], elr [1], leader 2");
     assert_eq!(becomes(&[1], &[2], 1, &[3]), "isr [], elr [1, 2], last [1], leader -1");
-    assert_eq!(becomes(&[1], &[2], 1, &[2, 3]), "isr [2], elr [1], leader 2", "2 has everything committed");
+    assert_eq!(
+        becomes(&[1], &[2], 1, &[2, 3]),
+        "isr [2], elr [1], leader 2",
+        "broker 2 has all committed records"
+    );
 }
 
 #[test]
-fn who_lost_records_is_not_eligible() {
+fn replica_that_lost_records_is_not_eligible() {
     let becomes = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
         becomes(&partition(isr, elr, &[]), ELR, available, lost(removed))
     };
@@ -91,31 +95,31 @@ fn who_lost_records_is_not_eligible() {
 }
 
 #[test]
-fn who_comes_back_leads_if_he_may() {
+fn returning_broker_leads_only_if_eligible() {
     let becomes = |elr: &[i32], last: &[i32], available: &[i32]| {
         becomes(&partition(&[], elr, last), ELR, available, |_| {})
     };
     assert_eq!(becomes(&[1, 2], &[1], &[3]), "nothing");
     assert_eq!(becomes(&[1, 2], &[1], &[2, 3]), "isr [2], elr [1], last [], leader 2");
-    assert_eq!(becomes(&[2], &[1], &[1, 3]), "nothing", "2 may have what 1 lacks");
-    assert_eq!(becomes(&[], &[1], &[2, 3]), "nothing", "nobody knows whether 2 and 3 have everything");
-    assert_eq!(becomes(&[], &[1], &[1, 2]), "nothing", "their logs have not been compared");
+    assert_eq!(becomes(&[2], &[1], &[1, 3]), "nothing", "broker 2 may have records that broker 1 lacks");
+    assert_eq!(becomes(&[], &[1], &[2, 3]), "nothing", "brokers 2 and 3 are not known to be complete");
+    assert_eq!(becomes(&[], &[1], &[1, 2]), "nothing", "the logs have not been compared");
     let compared = |best: Option<i32>, available: &[i32]| {
         let compare = |target: &mut Target| target.compared = LogComparison::Best(best.map(BrokerId));
         super::tests::becomes(&partition(&[], &[], &[1]), ELR, available, compare)
     };
     assert_eq!(compared(None, &[1, 2]), "isr [1], last [], leader 1, recovery 1");
     assert_eq!(compared(Some(2), &[1, 2]), "isr [2], last [], leader 2, recovery 1");
-    assert_eq!(compared(Some(2), &[2]), "nothing", "1 may have more");
+    assert_eq!(compared(Some(2), &[2]), "nothing", "broker 1 may have more records");
     assert_eq!(
         becomes(&[], &[1, 2], &[1, 2]),
         "nothing",
-        "of another controller: which of them is not known"
+        "another controller listed two brokers, so the last leader is unknown"
     );
 }
 
 #[test]
-fn an_isr_that_is_large_enough_again_needs_nobody_eligible() {
+fn elr_is_cleared_when_isr_reaches_min_isr() {
     let grown = |isr: &[i32], rules: ElectionRules| {
         becomes(&partition(&[1], &[2, 3], &[]), rules, &[1, 2, 3], |target| target.isr = ids(isr))
     };
@@ -124,7 +128,7 @@ fn an_isr_that_is_large_enough_again_needs_nobody_eligible() {
 }
 
 #[test]
-fn without_the_feature_the_last_of_the_isr_stays() {
+fn last_isr_member_stays_without_elr_feature() {
     let rules = ElectionRules { elr: false, ..ELR };
     let becomes = |isr: &[i32], removed: i32, available: &[i32]| {
         becomes(&partition(isr, &[], &[]), rules, available, without(removed))
@@ -138,7 +142,7 @@ fn without_the_feature_the_last_of_the_isr_stays() {
 }
 
 #[test]
-fn an_unclean_election_is_the_last_resort() {
+fn unclean_election_is_last_resort() {
     let unclean = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
         becomes(&partition(isr, elr, &[]), ElectionRules { unclean: true, ..ELR }, available, |target| {
             without(removed)(target);
@@ -152,13 +156,13 @@ fn an_unclean_election_is_the_last_resort() {
 }
 
 #[test]
-fn the_preferred_leader_leads_when_it_is_in_sync() {
+fn preferred_leader_is_elected_only_if_available_and_in_isr() {
     let preferred = |isr: &[i32], elr: &[i32], available: &[i32]| {
         becomes(&partition(isr, elr, &[]), ELR, available, |target| target.election = Election::Preferred)
     };
     assert_eq!(preferred(&[2, 1, 3], &[], &[1, 2, 3]), "leader 1");
-    assert_eq!(preferred(&[2, 1, 3], &[], &[2, 3]), "nothing", "it is not available");
-    assert_eq!(preferred(&[2, 3], &[], &[1, 2, 3]), "nothing", "it is not in sync");
+    assert_eq!(preferred(&[2, 1, 3], &[], &[2, 3]), "nothing", "broker 1 is not available");
+    assert_eq!(preferred(&[2, 3], &[], &[1, 2, 3]), "nothing", "broker 1 is not in the ISR");
     assert_eq!(preferred(&[], &[3], &[1, 3]), "isr [3], elr [], leader 3");
 }
 
@@ -218,7 +222,7 @@ fn compute_change(fields: &[&str]) -> String {
 }
 
 #[test]
-fn kafka_answers_the_same() {
+fn partition_changes_match_kafka() {
     let lines = include_str!("../../testdata/partition_changes.txt").lines();
     let mut cases = 0;
     for line in lines.filter(|line| !line.starts_with('#')) {

@@ -57,7 +57,10 @@ pub(crate) fn reassign(
                 return unknown(format!("Unable to find partition {name}:{}.", requested.index));
             };
             if !decided.insert((topic.id, requested.index)) {
-                return reject(Reason::InvalidRequest, "The partition is named twice.");
+                return reject(
+                    Reason::InvalidRequest,
+                    "The partition appears more than once in the request.",
+                );
             }
             let change = match &requested.replicas {
                 Some(replicas) => {
@@ -133,7 +136,8 @@ fn cancel(
         return Ok(change);
     }
     let message = format!(
-        "Unable to revert partition assignment for {}:{index} because too few of the replicas that it had are in sync.",
+        "Unable to revert partition assignment for {}:{index} because too few of its original replicas \
+         are in sync.",
         topic.name
     );
     reject(Reason::InvalidReplicaAssignment, message)

@@ -71,7 +71,7 @@ fn in_sync(fixture: &mut Fixture, isr: &[i32]) -> String {
 }
 
 #[test]
-fn a_partition_moves_when_its_new_replicas_are_in_sync() {
+fn reassignment_completes_when_new_replicas_are_in_sync() {
     let mut fixture = five_brokers();
     assert_eq!(reassign(&mut fixture, &[3, 4]), "3 4 1 2 +3 4 -1 2, isr 1 2, 1 leads in 0");
     assert_eq!(in_sync(&mut fixture, &[1, 2, 3]), "3 4 1 2 +3 4 -1 2, isr 1 2 3, 1 leads in 0");
@@ -81,28 +81,40 @@ fn a_partition_moves_when_its_new_replicas_are_in_sync() {
 }
 
 #[test]
-fn a_leader_that_keeps_its_replica_leads_on_in_another_epoch() {
+fn retained_leader_gets_new_epoch_when_replica_is_removed() {
     let mut fixture = five_brokers();
     reassign(&mut fixture, &[3, 1]);
     assert_eq!(in_sync(&mut fixture, &[1, 2, 3]), "3 1 + -, isr 1 3, 1 leads in 1");
     assert_eq!(reassign(&mut fixture, &[3, 1, 4]), "3 1 4 +4 -, isr 1 3, 1 leads in 1");
-    assert_eq!(in_sync(&mut fixture, &[1, 3, 4]), "3 1 4 + -, isr 1 3 4, 1 leads in 1", "nobody goes");
-    assert_eq!(reassign(&mut fixture, &[4, 1]), "4 1 + -, isr 1 4, 1 leads in 2", "at once");
+    assert_eq!(
+        in_sync(&mut fixture, &[1, 3, 4]),
+        "3 1 4 + -, isr 1 3 4, 1 leads in 1",
+        "no replica is removed"
+    );
+    assert_eq!(
+        reassign(&mut fixture, &[4, 1]),
+        "4 1 + -, isr 1 4, 1 leads in 2",
+        "the reassignment completes immediately"
+    );
     assert_eq!(reassign(&mut fixture, &[1, 4]), "1 4 + -, isr 1 4, 1 leads in 2");
 }
 
 #[test]
-fn what_is_committed_keeps_its_copies() {
+fn reassignment_waits_for_min_isr_among_target_replicas() {
     let mut fixture = five_brokers();
     reassign(&mut fixture, &[2, 3]);
-    assert_eq!(in_sync(&mut fixture, &[1, 3]), "2 3 1 +3 -1, isr 1 3, 1 leads in 0", "2 lacks something");
+    assert_eq!(
+        in_sync(&mut fixture, &[1, 3]),
+        "2 3 1 +3 -1, isr 1 3, 1 leads in 0",
+        "broker 2 is not in sync"
+    );
     fixture.fence(1);
     assert_eq!(state(&fixture), "2 3 1 +3 -1, isr 3, 3 leads in 1");
     assert_eq!(in_sync(&mut fixture, &[3, 2]), "2 3 + -, isr 3 2, 3 leads in 2");
 }
 
 #[test]
-fn a_move_is_cancelled_as_long_as_enough_is_left() {
+fn cancellation_needs_enough_original_replicas_in_sync() {
     let mut fixture = five_brokers();
     assert_eq!(cancel(&mut fixture), "NoReassignmentInProgress: No partition reassignment is in progress.");
     reassign(&mut fixture, &[3, 4]);
@@ -117,16 +129,20 @@ fn a_move_is_cancelled_as_long_as_enough_is_left() {
 }
 
 #[test]
-fn a_move_gets_another_target() {
+fn new_target_replaces_ongoing_reassignment() {
     let mut fixture = five_brokers();
     reassign(&mut fixture, &[3, 2]);
     in_sync(&mut fixture, &[1, 2]);
     assert_eq!(reassign(&mut fixture, &[4, 2]), "4 2 1 +4 -1, isr 1 2, 1 leads in 1");
-    assert_eq!(reassign(&mut fixture, &[1, 2]), "1 2 + -, isr 1 2, 1 leads in 2", "where it was");
+    assert_eq!(
+        reassign(&mut fixture, &[1, 2]),
+        "1 2 + -, isr 1 2, 1 leads in 2",
+        "the original assignment is restored"
+    );
 }
 
 #[test]
-fn brokers_that_go_end_a_move_or_hold_it_up() {
+fn fenced_brokers_delay_reassignment() {
     let mut fixture = five_brokers();
     reassign(&mut fixture, &[3, 4]);
     in_sync(&mut fixture, &[1, 2, 3]);
@@ -138,14 +154,14 @@ fn brokers_that_go_end_a_move_or_hold_it_up() {
     assert_eq!(
         state(&fixture),
         "3 4 1 2 +3 4 -1 2, isr , -1 leads in 2",
-        "3 lacks what 1 and 2 have committed"
+        "broker 3 lacks records that brokers 1 and 2 committed"
     );
     fixture.unfence(1);
     assert_eq!(in_sync(&mut fixture, &[1, 3, 4]), "NewLeaderElected: 3 4 + -, isr 3 4, 3 leads in 4");
 }
 
 #[test]
-fn what_is_refused() {
+fn invalid_reassignments_are_rejected() {
     let mut fixture = five_brokers();
     let before = fixture.image().clone();
     let error = send(&mut fixture, 7, Some(&[1]), true);

@@ -102,7 +102,8 @@ impl Assignment {
         let in_target = |id: &BrokerId| target.iter().any(|(other, _)| other == id);
         let removing: Vec<BrokerId> = original.iter().copied().filter(|id| !in_target(id)).collect();
         let adding = target.iter().map(|(id, _)| *id).filter(|id| !original.contains(id)).collect();
-        let known = |id: BrokerId| self.directories[self.at(id).expect("a replica")];
+        let known =
+            |id: BrokerId| self.directories[self.at(id).expect("a removed broker is a current replica")];
         let in_target =
             target.iter().map(|(id, new)| (*id, self.at(*id).map_or(*new, |at| self.directories[at])));
         let all = in_target.chain(removing.iter().map(|id| (*id, known(*id))));

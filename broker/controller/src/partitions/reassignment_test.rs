@@ -45,44 +45,48 @@ fn describe(assignment: &Assignment) -> String {
 }
 
 #[test]
-fn a_partition_has_old_and_new_replicas_until_the_move_is_over() {
+fn partition_has_old_and_new_replicas_until_completion() {
     let old = stable(&[1, 2], &[1, 2]);
     let moving = towards(&old, &[3, 2]);
     assert_eq!(describe(&moving), "3 2 1 +3 -1");
-    assert_eq!(moving.directories[0], DirectoryId::MIGRATING, "the new one gets a directory");
-    assert_eq!(moving.directories[1], DirectoryId::UNASSIGNED, "the others keep theirs");
+    assert_eq!(moving.directories[0], DirectoryId::MIGRATING, "the new replica gets a directory");
+    assert_eq!(moving.directories[1], DirectoryId::UNASSIGNED, "existing replicas keep their directories");
     assert_eq!(moving.cancelled().replicas, ids(&[2, 1]));
-    assert_eq!(moving.completed(&ids(&[1, 2]), 1), None, "3 is not in sync");
+    assert_eq!(moving.completed(&ids(&[1, 2]), 1), None, "broker 3 is not in sync");
     assert_eq!(describe(&moving.completed(&ids(&[1, 3]), 1).unwrap()), "3 2 + -");
-    assert_eq!(moving.completed(&ids(&[1, 3]), 2), None, "what is committed has to have two copies");
+    assert_eq!(moving.completed(&ids(&[1, 3]), 2), None, "committed records need two copies");
     assert_eq!(
         describe(&moving.completed(&ids(&[2, 3]), 5).unwrap()),
         "3 2 + -",
-        "there are no more than two"
+        "the minimum ISR is capped at two replicas"
     );
-    assert_eq!(describe(&towards(&old, &[2, 1])), "2 1 + -", "another order is there at once");
+    assert_eq!(describe(&towards(&old, &[2, 1])), "2 1 + -", "reordering completes immediately");
 }
 
 #[test]
-fn fewer_replicas_have_to_be_in_sync_all() {
+fn shrinking_needs_all_target_replicas_in_sync() {
     let old = stable(&[1, 2, 3], &[1, 2, 3]);
     let moving = towards(&old, &[4]);
     assert_eq!(describe(&moving), "4 1 2 3 +4 -1 2 3");
     assert_eq!(moving.completed(&ids(&[1, 2, 3]), 1), None);
     assert_eq!(describe(&moving.completed(&ids(&[1, 4]), 1).unwrap()), "4 + -");
     let fewer = towards(&old, &[2, 3]);
-    assert_eq!(fewer.completed(&ids(&[1, 3]), 1), None, "2 has yet to come back");
-    assert_eq!(fewer.completed(&ids(&[1]), 1), None, "nobody who is in sync would be left");
+    assert_eq!(fewer.completed(&ids(&[1, 3]), 1), None, "broker 2 is not in sync");
+    assert_eq!(fewer.completed(&ids(&[1]), 1), None, "no in-sync replica would remain");
 }
 
 #[test]
-fn another_target_begins_where_the_first_move_began() {
+fn new_target_starts_from_original_replicas() {
     let first = moving(&stable(&[1, 2], &[1, 2]), &[3, 2], &[1, 2, 3]);
-    assert_eq!(describe(&towards(&first, &[4, 2])), "4 2 1 +4 -1", "3 goes at once");
-    assert_eq!(describe(&towards(&first, &[3, 2])), "3 2 1 +3 -1", "the same again");
-    assert_eq!(describe(&towards(&first, &[1, 2])), "1 2 + -", "back, and at rest");
+    assert_eq!(describe(&towards(&first, &[4, 2])), "4 2 1 +4 -1", "broker 3 is removed immediately");
+    assert_eq!(describe(&towards(&first, &[3, 2])), "3 2 1 +3 -1", "the same target changes nothing");
+    assert_eq!(describe(&towards(&first, &[1, 2])), "1 2 + -", "the original target ends the reassignment");
     let alone = Partition { isr: ids(&[3]), ..first };
-    assert_eq!(describe(&towards(&alone, &[4, 2])), "4 2 3 1 +4 -3 1", "nobody else has what is committed");
+    assert_eq!(
+        describe(&towards(&alone, &[4, 2])),
+        "4 2 3 1 +4 -3 1",
+        "only broker 3 has all committed records"
+    );
     let eligible = Partition { elr: ids(&[1]), ..alone };
-    assert_eq!(describe(&towards(&eligible, &[4, 2])), "4 2 1 +4 -1", "1 has it");
+    assert_eq!(describe(&towards(&eligible, &[4, 2])), "4 2 1 +4 -1", "broker 1 has all committed records");
 }

@@ -58,28 +58,28 @@ fn elected(logs: [&[i32]; 3]) -> i32 {
 }
 
 #[test]
-fn whoever_has_what_the_last_leader_has_lost_leads_in_its_place() {
+fn unclean_recovery_elects_most_complete_log_over_last_leader() {
     assert_eq!(elected([&[0, 0], &[0, 0, 0], &[0]]), 2);
-    assert_eq!(elected([&[0, 0, 0, 0], &[0, 1], &[0]]), 2, "the later epoch counts, not the length");
+    assert_eq!(elected([&[0, 0, 0, 0], &[0, 1], &[0]]), 2, "a later epoch wins over a longer log");
     assert_eq!(elected([&[0], &[0], &[]]), 1);
-    assert_eq!(elected([&[0, 1], &[0, 1], &[0, 1]]), 3, "it has lost nothing");
+    assert_eq!(elected([&[0, 1], &[0, 1], &[0, 1]]), 3, "the last leader lost nothing");
 }
 
 /// Broker 3 committed its second record as the leader of epoch 2, which has no records. Broker 1 led before
 /// it.
 #[test]
-fn a_later_epoch_does_not_count_in_a_log_that_lacks_what_the_last_leader_has() {
+fn later_epoch_loses_if_log_diverges_from_last_leader() {
     assert_eq!(elected([&[0, 1, 1], &[0, 0], &[0, 0]]), 3);
 }
 
 #[test]
-fn a_last_leader_that_tells_nothing_leads() {
+fn unresponsive_last_leader_is_elected() {
     let mut fixture = after_a_power_cut(&[1, 2, 3]);
     assert_eq!(recover_by(&mut fixture, [Some(&[0, 0]), Some(&[0]), None]), Some(3));
 }
 
 #[test]
-fn a_last_leader_whose_records_are_all_deleted_is_compared_with_nobody() {
+fn last_leader_with_fully_deleted_log_is_elected_without_comparison() {
     let fixture = after_a_power_cut(&[1, 2, 3]);
     let mut recovery = fixture.controller.recoveries().remove(0);
     respond(&mut recovery, [Some(&[0, 0, 0]), Some(&[]), None]);
@@ -92,7 +92,7 @@ fn a_last_leader_whose_records_are_all_deleted_is_compared_with_nobody() {
 }
 
 #[test]
-fn whoever_has_deleted_all_that_the_last_leader_has_is_ahead_of_it() {
+fn replica_whose_log_starts_after_last_leader_end_is_ahead() {
     let best = |start| {
         let mut recovery = after_a_power_cut(&[1, 2, 3]).controller.recoveries().remove(0);
         respond(&mut recovery, [Some(&[0, 0, 1, 1]), Some(&[]), Some(&[0, 0])]);
@@ -107,7 +107,7 @@ fn whoever_has_deleted_all_that_the_last_leader_has_is_ahead_of_it() {
 }
 
 #[test]
-fn whoever_has_become_available_meanwhile_is_asked_too() {
+fn newly_available_replica_invalidates_comparison() {
     let mut fixture = after_a_power_cut(&[2, 3]);
     let mut due = fixture.controller.recoveries();
     respond(&mut due[0], [None, Some(&[0]), Some(&[0])]);
@@ -116,7 +116,7 @@ fn whoever_has_become_available_meanwhile_is_asked_too() {
 }
 
 #[test]
-fn nothing_is_due_without_the_last_leader_and_others_are_worth_waiting_for() {
+fn recovery_needs_last_leader_and_waits_for_other_replicas() {
     let awaits = |back: &[i32]| {
         let due = after_a_power_cut(back).controller.recoveries();
         due.first().map(|recovery| recovery.awaits_others)
@@ -125,7 +125,7 @@ fn nothing_is_due_without_the_last_leader_and_others_are_worth_waiting_for() {
 }
 
 #[test]
-fn what_an_earlier_incarnation_has_told_elects_nobody() {
+fn response_from_previous_incarnation_is_discarded() {
     let mut fixture = after_a_power_cut(&[1, 2, 3]);
     let mut due = fixture.controller.recoveries();
     respond(&mut due[0], [Some(&[0, 0]), Some(&[0]), Some(&[0])]);
@@ -148,20 +148,20 @@ fn without_the_leader(configs: &[(&str, &str)]) -> Fixture {
 }
 
 #[test]
-fn where_unclean_elections_are_allowed_whoever_has_most_leads_and_nobody_is_waited_for() {
+fn unclean_election_config_elects_longest_log_without_waiting() {
     let mut fixture = without_the_leader(&[("unclean.leader.election.enable", "true")]);
     assert!(!fixture.controller.recoveries()[0].awaits_others);
     assert_eq!(recover_by(&mut fixture, [None, Some(&[0]), Some(&[0, 0])]), Some(3));
 }
 
 #[test]
-fn the_first_replica_is_not_passed_over_for_having_told_nothing() {
+fn unresponsive_first_replica_is_not_skipped() {
     let mut fixture = without_the_leader(&[("unclean.leader.election.enable", "true")]);
     assert_eq!(recover_by(&mut fixture, [None, None, Some(&[0])]), Some(2));
 }
 
 #[test]
-fn an_unclean_election_on_request_takes_whoever_has_most() {
+fn requested_unclean_election_elects_longest_log() {
     let mut fixture = without_the_leader(&[]);
     assert_eq!(fixture.controller.recoveries(), []);
     let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
@@ -193,7 +193,7 @@ fn logs() -> impl Strategy<Value = [Vec<i32>; 3]> {
 
 proptest! {
     #[test]
-    fn whoever_is_elected_has_all_that_the_last_leader_has_and_nobody_has_all_that_and_more(logs in logs()) {
+    fn elected_log_extends_last_leader_and_is_not_a_prefix_of_another(logs in logs()) {
         let leader = &logs[elected([&logs[0], &logs[1], &logs[2]]) as usize - 1];
         prop_assert!(leader.starts_with(&logs[2]));
         prop_assert!(!logs.iter().any(|other| other.starts_with(leader) && other.len() > leader.len()));

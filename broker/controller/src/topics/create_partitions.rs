@@ -91,7 +91,10 @@ fn more_partitions(
     };
     if INTERNAL_TOPICS.contains(&request.name.as_str()) {
         // Apache Kafka allows this, and then maps groups to different partitions after its next restart.
-        let message = format!("Groups are found by how many partitions {} has: it keeps them.", request.name);
+        let message = format!(
+            "Cannot add partitions to {}: groups are mapped to partitions by the partition count.",
+            request.name
+        );
         return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     let first = topic.partitions.len() as i32;
@@ -108,7 +111,10 @@ fn more_partitions(
         return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     if !directory_names_fit(&topic.name, request.count) {
-        let message = format!("{} partitions are too many for a topic with so long a name.", request.count);
+        let message = format!(
+            "Cannot have {} partitions: the topic name is too long for their directory names.",
+            request.count
+        );
         return Err(ApiError::new(Reason::InvalidPartitions, message));
     }
     let additional = (request.count - first) as usize;

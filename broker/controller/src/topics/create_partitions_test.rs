@@ -39,10 +39,10 @@ fn count(fixture: &Fixture) -> usize {
 }
 
 #[test]
-fn partitions_are_added_where_there_is_room_or_where_they_are_wanted() {
+fn partitions_are_added_with_automatic_or_manual_placement() {
     let mut fixture = fixture_with_topic();
     assert_eq!(send(&mut fixture, vec![more(4, None)], true), ["orders ok"]);
-    assert_eq!(count(&fixture), 2, "only asked");
+    assert_eq!(count(&fixture), 2, "validate_only adds no partitions");
     assert_eq!(send(&mut fixture, vec![more(4, None)], false), ["orders ok"]);
     assert_eq!(count(&fixture), 4);
     assert_ne!(replicas(&fixture, 2)[0], replicas(&fixture, 3)[0], "leaders are spread");
@@ -54,7 +54,7 @@ fn partitions_are_added_where_there_is_room_or_where_they_are_wanted() {
 }
 
 #[test]
-fn what_is_refused() {
+fn invalid_requests_are_rejected() {
     let rejected = |request: MorePartitions| {
         let mut fixture = fixture_with_topic();
         let result = send(&mut fixture, vec![request], false).remove(0);
@@ -105,7 +105,7 @@ fn what_is_refused() {
 }
 
 #[test]
-fn partitions_have_names_that_files_can_have() {
+fn directory_names_must_fit_file_name_limit() {
     let longest = "t".repeat(249);
     assert!(directory_names_fit(&longest, 100_000));
     assert!(!directory_names_fit(&longest, 100_001));
@@ -113,11 +113,11 @@ fn partitions_have_names_that_files_can_have() {
 }
 
 #[test]
-fn topics_by_whose_partitions_groups_are_found_get_no_more() {
+fn internal_topics_cannot_grow() {
     let mut fixture = fixture_with_topic();
     let offsets = fixture.topic("__consumer_offsets");
     fixture.create(vec![offsets]).unwrap();
     let request = MorePartitions { name: "__consumer_offsets".to_owned(), ..more(60, None) };
     let told = send(&mut fixture, vec![request], false).remove(0);
-    assert!(told.starts_with("__consumer_offsets InvalidPartitions: Groups are found by"), "{told}");
+    assert!(told.starts_with("__consumer_offsets InvalidPartitions: Cannot add partitions to"), "{told}");
 }

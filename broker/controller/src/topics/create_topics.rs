@@ -189,7 +189,7 @@ fn check_name(image: &ClusterImage, name: &str, folded: &BTreeSet<String>) -> Re
     };
     match image.topics_folded_to(&fold).next() {
         Some(other) => collides(other),
-        None if folded.contains(&fold) => collides("another one of this request"),
+        None if folded.contains(&fold) => collides("another topic in this request"),
         None => Ok(()),
     }
 }
@@ -259,7 +259,7 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
 fn topic_id(image: &ClusterImage, [high, low]: [u64; 2]) -> TopicId {
     let dashed = Uuid::from_random_bits(high, low).to_string().starts_with('-');
     let id = TopicId(Uuid::from_random_bits(if dashed { high & !(1 << 63) } else { high }, low));
-    assert!(image.topic(id).is_none(), "the id {id} was drawn twice: the source of draws is broken");
+    assert!(image.topic(id).is_none(), "duplicate topic ID {id}: the random source is broken");
     id
 }
 

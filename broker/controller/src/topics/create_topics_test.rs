@@ -11,7 +11,7 @@ fn rejection(change: impl FnOnce(&mut NewTopic)) -> String {
     let mut topic = fixture.topic("orders");
     change(&mut topic);
     let outcomes = fixture.create(vec![topic]).unwrap();
-    assert_eq!(fixture.log.last(), fixture_with_topic().log.last(), "a refusal writes nothing");
+    assert_eq!(fixture.log.last(), fixture_with_topic().log.last(), "a rejected request writes nothing");
     outcomes[0].1.as_ref().unwrap_err().to_string()
 }
 
@@ -34,7 +34,7 @@ fn assignments(partitions: &[(i32, &[i32])]) -> Vec<ReplicaAssignment> {
 }
 
 #[test]
-fn names() {
+fn invalid_names_are_rejected() {
     let long = "x".repeat(250);
     for (name, expected) in [
         ("", "InvalidTopic: Topic name is invalid: the empty string is not allowed"),
@@ -67,7 +67,7 @@ fn names() {
 }
 
 #[test]
-fn numbers() {
+fn invalid_partition_count_or_replication_factor_is_rejected() {
     let factor = |factor| rejection(|topic| topic.replication_factor = factor);
     let expected =
         "InvalidReplicationFactor: Replication factor must be larger than 0, or -1 to use the default value.";
@@ -84,7 +84,7 @@ fn numbers() {
 }
 
 #[test]
-fn manual_assignments() {
+fn invalid_manual_assignments_are_rejected() {
     let assigned =
         |partitions: &[(i32, &[i32])]| rejection(|topic| topic.assignments = assignments(partitions));
     for (partitions, expected) in [
@@ -125,7 +125,7 @@ fn manual_assignments() {
 }
 
 #[test]
-fn configs() {
+fn invalid_configs_are_rejected() {
     let config = |name: &str, value: Option<&str>| {
         rejection(|topic| topic.configs = vec![(name.to_owned(), value.map(str::to_owned))])
     };
@@ -146,7 +146,7 @@ fn configs() {
 }
 
 #[test]
-fn a_request_is_answered_topic_by_topic() {
+fn each_topic_gets_its_own_result() {
     let mut fixture = fixture_with_topic();
     let names = ["twice", "good", "taken.name", "twice", "__cluster_metadata", "new.name", "new_name"];
     let topics = names.map(|name| fixture.topic(name)).to_vec();
@@ -161,7 +161,8 @@ fn a_request_is_answered_topic_by_topic() {
             "good: 2 x 1",
             "taken.name: TopicExists: Topic 'taken.name' already exists.",
             "new.name: 2 x 1",
-            "new_name: InvalidTopic: Topic 'new_name' collides with existing topic: another one of this request",
+            "new_name: InvalidTopic: Topic 'new_name' collides with existing topic: another topic in \
+             this request",
             "twice: InvalidRequest: Duplicate topic name.",
             "__cluster_metadata: InvalidRequest: Creation of internal topic __cluster_metadata is prohibited.",
         ]
@@ -171,7 +172,7 @@ fn a_request_is_answered_topic_by_topic() {
 }
 
 #[test]
-fn too_much_for_one_request_is_refused_as_a_whole() {
+fn oversized_request_is_rejected_entirely() {
     let mut fixture = fixture_with_topic();
     let mut many = fixture.topic("many");
     many.partitions = 9_999;
@@ -191,7 +192,7 @@ fn too_much_for_one_request_is_refused_as_a_whole() {
 }
 
 #[test]
-fn what_is_written_is_what_kafka_writes() {
+fn records_match_kafka() {
     let mut fixture = fixture_with_topic();
     let before = fixture.log.len();
     let mut topic = fixture.topic("orders");
@@ -245,7 +246,7 @@ fn what_is_written_is_what_kafka_writes() {
 }
 
 #[test]
-fn replicas_go_round_from_the_drawn_broker_and_fenced_ones_come_last() {
+fn placement_starts_at_random_broker_and_uses_fenced_brokers_last() {
     let mut fixture = Fixture::with_brokers(&[1, 2, 3, 4]);
     fixture.fence(4);
     let mut topic = fixture.topic("spread");
@@ -268,7 +269,7 @@ fn replicas_go_round_from_the_drawn_broker_and_fenced_ones_come_last() {
 }
 
 #[test]
-fn nothing_can_be_created_without_an_available_broker() {
+fn creation_fails_without_active_broker() {
     let mut fixture = Fixture::with_brokers(&[1]);
     fixture.shut_down(1);
     let topic = fixture.topic("orders");
@@ -282,7 +283,7 @@ fn nothing_can_be_created_without_an_available_broker() {
 }
 
 #[test]
-fn validate_only_answers_the_same_and_writes_nothing() {
+fn validate_only_returns_same_results_and_writes_nothing() {
     let mut fixture = fixture_with_topic();
     let mut request =
         CreateTopics { topics: vec![fixture.topic("orders"), fixture.topic("..")], validate_only: true };
@@ -295,7 +296,7 @@ fn validate_only_answers_the_same_and_writes_nothing() {
 }
 
 #[test]
-fn the_answer_lists_every_config_with_its_source() {
+fn response_lists_every_config_with_its_source() {
     let mut fixture = fixture_with_topic();
     let mut topic = fixture.topic("orders");
     topic.configs = vec![("retention.ms".to_owned(), Some("1".to_owned()))];
@@ -313,7 +314,7 @@ fn the_answer_lists_every_config_with_its_source() {
 }
 
 #[test]
-fn an_id_never_looks_like_an_option() {
+fn topic_id_never_starts_with_dash() {
     let fixture = fixture_with_topic();
     let id = topic_id(fixture.image(), [u64::MAX << 1, 5]);
     assert!(Uuid::from_random_bits(u64::MAX << 1, 5).to_string().starts_with('_'));

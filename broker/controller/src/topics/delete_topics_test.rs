@@ -32,7 +32,7 @@ fn delete(fixture: &mut Fixture, topics: &[TopicToDelete]) -> Vec<String> {
 }
 
 #[test]
-fn topics_go_by_name_and_by_id_and_come_again() {
+fn topics_are_deleted_by_name_or_id_and_can_be_recreated() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let (a, b) = (create(&mut fixture, "a"), create(&mut fixture, "b.c"));
     assert_eq!(delete(&mut fixture, &[by_name("a"), by_id(b)]).len(), 2);
@@ -40,7 +40,7 @@ fn topics_go_by_name_and_by_id_and_come_again() {
     assert!(fixture.image().overrides(&ConfigResource::topic("a")).is_empty());
     assert_eq!(fixture.image().partitions_in_sync_on(model::BrokerId(1)).count(), 0);
     let recreated = create(&mut fixture, "a");
-    assert_ne!(a, recreated, "another topic of the same name");
+    assert_ne!(a, recreated, "the recreated topic has a new ID");
     create(&mut fixture, "b_c");
     assert_eq!(
         delete(&mut fixture, &[by_id(a)]),
@@ -50,7 +50,7 @@ fn topics_go_by_name_and_by_id_and_come_again() {
 }
 
 #[test]
-fn what_is_refused_is_told_by_name_or_id() {
+fn errors_identify_topic_by_name_or_id() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let ids = ["a", "b", "c"].map(|name| create(&mut fixture, name));
     let unknown = TopicId(Uuid::from_random_bits(9, 9));
@@ -82,7 +82,7 @@ fn what_is_refused_is_told_by_name_or_id() {
 }
 
 #[test]
-fn deletion_may_be_disabled() {
+fn deletion_is_rejected_when_disabled() {
     let mut settings = Fixture::settings();
     settings.delete_topics = false;
     let fixture = Fixture::with_brokers(&[1]);

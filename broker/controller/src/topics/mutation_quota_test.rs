@@ -24,7 +24,7 @@ fn create(fixture: &mut Fixture, names: &[&str], permits: &mut Permits) -> Vec<S
 }
 
 #[test]
-fn the_topic_that_overdraws_them_is_the_last_one() {
+fn topics_after_overdraft_are_throttled() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let mut permits = Permits::of(20.0);
     let outcomes = create(&mut fixture, &["a", "a/b", "b"], &mut permits);
@@ -34,14 +34,14 @@ fn the_topic_that_overdraws_them_is_the_last_one() {
 }
 
 #[test]
-fn a_name_that_was_refused_for_want_of_them_is_in_nobodys_way() {
+fn throttled_topic_causes_no_name_collision() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let outcomes = create(&mut fixture, &["a.b", "a_b"], &mut Permits::of(-1.0));
     assert_eq!(outcomes, ["a.b ThrottlingQuotaExceeded", "a_b ThrottlingQuotaExceeded"]);
 }
 
 #[test]
-fn an_empty_account_is_not_overdrawn() {
+fn zero_permits_allow_one_topic() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let mut permits = Permits::of(0.0);
     assert_eq!(create(&mut fixture, &["a"], &mut permits), ["a"]);
@@ -49,7 +49,7 @@ fn an_empty_account_is_not_overdrawn() {
 }
 
 #[test]
-fn new_partitions_and_those_that_go_cost_the_same() {
+fn added_and_deleted_partitions_take_permits() {
     let mut fixture = Fixture::with_brokers(&[1]);
     assert_eq!(create(&mut fixture, &["a", "b"], &mut Permits::unlimited()), ["a", "b"]);
 
@@ -65,5 +65,5 @@ fn new_partitions_and_those_that_go_cost_the_same() {
     let decision = fixture.controller.delete_topics(&[named("a"), named("b")], &mut permits).unwrap();
     let rejected = fixture.append(decision).into_iter().filter(|topic| topic.outcome.is_err()).count();
     assert_eq!((rejected, fixture.image().topics().count()), (1, 1));
-    assert!([30, 40].contains(&permits.taken()), "in the order of their ids");
+    assert!([30, 40].contains(&permits.taken()), "topics are deleted in ID order");
 }

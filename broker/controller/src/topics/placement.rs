@@ -127,7 +127,7 @@ fn choose(brokers: &[Candidate<'_>], partitions: usize, replicas: usize, start: 
     for _ in 0..partitions {
         let unfenced = (0..brokers.len()).filter(|at| !brokers[*at].fenced);
         let leader = unfenced.min_by_key(|at| (leads[*at], holds[*at], position(*at)));
-        let mut chosen = vec![leader.expect("one is not fenced")];
+        let mut chosen = vec![leader.expect("at least one broker is unfenced")];
         leads[chosen[0]] += 1;
         while chosen.len() < replicas {
             let others = (0..brokers.len()).filter(|at| !chosen.contains(at));
@@ -135,7 +135,7 @@ fn choose(brokers: &[Candidate<'_>], partitions: usize, replicas: usize, start: 
                 let same_rack = chosen.iter().filter(|other| brokers[**other].rack == brokers[*at].rack);
                 (same_rack.count(), brokers[*at].fenced, holds[*at], position(*at))
             });
-            chosen.push(next.expect("there are as many brokers as replicas"));
+            chosen.push(next.expect("there are at least as many brokers as replicas"));
         }
         chosen.iter().for_each(|at| holds[*at] += 1);
         placed.push(chosen.into_iter().map(|at| brokers[at].id).collect());

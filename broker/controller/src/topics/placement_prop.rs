@@ -37,7 +37,7 @@ fn spread(loads: &[usize]) -> usize {
 
 proptest! {
     #[test]
-    fn replicas_are_apart_and_leaders_available(
+    fn replicas_are_spread_and_leaders_are_available(
         brokers in prop::collection::vec((prop::bool::weighted(0.3), prop::option::of(0..4u8)), 1..10),
         partitions in 1..30usize,
         factor in 1..6i16,
@@ -48,7 +48,7 @@ proptest! {
         let possible = brokers.iter().any(|(fenced, _)| !fenced) && factor as usize <= brokers.len();
         prop_assert_eq!(placed.is_ok(), possible);
         let Ok(placed) = placed else { return Ok(()) };
-        prop_assert_eq!(&placed, &place(fixture.image(), partitions, factor, start).unwrap(), "a draw decides all");
+        prop_assert_eq!(&placed, &place(fixture.image(), partitions, factor, start).unwrap(), "placement is deterministic for a given start");
         prop_assert_eq!(placed.len(), partitions);
         let broker_state = |id: &BrokerId| brokers[id.0 as usize - 1];
         let racks: BTreeSet<_> = brokers.iter().map(|(_, rack)| *rack).collect();
@@ -57,12 +57,12 @@ proptest! {
             prop_assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), replicas.len(), "distinct brokers");
             prop_assert!(!broker_state(&replicas[0]).0, "a fenced broker is never first");
             let used: BTreeSet<_> = replicas.iter().map(|id| broker_state(id).1).collect();
-            prop_assert_eq!(used.len(), racks.len().min(replicas.len()), "as many racks as there can be");
+            prop_assert_eq!(used.len(), racks.len().min(replicas.len()), "as many racks as possible are used");
             for fenced in replicas.iter().filter(|id| broker_state(id).0) {
                 let neglected = (1..).map(BrokerId).zip(&brokers).find(|(id, (is_fenced, rack))| {
                     !is_fenced && *rack == broker_state(fenced).1 && !replicas.contains(id)
                 });
-                prop_assert_eq!(neglected, None, "a fenced broker where an available one would do");
+                prop_assert_eq!(neglected, None, "a fenced broker was preferred to an available one");
             }
         }
         let unfenced = brokers.iter().filter(|(fenced, _)| !fenced).count();
@@ -77,7 +77,7 @@ proptest! {
     }
 
     #[test]
-    fn brokers_that_are_alike_have_alike(
+    fn uniform_cluster_is_balanced(
         racks in 1..5usize,
         size in 1..5usize,
         partitions in 1..60usize,
@@ -102,16 +102,16 @@ proptest! {
 }
 
 #[test]
-fn followers_change_from_round_to_round() {
+fn followers_vary_between_rounds() {
     let fixture = cluster(&[(false, None); 6]);
     let placed = place(fixture.image(), 60, 3, 0).unwrap();
     let successors: BTreeSet<_> =
         placed.iter().filter(|replicas| replicas[0] == BrokerId(1)).map(|replicas| replicas[1]).collect();
-    assert!(successors.len() >= 3, "who leads when 1 goes: {successors:?}");
+    assert!(successors.len() >= 3, "too few successors for broker 1: {successors:?}");
 }
 
 #[test]
-fn a_broker_on_its_way_down_gets_nothing() {
+fn broker_in_controlled_shutdown_gets_no_replicas() {
     let mut fixture = cluster(&[(false, None); 3]);
     fixture.shut_down(2);
     let placed = place(fixture.image(), 6, 2, 0).unwrap();

@@ -190,7 +190,7 @@ impl Group {
 
     /// Restarts a member's session timeout.
     pub(crate) fn renew_session(&mut self, id: &str, context: &mut StepContext) {
-        let member = self.members.get_mut(id).expect("a member is heard of");
+        let member = self.members.get_mut(id).expect("the member exists");
         let until = context.now + member.session_timeout();
         context.timers.set(&mut member.session, &self.id, id, until);
     }
@@ -272,7 +272,7 @@ impl Group {
         let protocol = self.protocol.clone().expect("a generation has an assignor");
         let leader = self.leader.clone().expect("a generation has a leader");
         let member_entry = |(id, member): (&String, &Member)| {
-            let metadata = member.parameters.metadata(&protocol).expect("all know the assignor");
+            let metadata = member.parameters.metadata(&protocol).expect("every member supports the assignor");
             (id.clone(), member.instance.clone(), metadata.clone())
         };
         let members =
@@ -320,7 +320,7 @@ impl Group {
                 }
                 self.prepare(context);
             }
-            State::Empty => unreachable!("an empty group waits for nobody"),
+            State::Empty => unreachable!("an empty group has no deadline"),
         }
     }
 
@@ -396,7 +396,11 @@ impl Group {
             client_host: member.client.host.clone(),
             rebalance_timeout: member.parameters.rebalance_timeout_ms,
             session_timeout: member.parameters.session_timeout_ms,
-            subscription: member.parameters.metadata(protocol).expect("all know the assignor").clone(),
+            subscription: member
+                .parameters
+                .metadata(protocol)
+                .expect("every member supports the assignor")
+                .clone(),
             assignment: assignment(id),
         };
         GroupMetadataValue {
@@ -413,24 +417,28 @@ impl Group {
     pub(crate) fn assert_invariants(&self) {
         match &self.state {
             State::Empty => {
-                assert!(self.members.is_empty() && self.leader.is_none(), "nobody is in an empty group");
-                assert!(!self.deadline.is_set(), "an empty group waits for nobody");
+                assert!(self.members.is_empty() && self.leader.is_none(), "an empty group has no members");
+                assert!(!self.deadline.is_set(), "an empty group has no deadline");
             }
             State::PreparingRebalance { .. } => {
-                assert!(self.deadline.is_set(), "members can't join for ever");
-                assert!(self.unsynced.is_empty(), "there is nothing to ask for yet");
+                assert!(self.deadline.is_set(), "the join phase has a deadline");
+                assert!(self.unsynced.is_empty(), "no SyncGroup is expected during the join phase");
             }
             State::CompletingRebalance | State::Stable => {
                 let leader = self.leader.as_ref().expect("a generation has a leader");
-                assert!(self.members.get(leader).is_some(), "{leader} leads and is a member");
+                assert!(self.members.get(leader).is_some(), "the leader {leader} is a member");
                 assert!(self.protocol.is_some(), "a generation has an assignor");
-                assert_eq!(self.members.joining(), 0, "whoever has joined was told");
-                assert_eq!(self.deadline.is_set(), !self.unsynced.is_empty(), "members have to ask in time");
+                assert_eq!(self.members.joining(), 0, "every JoinGroup got its response");
+                assert_eq!(
+                    self.deadline.is_set(),
+                    !self.unsynced.is_empty(),
+                    "a deadline is set exactly while SyncGroup requests are outstanding"
+                );
             }
         }
         if let State::Stable = self.state {
-            let written = self.persisted.generation().expect("a stable generation is written down");
-            assert_eq!(written.generation, self.generation, "the log has the generation that is stable");
+            let written = self.persisted.generation().expect("a stable generation is persisted");
+            assert_eq!(written.generation, self.generation, "the log has the stable generation");
         }
     }
 }

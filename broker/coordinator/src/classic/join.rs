@@ -222,7 +222,7 @@ impl Group {
 
     /// Persists the stable generation again, with one member's new ID.
     fn rewrite(&mut self, old: &str, id: &str, context: &mut StepContext) -> bool {
-        let written = self.persisted.generation().expect("a stable generation is written down");
+        let written = self.persisted.generation().expect("a stable generation is persisted");
         let renamed = |known: &str| if known == old { id.to_owned() } else { known.to_owned() };
         let members = written.members.iter();
         let assignments: BTreeMap<String, Bytes> =

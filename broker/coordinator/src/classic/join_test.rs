@@ -20,19 +20,19 @@ fn join_error(fixture: &mut Fixture, join: Join) -> (GroupError, String) {
 }
 
 #[test]
-fn a_new_member_is_given_an_id_that_begins_with_its_clients() {
+fn new_member_id_starts_with_client_id() {
     let mut fixture = fixture();
     let id = fixture.pending_id("g");
     assert_eq!(id, "client-00000000-0000-4000-8000-000000000000");
-    assert_eq!(fixture.state("g"), ("Empty", 0), "it is no member yet");
+    assert_eq!(fixture.state("g"), ("Empty", 0), "a pending ID is not a member");
     let long = Join { group: "h".into(), instance: Some("ü".repeat(16_383)), ..join("h", "") };
     let token = fixture.send_and_commit(GroupRequest::Join(long));
     fixture.advance(seconds(3));
-    assert_eq!(fixture.joined(token).member.len(), i16::MAX as usize, "it fits into a record");
+    assert_eq!(fixture.joined(token).member.len(), i16::MAX as usize, "the ID fits into a record");
 }
 
 #[test]
-fn a_client_of_old_joins_without_an_id() {
+fn old_client_joins_without_member_id_round_trip() {
     let mut fixture = fixture();
     let token = fixture.send_and_commit(GroupRequest::Join(Join { id_first: false, ..join("g", "") }));
     fixture.advance(seconds(3));
@@ -40,7 +40,7 @@ fn a_client_of_old_joins_without_an_id() {
 }
 
 #[test]
-fn who_cannot_be_a_member_is_told_why() {
+fn invalid_join_is_rejected_with_the_matching_error() {
     let mut fixture = fixture();
     type Change = fn(&mut Join);
     let with = |change: Change| {
@@ -77,7 +77,7 @@ fn who_cannot_be_a_member_is_told_why() {
 }
 
 #[test]
-fn an_empty_group_waits_for_as_long_as_members_come_but_no_longer_than_they_allow() {
+fn initial_delay_extends_for_new_members_up_to_rebalance_timeout() {
     let mut fixture = fixture();
     let mut tokens = Vec::new();
     let join_new_member = |fixture: &mut Fixture| {
@@ -90,17 +90,21 @@ fn an_empty_group_waits_for_as_long_as_members_come_but_no_longer_than_they_allo
         tokens.push(join_new_member(&mut fixture));
         assert_eq!(fixture.state("g").0, "PreparingRebalance");
         fixture.advance(seconds(1));
-        assert_eq!(fixture.state("g").0, "PreparingRebalance", "somebody came");
+        assert_eq!(fixture.state("g").0, "PreparingRebalance", "a new member extended the delay");
     }
     tokens.push(join_new_member(&mut fixture));
     fixture.advance(seconds(1));
-    assert_eq!(fixture.state("g"), ("CompletingRebalance", 4), "7 seconds are over");
+    assert_eq!(
+        fixture.state("g"),
+        ("CompletingRebalance", 4),
+        "the rebalance timeout of 7 seconds has expired"
+    );
     assert!(tokens.into_iter().all(|token| fixture.joined(token).generation == 1));
 }
 
 /// Kafka's default server.properties sets this delay to zero.
 #[test]
-fn a_group_that_waits_for_nobody_begins_with_its_first_member() {
+fn zero_initial_delay_completes_join_immediately() {
     let mut fixture =
         Fixture::new(Settings { initial_rebalance_delay: Duration::ZERO, ..Settings::default() });
     let tokens = [(); 2]
@@ -110,7 +114,7 @@ fn a_group_that_waits_for_nobody_begins_with_its_first_member() {
 }
 
 #[test]
-fn an_id_that_nobody_comes_back_with_holds_others_up_for_five_seconds() {
+fn unused_pending_id_delays_rebalance_by_five_seconds() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", "")]);
     let _nobody = fixture.pending_id("g");
@@ -122,7 +126,7 @@ fn an_id_that_nobody_comes_back_with_holds_others_up_for_five_seconds() {
 }
 
 #[test]
-fn an_id_may_be_joined_with_until_its_session_would_be_over() {
+fn pending_id_is_valid_for_the_session_timeout() {
     let mut fixture = fixture();
     fixture.stable("g", vec![join("g", "")]);
     let [slow, slower] = [(); 2].map(|()| fixture.pending_id("g"));
@@ -134,7 +138,7 @@ fn an_id_may_be_joined_with_until_its_session_would_be_over() {
 }
 
 #[test]
-fn a_follower_with_nothing_new_disturbs_nobody_and_the_leader_does() {
+fn unchanged_rejoin_triggers_rebalance_only_for_the_leader() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[1])));
@@ -145,19 +149,19 @@ fn a_follower_with_nothing_new_disturbs_nobody_and_the_leader_does() {
 }
 
 #[test]
-fn a_follower_that_reads_something_else_makes_everybody_join_again() {
+fn follower_with_new_subscription_triggers_rebalance() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     let other = Join { protocols: vec![("range".into(), subscription(&["u"]))], ..join("g", &ids[1]) };
     let tokens = [other, join("g", &ids[0])].map(|join| fixture.send_and_commit(GroupRequest::Join(join)));
     let joined = tokens.map(|token| fixture.joined(token));
-    assert_eq!((joined[0].generation, &joined[0].leader), (2, &ids[0]), "who has led leads on");
+    assert_eq!((joined[0].generation, &joined[0].leader), (2, &ids[0]), "the leader is unchanged");
     let entry = joined[1].members.iter().find(|(id, ..)| *id == ids[1]).unwrap();
     assert_eq!(entry.2, subscription(&["u"]));
 }
 
 #[test]
-fn who_has_missed_the_answer_to_a_join_is_told_again() {
+fn repeated_join_gets_the_same_response() {
     let mut fixture = fixture();
     let id = fixture.pending_id("g");
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &id)));
@@ -169,7 +173,7 @@ fn who_has_missed_the_answer_to_a_join_is_told_again() {
 }
 
 #[test]
-fn only_the_last_of_a_members_questions_waits() {
+fn second_join_of_a_member_replaces_its_delayed_join() {
     let mut fixture = fixture();
     let id = fixture.pending_id("g");
     let tokens = [(); 2].map(|()| fixture.send_and_commit(GroupRequest::Join(join("g", &id))));
@@ -179,7 +183,7 @@ fn only_the_last_of_a_members_questions_waits() {
 }
 
 #[test]
-fn members_that_are_late_are_left_out() {
+fn member_that_does_not_rejoin_in_time_is_removed() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", ""), join("g", ""), join("g", "")]);
     let tokens = [&ids[1], &ids[2]].map(|id| {
@@ -198,7 +202,7 @@ fn members_that_are_late_are_left_out() {
 }
 
 #[test]
-fn a_static_member_that_is_late_stays_but_does_not_lead() {
+fn late_static_member_stays_but_is_not_leader() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![static_join("g", "i")]);
     let token = fixture.send_and_commit(GroupRequest::Join(static_join("g", "j")));
@@ -209,11 +213,11 @@ fn a_static_member_that_is_late_stays_but_does_not_lead() {
     }
     let joined = fixture.joined(token);
     assert_eq!((&joined.leader, joined.members.len()), (&joined.member, 2));
-    assert_eq!(fixture.heartbeat(late), Err(GroupError::IllegalGeneration), "it is to join again");
+    assert_eq!(fixture.heartbeat(late), Err(GroupError::IllegalGeneration), "the member has to rejoin");
 }
 
 #[test]
-fn a_new_member_that_has_waited_too_long_is_given_up() {
+fn new_member_is_removed_after_waiting_too_long() {
     let mut fixture = fixture();
     let long_timeout = Join { rebalance_timeout_ms: 600_000, ..static_join("g", "i") };
     let ids = fixture.stable("g", vec![long_timeout.clone()]);
@@ -228,7 +232,7 @@ fn a_new_member_that_has_waited_too_long_is_given_up() {
 }
 
 #[test]
-fn a_static_member_that_is_back_disturbs_nobody() {
+fn returning_static_member_causes_no_rebalance() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![static_join("g", "i"), static_join("g", "j")]);
     let instances = [0, 1].map(|at| fixture.instance_of("g", &ids[at]).unwrap());
@@ -247,7 +251,7 @@ fn a_static_member_that_is_back_disturbs_nobody() {
         assert_eq!(
             fixture.sync_assignment(sync(identity(&back[at]), &[])),
             Ok(at.to_string()),
-            "it gets what it had"
+            "the member keeps its assignment"
         );
         assert_eq!(fixture.heartbeat(identity(&ids[at])), Err(GroupError::FencedInstanceId));
         assert_eq!(fixture.heartbeat(identity(&back[at])), Ok(()));
@@ -255,12 +259,12 @@ fn a_static_member_that_is_back_disturbs_nobody() {
     assert_eq!(fixture.state("g"), ("Stable", 2));
     fixture.fail_over(fixture.log.len());
     let identity = Member { instance: Some(instances[0].clone()), ..member("g", &back[0], 1) };
-    assert_eq!(fixture.heartbeat(identity), Ok(()), "the log has its new id");
+    assert_eq!(fixture.heartbeat(identity), Ok(()), "the log has the new member ID");
 }
 
 /// Before version 9, the response cannot make a leader skip the assignment (KIP-814).
 #[test]
-fn a_static_leader_of_old_that_is_back_does_not_learn_that_it_leads() {
+fn returning_static_leader_on_old_version_is_not_named_leader() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![static_join("g", "i")]);
     let token = fixture
@@ -271,7 +275,7 @@ fn a_static_leader_of_old_that_is_back_does_not_learn_that_it_leads() {
 }
 
 #[test]
-fn a_static_member_that_is_back_on_other_terms_makes_everybody_join_again() {
+fn returning_static_member_with_other_assignor_triggers_rebalance() {
     let mut fixture = fixture();
     fixture.stable("g", vec![static_join("g", "i"), static_join("g", "j")]);
     let protocols = vec![("roundrobin".into(), subscription(&["t"]))];
@@ -294,7 +298,7 @@ fn a_static_member_that_returns_with_other_topics_causes_no_rebalance() {
 }
 
 #[test]
-fn who_waits_under_an_id_that_was_replaced_is_fenced() {
+fn delayed_join_of_replaced_static_member_is_fenced() {
     let mut fixture = fixture();
     let first = fixture.send_and_commit(GroupRequest::Join(static_join("g", "i")));
     let second = fixture.send_and_commit(GroupRequest::Join(static_join("g", "i")));
@@ -311,17 +315,17 @@ fn who_waits_under_an_id_that_was_replaced_is_fenced() {
 }
 
 #[test]
-fn a_full_group_takes_nobody_in_but_who_was_in_it() {
+fn full_group_admits_only_existing_members() {
     let mut fixture = Fixture::new(Settings { size_max: 2, ..Settings::default() });
     let ids = fixture.stable("g", vec![static_join("g", "i"), join("g", "")]);
     assert_eq!(join_error(&mut fixture, join("g", "")), (GroupError::GroupMaxSizeReached, String::new()));
     let token = fixture.send_and_commit(GroupRequest::Join(static_join("g", "i")));
-    assert_eq!(fixture.joined(token).generation, 1, "it takes its own place");
+    assert_eq!(fixture.joined(token).generation, 1, "the static member replaces itself");
     assert_eq!(fixture.state("g"), ("Stable", ids.len()));
 }
 
 #[test]
-fn nobody_waits_for_whoever_is_refused_by_a_full_group() {
+fn rebalance_does_not_wait_for_client_rejected_by_full_group() {
     let mut fixture = Fixture::new(Settings { size_max: 2, ..Settings::default() });
     let first = fixture.stable("g", vec![join("g", "")]).remove(0);
     let [second, third] = [(); 2].map(|()| join_error(&mut fixture, join("g", "")).1);
@@ -332,7 +336,7 @@ fn nobody_waits_for_whoever_is_refused_by_a_full_group() {
 }
 
 #[test]
-fn a_group_that_has_become_too_large_leaves_the_last_ones_out() {
+fn oversized_group_rejects_the_last_members_to_rejoin() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", ""), join("g", ""), join("g", "")]);
     fixture.fail_over_with(Settings { size_max: 2, ..Settings::default() });

@@ -67,7 +67,7 @@ impl Group {
         for (id, mut pending) in std::mem::take(&mut self.pending) {
             context.timers.clear(&mut pending.timer, &self.id, &id);
         }
-        assert!(self.persisted.is_empty(), "nothing is left of a group that is gone");
+        assert!(self.persisted.is_empty(), "a deleted group has no persisted state");
     }
 }
 

@@ -10,7 +10,7 @@ fn leave(members: &[(&str, Option<&str>)]) -> GroupRequest {
 }
 
 #[test]
-fn the_last_member_leaves_an_empty_generation() {
+fn last_member_leaving_persists_an_empty_generation() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     assert_eq!(fixture.call(leave(&[(&ids[0], None)])), GroupResponse::Left(Ok(vec![Ok(())])));
@@ -23,7 +23,7 @@ fn the_last_member_leaves_an_empty_generation() {
 }
 
 #[test]
-fn each_one_that_is_named_has_an_answer() {
+fn leave_returns_one_result_per_member() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![static_join("g", "i"), static_join("g", "j"), join("g", "")]);
     let pending = fixture.pending_id("g");
@@ -45,7 +45,7 @@ fn each_one_that_is_named_has_an_answer() {
 }
 
 #[test]
-fn whoever_was_only_given_an_id_disturbs_nobody_when_it_goes() {
+fn leave_of_pending_id_causes_no_rebalance() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", "")]);
     let pending = fixture.pending_id("g");
@@ -55,11 +55,11 @@ fn whoever_was_only_given_an_id_disturbs_nobody_when_it_goes() {
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));
     assert_eq!(fixture.take_response(token), None);
     fixture.call(leave(&[(&awaited, None)]));
-    assert_eq!(fixture.joined(token).generation, 2, "nobody else is waited for");
+    assert_eq!(fixture.joined(token).generation, 2, "the rebalance waits for no other member");
 }
 
 #[test]
-fn only_a_group_that_nobody_is_in_is_deleted() {
+fn only_an_empty_group_can_be_deleted() {
     let mut fixture = Fixture::new(Settings::default());
     let delete = |fixture: &mut Fixture, group: &str| match fixture.call(GroupRequest::Delete(group.into())) {
         GroupResponse::Deleted(deleted) => deleted,

@@ -140,7 +140,7 @@ impl Members {
 
     /// Adds a member, which must not have a delayed JoinGroup.
     pub(crate) fn insert(&mut self, id: String, member: Member) {
-        assert!(member.joining.is_none(), "{id} is counted when it waits");
+        assert!(member.joining.is_none(), "{id} is inserted without a delayed JoinGroup");
         if let Some(instance) = &member.instance {
             let before = self.instances.insert(instance.clone(), id.clone());
             assert_eq!(before, None, "an instance has one member");
@@ -166,7 +166,7 @@ impl Members {
 
     /// Replaces the parameters of a member that rejoins.
     pub(crate) fn update(&mut self, id: &str, parameters: JoinParameters) {
-        let member = self.by_id.get_mut(id).expect("a member renews its terms");
+        let member = self.by_id.get_mut(id).expect("the member exists");
         let old = std::mem::replace(&mut member.parameters, parameters.clone());
         self.bytes = self.bytes + parameters.bytes() - old.bytes();
         self.discount(&old);
@@ -175,7 +175,7 @@ impl Members {
 
     /// Records a member's delayed JoinGroup. Returns the one that it replaces.
     pub(crate) fn delay_join(&mut self, id: &str, token: Token) -> Option<Token> {
-        let member = self.by_id.get_mut(id).expect("a member waits");
+        let member = self.by_id.get_mut(id).expect("the member exists");
         let before = member.joining.replace(token);
         self.joining += usize::from(before.is_none());
         before
@@ -230,10 +230,10 @@ impl Members {
         for member in self.by_id.values() {
             let mut names = member.parameters.protocols.iter().map(|(name, _)| name);
             let best = names.find(|name| self.supporters[*name] == self.len());
-            *votes.entry(best.expect("there is an assignor that all members know")).or_default() += 1;
+            *votes.entry(best.expect("all members support a common assignor")).or_default() += 1;
         }
         let elected = votes.iter().min_by_key(|(_, votes)| Reverse(**votes));
-        elected.expect("somebody votes").0.to_string()
+        elected.expect("the group has a member").0.to_string()
     }
 
     fn count(&mut self, parameters: &JoinParameters) {
@@ -244,7 +244,7 @@ impl Members {
 
     fn discount(&mut self, parameters: &JoinParameters) {
         for (name, _) in &parameters.protocols {
-            let count = self.supporters.get_mut(name).expect("what a member knows is counted");
+            let count = self.supporters.get_mut(name).expect("every supported assignor is counted");
             *count -= 1;
             if *count == 0 {
                 self.supporters.remove(name);

@@ -29,18 +29,18 @@ fn members(entries: &[(&str, &[&str])]) -> Members {
 }
 
 #[test]
-fn the_assignor_is_one_that_all_know_and_most_like_best() {
+fn selected_assignor_is_supported_by_all_and_preferred_by_most() {
     assert_eq!(members(&[("1", &["a", "b"]), ("2", &["b", "a"]), ("3", &["b", "a"])]).select_protocol(), "b");
     assert_eq!(members(&[("1", &["c", "a"]), ("2", &["c", "a"]), ("3", &["a"])]).select_protocol(), "a");
     assert_eq!(
         members(&[("1", &["b", "a"]), ("2", &["a", "b"])]).select_protocol(),
         "a",
-        "the first by name of equals"
+        "a tie goes to the first by name"
     );
 }
 
 #[test]
-fn who_knows_nothing_that_all_know_does_not_suit() {
+fn assignor_is_compatible_only_if_all_members_support_it() {
     let group = members(&[("1", &["a", "b"]), ("2", &["b", "c"])]);
     let is_compatible = |name: &str| group.all_support_any(&[(name.to_string(), Bytes::new())]);
     assert_eq!(["a", "b", "c", "d"].map(is_compatible), [false, true, false, false]);

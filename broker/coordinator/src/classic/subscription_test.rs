@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn topics_are_read_whatever_follows_them() {
+fn topics_are_parsed_regardless_of_trailing_fields() {
     let bytes = |version: u8, rest: &[u8]| {
         let fixed = [0, version, 0, 0, 0, 2, 0, 1, b'a', 0, 2, b'b', b'c'];
         topics(&Bytes::from([&fixed[..], rest].concat()))
@@ -14,7 +14,7 @@ fn topics_are_read_whatever_follows_them() {
 }
 
 #[test]
-fn what_is_no_subscription_says_nothing() {
+fn malformed_subscription_yields_none() {
     let null = &[0, 1, 0xff, 0xff, 0xff, 0xff];
     for bytes in [&[][..], &[0, 0], &[0, 0, 0, 0, 0, 1], &[0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 0], null] {
         assert_eq!(topics(&Bytes::from_static(bytes)), None);

@@ -24,7 +24,7 @@ fn send_sync(fixture: &mut Fixture, id: &str) -> Token {
 }
 
 #[test]
-fn who_is_not_in_this_generation_gets_nothing() {
+fn sync_is_rejected_outside_the_current_generation() {
     let (mut fixture, [leader, _]) = joined(Settings::default());
     let request = |id: &str, generation| sync(member("g", id, generation), &[]);
     assert_eq!(fixture.sync_assignment(request("", 1)), Err(GroupError::UnknownMemberId));
@@ -38,11 +38,11 @@ fn who_is_not_in_this_generation_gets_nothing() {
 }
 
 #[test]
-fn who_waits_for_the_leader_joins_again_when_another_one_comes() {
+fn delayed_sync_fails_when_a_new_member_joins() {
     let (mut fixture, [_, follower]) = joined(Settings::default());
     let token = send_sync(&mut fixture, &follower);
     let new = fixture.pending_id("g");
-    assert_eq!(fixture.take_response(token), None, "it is no member yet");
+    assert_eq!(fixture.take_response(token), None, "a pending ID is not a member");
     fixture.send_and_commit(GroupRequest::Join(join("g", &new)));
     assert_eq!(
         fixture.take_response(token),
@@ -55,7 +55,7 @@ fn who_waits_for_the_leader_joins_again_when_another_one_comes() {
 }
 
 #[test]
-fn who_the_leader_forgets_gets_nothing() {
+fn member_omitted_by_the_leader_gets_an_empty_assignment() {
     let (mut fixture, [leader, follower]) = joined(Settings::default());
     assert_eq!(fixture.sync_assignment(sync(member("g", &leader, 1), &[(&leader, "all")])), Ok("all".into()));
     assert_eq!(
@@ -65,12 +65,12 @@ fn who_the_leader_forgets_gets_nothing() {
 }
 
 #[test]
-fn a_leader_that_says_nothing_is_left_out() {
+fn leader_that_never_syncs_is_removed() {
     let (mut fixture, [leader, follower]) = joined(Settings::default());
     let token = send_sync(&mut fixture, &follower);
     for _ in 0..12 {
         assert_eq!(fixture.take_response(token), None);
-        assert_eq!(fixture.heartbeat(member("g", &leader, 1)), Ok(()), "it is there");
+        assert_eq!(fixture.heartbeat(member("g", &leader, 1)), Ok(()), "the leader is alive");
         fixture.advance(seconds(5));
     }
     assert_eq!(
@@ -83,7 +83,7 @@ fn a_leader_that_says_nothing_is_left_out() {
 }
 
 #[test]
-fn a_follower_that_never_asks_is_left_out() {
+fn follower_that_never_syncs_is_removed() {
     let (mut fixture, [leader, follower]) = joined(Settings::default());
     assert_eq!(fixture.sync_assignment(sync(member("g", &leader, 1), &[])), Ok(String::new()));
     for _ in 0..12 {
@@ -95,7 +95,7 @@ fn a_follower_that_never_asks_is_left_out() {
 }
 
 #[test]
-fn what_no_record_can_hold_is_refused_before_it_is_written() {
+fn oversized_assignment_is_rejected_before_it_is_written() {
     let (mut fixture, [leader, follower]) =
         joined(Settings { record_bytes_max: 2_000, ..Settings::default() });
     let written = fixture.log.len();
@@ -108,7 +108,7 @@ fn what_no_record_can_hold_is_refused_before_it_is_written() {
 }
 
 #[test]
-fn who_sends_no_heartbeats_is_dead_and_others_share_what_it_had() {
+fn session_expiry_removes_the_member_and_rebalances() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     fixture.advance(seconds(9));
@@ -121,16 +121,16 @@ fn who_sends_no_heartbeats_is_dead_and_others_share_what_it_had() {
 }
 
 #[test]
-fn nobody_is_dead_because_the_broker_was_held_up() {
+fn broker_stall_expires_no_session() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", "")]);
     fixture.stall(seconds(60));
-    assert_eq!(fixture.heartbeat(member("g", &ids[0], 1)), Ok(()), "it was sent in time");
+    assert_eq!(fixture.heartbeat(member("g", &ids[0], 1)), Ok(()), "the heartbeat was sent in time");
 }
 
 /// One session expires just as the broker resumes, and the other one long before.
 #[test]
-fn nobody_is_dead_because_the_broker_was_held_up_for_a_session() {
+fn broker_stall_of_one_session_timeout_expires_no_session() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     fixture.advance(seconds(5));
@@ -140,7 +140,7 @@ fn nobody_is_dead_because_the_broker_was_held_up_for_a_session() {
 }
 
 #[test]
-fn whoever_takes_over_knows_the_members_and_gives_them_time() {
+fn new_coordinator_restores_members_with_fresh_sessions() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", ""), join("g", "")]);
     fixture.advance(seconds(9));
@@ -150,12 +150,12 @@ fn whoever_takes_over_knows_the_members_and_gives_them_time() {
     assert_eq!(fixture.sync_assignment(sync(member("g", &ids[1], 1), &[])), Ok("1".into()));
     assert_eq!(fixture.state("g"), ("Stable", 2));
     fixture.advance(seconds(9));
-    assert_eq!(fixture.state("g"), ("PreparingRebalance", 1), "a SyncGroup is no heartbeat");
+    assert_eq!(fixture.state("g"), ("PreparingRebalance", 1), "SyncGroup does not renew the session");
 }
 
 /// This happens while the ISR is below `min.insync.replicas`.
 #[test]
-fn members_live_on_while_nobody_knows_whether_their_generation_is_committed() {
+fn heartbeats_succeed_while_the_generation_is_not_known_to_be_committed() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", "")]);
     fixture.take_over(fixture.log.len(), 0);

@@ -84,7 +84,7 @@ impl Model {
         self.log = Some(log);
         let left =
             self.disk.paths().into_iter().find(|path| path.contains("cleaned") || path.contains("swap"));
-        assert_eq!(left, None, "left behind");
+        assert_eq!(left, None, "a temporary file remains");
         self.check();
     }
 
@@ -115,7 +115,7 @@ impl Model {
                 all.push(Stored { header, bytes });
             }
         }
-        assert_eq!(from, end, "the end is gone");
+        assert_eq!(from, end, "the last batches are missing");
         all
     }
 
@@ -133,7 +133,7 @@ impl Model {
             };
             assert_eq!(known(header), known(&original.header));
             if header.base_offset >= cleaned {
-                assert_eq!(bytes, &original.bytes, "not to be cleaned");
+                assert_eq!(bytes, &original.bytes, "a batch outside the cleaned range changed");
             }
             let written = records_of(&original.bytes);
             for record in records_of(bytes) {
@@ -144,7 +144,11 @@ impl Model {
         }
         let untouched = |stored: &&Stored| stored.header.base_offset >= cleaned.max(self.start);
         let there = left.iter().filter(untouched).count();
-        assert_eq!(there, self.stored.iter().filter(untouched).count(), "gone without a cleaning");
+        assert_eq!(
+            there,
+            self.stored.iter().filter(untouched).count(),
+            "a batch outside the cleaned range is missing"
+        );
         self.check_keys(&kept);
         self.check_epochs_and_producers(left.first().map(|first| &first.header));
     }
@@ -162,19 +166,19 @@ impl Model {
             let of_key: Vec<&Record> =
                 kept.iter().filter(|record| record.key.as_ref() == Some(&key)).collect();
             if of_key.last() != Some(&&last) && !self.lossy {
-                assert_eq!(last.value, None, "the last record of {key:?} is gone");
+                assert_eq!(last.value, None, "the last record of {key:?} is missing");
                 let may_expire = |(to, horizon): &(Offset, i64)| last.offset < *to && *horizon <= self.now;
                 assert!(
                     self.cleanings.iter().any(may_expire),
-                    "a tombstone is gone before its time: {last:?}"
+                    "a tombstone was removed before its delete horizon: {last:?}"
                 );
-                assert_eq!(of_key, [] as [&Record; 0], "{key:?} is back");
+                assert_eq!(of_key, [] as [&Record; 0], "deleted key {key:?} reappeared");
             }
             let below = of_key.iter().filter(|record| record.offset < clean_to).count();
             assert!(below <= 1, "{below} records of {key:?} below {clean_to}, which is clean");
         }
         let lost = kept.iter().find(|record| record.key.is_none() && record.offset < clean_to);
-        assert_eq!(lost, None, "a record without a key in what is clean");
+        assert_eq!(lost, None, "a record without a key is in the clean range");
     }
 
     /// Checks the epochs and producer state. `left` is the first remaining batch.
@@ -229,7 +233,7 @@ impl Model {
             }
             let bytes = builder.build();
             let header = BatchHeader::parse(&bytes).expect("just built");
-            finish(self.log().append(&[AppendBatch::whole(header, bytes.clone())])).expect("room enough");
+            finish(self.log().append(&[AppendBatch::whole(header, bytes.clone())])).expect("enough space");
             self.stored.push(Stored { header, bytes });
         }
     }
@@ -264,7 +268,7 @@ impl Model {
         let mut host = TestHost { model: self, busy: clean.busy, disturb };
         let cleaned = run(cleaning.run(params, &mut host))?;
         let to = cleaned.as_ref().ok().map(|cleaned| cleaned.to);
-        assert!(to.is_none_or(|to| to > from && to <= up_to), "it does not get on");
+        assert!(to.is_none_or(|to| to > from && to <= up_to), "the cleaning made no progress");
         self.log().end_cleaning(to);
         Some(cleaned)
     }
@@ -325,7 +329,7 @@ impl Model {
                 self.disk.set_space(None);
                 assert!(matches!(cleaned, None | Some(Ok(_) | Err(CleanerError::Full(_)))), "{cleaned:?}");
                 let left = self.disk.paths().into_iter().find(|path| path.contains("cleaned"));
-                assert_eq!(left, None, "takes space that others need");
+                assert_eq!(left, None, "a temporary file remains on a full disk");
             }
             Step::Truncate { back } => self.truncate(back),
             Step::TruncateInClean { clean, by, at } => {
@@ -409,7 +413,7 @@ impl<F: FnMut(&mut Model) + Send> Host<MemoryDisk> for TestHost<'_, F> {
         assert!(read == Err(crate::ReadError::Replaced) || (read.is_ok() && !sealed), "{read:?}");
         let later = self.model.log().slice(start, end, 5000, true);
         self.model.log().finish_swap(swapped);
-        finish(later.read()).expect("planned while files were moving");
+        finish(later.read()).expect("a slice planned during the swap is readable");
         Ok(())
     }
 }
@@ -418,7 +422,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_compacted_log_says_the_same(config in configs(), steps in steps()) {
+    fn compacted_log_matches_model(config in configs(), steps in steps()) {
         let mut model = Model::new(config);
         for step in steps {
             model.step(step);

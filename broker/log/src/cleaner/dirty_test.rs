@@ -31,16 +31,16 @@ fn up_to(dirty: Option<Dirty<MemoryDisk>>) -> Option<i64> {
 }
 
 #[test]
-fn whole_segments_are_cleaned_that_are_committed_and_not_written_to() {
+fn only_committed_sealed_segments_are_cleanable() {
     let log = log(&[1, 1, 1, 1]);
     let all = Offset(40);
     assert_eq!(up_to(log.dirty(all)), Some(30));
-    assert_eq!(up_to(log.dirty(Offset(29))), Some(20), "the watermark is within the third segment");
+    assert_eq!(up_to(log.dirty(Offset(29))), Some(20), "the high watermark is within the third segment");
     assert_eq!(up_to(log.dirty(Offset(9))), None);
 }
 
 #[test]
-fn the_dirty_share_is_that_of_what_may_be_cleaned() {
+fn dirty_ratio_counts_only_cleanable_segments() {
     let mut log = log(&[1, 1, 1, 1, 1]);
     assert_eq!(log.dirty(Offset(50)).unwrap().ratio(), 1.0);
     assert!(log.begin_cleaning(Offset(10)).is_some());
@@ -51,13 +51,13 @@ fn the_dirty_share_is_that_of_what_may_be_cleaned() {
     assert!(log.begin_cleaning(Offset(15)).is_none(), "no segment ends there");
     assert!(log.begin_cleaning(Offset(40)).is_some());
     log.end_cleaning(Some(Offset(35)));
-    assert_eq!(up_to(log.dirty(Offset(50))), Some(40), "there was no room for all keys");
+    assert_eq!(up_to(log.dirty(Offset(50))), Some(40), "the offset map was full");
     finish(log.truncate(Offset(30))).unwrap();
     assert_eq!(log.clean_to(), Offset(30));
 }
 
 #[test]
-fn a_log_that_was_cut_has_not_been_cleaned() {
+fn truncation_cancels_cleaning() {
     let mut log = log(&[1, 1, 1]);
     assert!(log.begin_cleaning(Offset(20)).is_some());
     finish(log.truncate(Offset(25))).unwrap();
@@ -70,19 +70,19 @@ fn check_due(log: &Log<MemoryDisk>, thresholds: CleanerThresholds, now: i64) -> 
 }
 
 #[test]
-fn what_is_young_stays_as_it_is() {
+fn segments_within_min_compaction_lag_are_not_cleaned() {
     let log = log(&[100, 300, 200, 400]);
     let older = |lag_ms_min, now| {
         check_due(&log, CleanerThresholds { ratio_min: 0.0, lag_ms_min, lag_ms_max: i64::MAX }, now)
     };
     assert_eq!(older(0, 0), Due::Now(Offset(30)));
     assert_eq!(older(50, 350), Due::Now(Offset(30)));
-    assert_eq!(older(50, 349), Due::Now(Offset(10)), "and so does what lies behind it");
+    assert_eq!(older(50, 349), Due::Now(Offset(10)), "segments after a young one are not cleaned either");
     assert_eq!(older(50, 149), Due::Later(Timestamp(149)));
 }
 
 #[test]
-fn what_is_hardly_dirty_waits_for_its_time() {
+fn log_below_dirty_ratio_is_cleaned_after_max_compaction_lag() {
     let mut log = log(&[300, -1, 200, 100]);
     assert!(log.begin_cleaning(Offset(10)).is_some());
     log.end_cleaning(Some(Offset(10)));
@@ -96,7 +96,7 @@ fn what_is_hardly_dirty_waits_for_its_time() {
 }
 
 #[test]
-fn what_is_too_young_yet_is_looked_at_again() {
+fn log_with_young_segments_is_checked_again() {
     let mut log = log(&[100, 100, 300, 400]);
     assert!(log.begin_cleaning(Offset(10)).is_some());
     log.end_cleaning(Some(Offset(10)));

@@ -57,7 +57,7 @@ fn filter_after_first_batch(now: i64, keys: &[(&str, i64)], producers: &Producer
 }
 
 #[test]
-fn the_last_record_of_a_key_stays_where_it_is() {
+fn last_record_of_key_keeps_its_offset() {
     let mut filter = filter_after_first_batch(0, &[("a", 12), ("b", 20)], &Producers::default());
     let batch = batch(
         at(10),
@@ -67,7 +67,7 @@ fn the_last_record_of_a_key_stays_where_it_is() {
 }
 
 #[test]
-fn what_the_map_does_not_reach_stays() {
+fn records_beyond_offset_map_are_retained() {
     let mut filter = filter_after_first_batch(0, &[("a", 999)], &Producers::default());
     let batch = batch(at(998), &[("a", None), ("a", Some("1")), ("a", None), ("", Some("2"))]);
     assert_eq!(offsets(&pass(&mut filter, &batch)), [999, 1000, 1001]);
@@ -76,7 +76,7 @@ fn what_the_map_does_not_reach_stays() {
 }
 
 #[test]
-fn a_tombstone_stays_for_its_time_from_the_first_cleaning_on() {
+fn tombstone_is_retained_until_horizon_set_by_first_cleaning() {
     let none = Producers::default();
     let first =
         pass(&mut filter_after_first_batch(50, &[], &none), &batch(at(10), &[("a", None), ("b", Some("1"))]));
@@ -85,16 +85,20 @@ fn a_tombstone_stays_for_its_time_from_the_first_cleaning_on() {
     assert_eq!(
         pass(&mut filter_after_first_batch(149, &[], &none), &first),
         Retained::Whole,
-        "not a new horizon each time"
+        "the horizon is set only once"
     );
     let last = pass(&mut filter_after_first_batch(150, &[], &none), &first);
     assert_eq!(offsets(&last), [11]);
     assert_eq!(header(&last).delete_horizon(), Some(Timestamp(150)));
-    assert_eq!(records(&first).next().unwrap().unwrap().timestamp, Timestamp(7), "its own time is the same");
+    assert_eq!(
+        records(&first).next().unwrap().unwrap().timestamp,
+        Timestamp(7),
+        "the record's timestamp is unchanged"
+    );
 }
 
 #[test]
-fn the_last_batch_of_a_producer_stays_for_its_sequence_numbers() {
+fn last_batch_of_producer_is_retained_for_its_sequence_numbers() {
     let producer = |offset, sequence| at(offset).producer(ProducerId(5), 2, sequence);
     let before = batch(producer(10, 0), &[("a", Some("1"))]);
     let last = batch(producer(11, 1), &[("a", Some("2")), ("a", Some("3"))]);
@@ -117,7 +121,7 @@ fn the_last_batch_of_a_producer_stays_for_its_sequence_numbers() {
 }
 
 #[test]
-fn what_a_producer_has_sent_since_may_be_lost() {
+fn last_batch_in_cleaned_range_is_retained_despite_later_batches() {
     let sent =
         [5, 10, 1005].map(|offset| batch(at(offset).producer(ProducerId(5), 2, 0), &[("a", Some("1"))]));
     let headers = [0, 1, 2].map(|index| BatchHeader::parse(&sent[index]).unwrap());
@@ -126,14 +130,14 @@ fn what_a_producer_has_sent_since_may_be_lost() {
     let mut lasts = LastBatches::below(Offset(1000), &producers);
     assert!(
         lasts.contains(&headers[0]) && lasts.contains(&headers[1]),
-        "nobody knows yet which is the last one"
+        "the last batch in the range is not known yet"
     );
     headers[..2].iter().for_each(|header| lasts.update(header));
     assert!(!lasts.contains(&headers[0]) && lasts.contains(&headers[1]));
 }
 
 #[test]
-fn the_first_batch_of_an_epoch_stays_for_it() {
+fn first_batch_of_leader_epoch_is_retained() {
     let mut filter = filter(0, &[("a", 20)], &Producers::default());
     let in_epoch =
         |epoch, offset| batch(BatchBuilder::new(Offset(offset), LeaderEpoch(epoch)), &[("a", Some("1"))]);
@@ -153,7 +157,7 @@ fn a_commit_marker_outlives_its_transaction() {
     let none = Producers::default();
     let mut filter = filter_after_first_batch(0, &[("a", 20)], &none);
     assert_eq!(pass(&mut filter, &data), Retained::Nothing);
-    assert_eq!(pass(&mut filter, &end), Retained::Whole, "its records were there until now");
+    assert_eq!(pass(&mut filter, &end), Retained::Whole, "the transaction had records until this cleaning");
     let due = pass(&mut filter_after_first_batch(0, &[], &none), &end);
     assert_eq!(header(&due).delete_horizon(), Some(Timestamp(RETENTION_MS)));
     let Retained::Part(due) = due else { unreachable!() };
@@ -176,7 +180,7 @@ fn an_abort_marker_stays_after_its_delete_horizon() {
 }
 
 #[test]
-fn a_key_like_a_markers_removes_no_marker() {
+fn record_with_marker_key_does_not_supersede_marker() {
     let end = ControlRecord::Commit(EndTxnMarker { coordinator_epoch: 1 });
     let key = end.key();
     let mut map = OffsetMap::new(DedupeBuffer { bytes: 1 << 16, load: 0.5 }, 100, 1);
@@ -198,7 +202,7 @@ fn control_records_that_end_no_transaction_stay() {
 }
 
 #[test]
-fn a_tombstone_of_a_transaction_stays_until_somebody_knows_how_that_ended() {
+fn transactional_tombstone_is_retained_after_its_horizon() {
     let none = Producers::default();
     let builder = at(10).producer(ProducerId(5), 2, 0).transactional();
     let batch = batch(builder.delete_horizon(Timestamp(10)), &[("a", None)]);
@@ -206,7 +210,7 @@ fn a_tombstone_of_a_transaction_stays_until_somebody_knows_how_that_ended() {
 }
 
 #[test]
-fn what_producers_have_sent_unseen_harms_nobody() {
+fn invalid_compressed_batches_do_not_fail_cleaning() {
     let compressed = |timestamp: i64| {
         let mut builder = at(10).compression(Compression::Gzip);
         builder.push(Timestamp(100), Some(b"a"), None);

@@ -51,7 +51,7 @@ fn assert_log_matches(log: &Log<MemoryDisk>, file: &'static [u8]) {
 }
 
 #[test]
-fn kafka_leaves_the_same() {
+fn compaction_output_matches_kafka() {
     let open =
         Log::open(MemoryDisk::default(), PathBuf::from("t-0"), LogConfig::default(), Recovery::default());
     let (mut log, _) = finish(open).unwrap();

@@ -24,13 +24,13 @@ fn neighbours_are_grouped_up_to_the_size_of_a_segment() {
     assert_eq!(
         counts(&sources(&[5000, 10, 5000]), &config),
         [1, 1, 1],
-        "it may have been made smaller since"
+        "segment.bytes may have been lowered"
     );
     assert_eq!(counts(&[], &config), [0; 0]);
 }
 
 #[test]
-fn a_groups_indexes_have_room_for_all_entries() {
+fn group_is_limited_by_index_size() {
     let config = LogConfig { segment_index_bytes: 40, ..LogConfig::default() };
     assert_eq!(counts(&sources(&[1; 5]), &config), [2, 2, 1], "two offset entries each");
     let mut by_time = sources(&[1; 5]);
@@ -39,7 +39,7 @@ fn a_groups_indexes_have_room_for_all_entries() {
 }
 
 #[test]
-fn the_offsets_of_a_group_fit_its_indexes() {
+fn group_is_limited_by_relative_offset_range() {
     let config = LogConfig::default();
     let mut far = sources(&[1, 1, 1]);
     far[1].1 = Offset(i64::from(i32::MAX) + 1);

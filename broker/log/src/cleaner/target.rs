@@ -50,7 +50,7 @@ impl<'a, D: Disk> GroupWriter<'a, D> {
             }
             self.segments.push(TempSegment::create(&self.view.disk, &self.view.dir, self.end).await?);
         }
-        let last = self.segments.last_mut().expect("just looked at");
+        let last = self.segments.last_mut().expect("a segment was just ensured");
         last.push(header, batch, self.config).await?;
         self.end = header.next_offset();
         self.written += len;

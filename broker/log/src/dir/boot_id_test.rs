@@ -9,7 +9,7 @@ fn boot(found: Option<i64>) -> BootFile {
 }
 
 #[test]
-fn what_was_written_is_read_until_it_is_removed() {
+fn boot_file_round_trips_until_removed() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(read(&disk)), Ok(None));
     for found in [None, Some(0), Some(4)] {
@@ -22,9 +22,9 @@ fn what_was_written_is_read_until_it_is_removed() {
 }
 
 #[test]
-fn what_can_not_be_read_says_nothing() {
+fn malformed_boot_file_is_ignored() {
     let whole = "version=1\nboot=a\nincarnation=BwcHBwcHBwcHBwcHBwcHBw\nbroker.epoch=3\n";
-    assert_eq!(decode(whole.as_bytes()).map(|boot| boot.recovered), Some(false), "not said");
+    assert_eq!(decode(whole.as_bytes()).map(|boot| boot.recovered), Some(false), "a missing key means false");
     for (part, other) in [
         ("version=1", "version=0"),
         ("boot=a", "boot="),

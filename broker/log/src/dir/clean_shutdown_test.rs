@@ -10,7 +10,7 @@ async fn consume(disk: &MemoryDisk) -> Result<Option<CleanShutdown>, CheckpointE
 }
 
 #[test]
-fn the_file_is_kafkas() {
+fn clean_shutdown_file_matches_kafka_format() {
     let disk = MemoryDisk::default();
     finish(write(&disk, BrokerEpoch(42))).unwrap();
     assert_eq!(disk.content(FILE).unwrap(), br#"{"version":0,"brokerEpoch":42}"#);
@@ -20,7 +20,7 @@ fn the_file_is_kafkas() {
 }
 
 #[test]
-fn its_presence_counts_more_than_its_content() {
+fn unparsable_file_means_clean_shutdown_with_unknown_epoch() {
     let epoch = |text: &str| decode(text.as_bytes()).map(|epoch| epoch.0);
     assert_eq!(epoch("{ \"brokerEpoch\" : -1 , \"version\":0}\n"), Some(-1));
     assert_eq!(epoch("{\"version\":1,\"brokerEpoch\":7,\"new\":true}"), Some(7));
@@ -33,7 +33,7 @@ fn its_presence_counts_more_than_its_content() {
 }
 
 #[test]
-fn once_consumed_no_crash_brings_it_back() {
+fn removed_file_stays_removed_after_power_loss() {
     for seed in 0..50 {
         let disk = MemoryDisk::default();
         finish(write(&disk, BrokerEpoch(1))).unwrap();
@@ -44,7 +44,7 @@ fn once_consumed_no_crash_brings_it_back() {
 }
 
 #[test]
-fn a_kill_between_removal_and_sync_does_not_bring_it_back_later() {
+fn removal_interrupted_by_kill_is_made_durable_at_next_start() {
     for operations in 0..8 {
         let disk = MemoryDisk::default();
         finish(write(&disk, BrokerEpoch(1))).unwrap();

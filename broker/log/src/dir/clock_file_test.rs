@@ -4,7 +4,7 @@ use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 
 #[test]
-fn the_last_time_that_was_written_is_read() {
+fn last_written_time_survives_power_loss() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(read(&disk)), Ok(None));
     for ms in [1_700_000_000_000, -1, 5] {
@@ -15,7 +15,7 @@ fn the_last_time_that_was_written_is_read() {
 }
 
 #[test]
-fn what_can_not_be_read_says_nothing() {
+fn malformed_clock_file_is_ignored() {
     let disk = MemoryDisk::default();
     for content in ["", "version=1\n", "version=2\nms=5\n", "version=1\nms=5", "version=1\nms=x\n"] {
         disk.put(FILE, content.as_bytes());

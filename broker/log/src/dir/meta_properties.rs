@@ -53,7 +53,9 @@ fn decode(text: &str) -> Result<MetaProperties, String> {
     match take("version").as_deref() {
         Some("1") => {}
         Some("0") | None => {
-            return Err("it is from ZooKeeper's times: Kafka 3.9 migrates such a cluster to KRaft".into());
+            return Err(
+                "the directory is from a ZooKeeper cluster; migrate it to KRaft with Kafka 3.9 first".into(),
+            );
         }
         Some(other) => return Err(format!("version {other:?} is not supported, only 1 is")),
     }

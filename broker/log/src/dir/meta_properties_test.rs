@@ -4,7 +4,7 @@ use super::*;
 use crate::memory_disk::{MemoryDisk, finish};
 
 #[test]
-fn kafkas_file_is_read() {
+fn reads_file_written_by_kafka() {
     let text = "#\n#Sat Aug 01 12:00:00 UTC 2026\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n\
                 directory.id=4KxO0tFoTvGBqnfwlKnXLw\nnode.id=7\nversion=1\n";
     let meta = decode(text).unwrap();
@@ -15,7 +15,7 @@ fn kafkas_file_is_read() {
 }
 
 #[test]
-fn what_is_missing_is_named() {
+fn error_names_missing_or_invalid_key() {
     let error = |text: &str| decode(text).unwrap_err();
     assert!(error("broker.id=1\ncluster.id=x\n").contains("ZooKeeper"));
     assert!(error("version=0\nbroker.id=1\ncluster.id=x\n").contains("ZooKeeper"));
@@ -28,7 +28,7 @@ fn what_is_missing_is_named() {
 }
 
 #[test]
-fn what_is_written_survives_a_power_cut() {
+fn written_file_survives_power_loss() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(MetaProperties::read(&disk)), Ok(None));
     let meta = MetaProperties { cluster: ClusterId("c:=1".into()), node: BrokerId(0), directory: None };

@@ -164,7 +164,7 @@ impl<D: Disk> Directory<D> {
 
     /// Durably writes the identity of a new directory. Panics if it is already formatted.
     pub async fn format(&mut self, meta: MetaProperties) -> Result<(), DiskError> {
-        assert!(self.meta.is_none(), "the directory is formatted");
+        assert!(self.meta.is_none(), "the directory is already formatted");
         // An operator who emptied the directory may have missed the dotfiles, which describe the old content.
         if self.clean.take().is_some() {
             clean_shutdown::remove(&self.disk).await?;
@@ -268,7 +268,7 @@ impl<D: Disk> Directory<D> {
     /// The recovery state with which to open a partition's log. Only the first call reports it as settled,
     /// because the caller may change the log.
     pub fn recovery(&mut self, partition: &PartitionName) -> Recovery {
-        assert!(self.begun, "a log is opened while the last incarnation still vouches for it");
+        assert!(self.begun, "Directory::begin must run before a log is opened");
         let settled = self.settled && self.touched.insert(partition.clone());
         let offset = |offsets: &OffsetCheckpoint| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
         Recovery {

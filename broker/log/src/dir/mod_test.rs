@@ -21,7 +21,7 @@ fn name(index: i32) -> PartitionName {
 }
 
 #[test]
-fn only_one_process_has_it() {
+fn second_open_fails_while_directory_is_locked() {
     let disk = MemoryDisk::default();
     let first = open(&disk);
     assert!(matches!(finish(Directory::open(disk.clone())), Err(DirectoryError::InUse)));
@@ -30,7 +30,7 @@ fn only_one_process_has_it() {
 }
 
 #[test]
-fn a_stop_in_order_vouches_for_the_next_start_alone() {
+fn clean_shutdown_applies_to_next_start_only() {
     let disk = MemoryDisk::default();
     let mut directory = open(&disk);
     assert_eq!(directory.meta(), None);
@@ -52,14 +52,18 @@ fn a_stop_in_order_vouches_for_the_next_start_alone() {
     assert_eq!(directory.recovery(&name(2)), Recovery { clean: true, ..Recovery::default() });
     directory.discard_checkpoints(&name(1));
     assert_eq!(directory.recovery(&name(1)), Recovery { clean: true, ..Recovery::default() });
-    assert_eq!(directory.recovery(&name(0)).recovery_point, Offset(7), "nobody else is forgotten");
+    assert_eq!(
+        directory.recovery(&name(0)).recovery_point,
+        Offset(7),
+        "other partitions keep their checkpoints"
+    );
     drop(directory);
     disk.power_loss(0);
-    assert_eq!(open(&disk).clean_shutdown(), None, "killed since");
+    assert_eq!(open(&disk).clean_shutdown(), None, "the last process was killed");
 }
 
 #[test]
-fn whoever_only_looks_leaves_it_vouched_for() {
+fn open_without_begin_keeps_clean_shutdown_file() {
     let disk = MemoryDisk::default();
     finish(open(&disk).close(BrokerEpoch(5))).unwrap();
     for _ in 0..2 {
@@ -69,28 +73,28 @@ fn whoever_only_looks_leaves_it_vouched_for() {
 }
 
 #[test]
-fn whoever_is_killed_before_it_registers_leaves_what_it_found() {
+fn kill_before_registration_preserves_previous_epoch() {
     let disk = MemoryDisk::default();
     let killed = |incarnation, found: Option<i64>| {
         Some(Predecessor::Killed { incarnation: Uuid([incarnation; 16]), found: found.map(BrokerEpoch) })
     };
-    assert_eq!(begin(&disk, "a", 1).predecessor(Some("a")), None, "a new one");
+    assert_eq!(begin(&disk, "a", 1).predecessor(Some("a")), None, "a new directory");
     finish(begin(&disk, "a", 2).close(BrokerEpoch(5))).unwrap();
     drop(begin(&disk, "b", 3));
     let found = begin(&disk, "b", 4).predecessor(Some("b"));
     assert_eq!(found, killed(3, Some(5)), "killed before it had registered");
     let mut directory = begin(&disk, "b", 5);
-    assert_eq!(directory.predecessor(Some("b")), found, "nor had this one");
+    assert_eq!(directory.predecessor(Some("b")), found, "process 4 had not registered either");
     finish(directory.write_boot("b", Uuid([5; 16]), None)).unwrap();
     drop(directory);
     let directory = begin(&disk, "b", 6);
     assert_eq!(directory.predecessor(Some("b")), killed(5, None));
-    assert_eq!(directory.predecessor(Some("c")), None, "a power cut");
-    assert_eq!(directory.predecessor(None), None, "nobody knows");
+    assert_eq!(directory.predecessor(Some("c")), None, "the boot ID differs after a power loss");
+    assert_eq!(directory.predecessor(None), None, "the boot ID is unknown");
 }
 
 #[test]
-fn whoever_stops_before_it_registers_leaves_what_it_found() {
+fn shutdown_before_registration_preserves_previous_epoch() {
     let disk = MemoryDisk::default();
     finish(open(&disk).close(BrokerEpoch(5))).unwrap();
     finish(open(&disk).close(BrokerEpoch(-1))).unwrap();
@@ -98,25 +102,25 @@ fn whoever_stops_before_it_registers_leaves_what_it_found() {
 }
 
 #[test]
-fn what_a_kill_has_left_in_memory_is_durable_before_any_log_is_opened() {
+fn begin_after_kill_fsyncs_everything_before_logs_open() {
     let disk = MemoryDisk::default();
     finish(open(&disk).write_boot("a", Uuid([1; 16]), None)).unwrap();
     finish(disk.create_dir(Path::new("t-0"))).unwrap();
     finish(disk.open(Path::new("t-0/x"), OpenMode::CreateNew)).unwrap();
     let mut directory = open(&disk);
     assert!(directory.recovery(&name(0)).settled);
-    assert!(!directory.recovery(&name(0)).settled, "whoever asked first may have been at it");
+    assert!(!directory.recovery(&name(0)).settled, "the first caller may have changed the log");
     assert!(directory.recovery(&name(1)).settled);
     drop(directory);
     disk.power_loss(0);
     assert!(disk.content("t-0/x").is_some());
 
     disk.fail_syncs(1);
-    assert!(!open(&disk).recovery(&name(0)).settled, "each log sees for itself");
+    assert!(!open(&disk).recovery(&name(0)).settled, "after a failed fsync each log must sync itself");
 }
 
 #[test]
-fn a_kill_explains_what_is_found_once_all_logs_were_opened_after_a_power_cut() {
+fn kill_recovery_applies_only_after_all_logs_recovered_from_power_loss() {
     let disk = MemoryDisk::default();
     disk.put("t-0/x", b"");
     disk.put("t-1/x", b"");
@@ -125,25 +129,25 @@ fn a_kill_explains_what_is_found_once_all_logs_were_opened_after_a_power_cut() {
     finish(directory.write_boot("b", Uuid([1; 16]), None)).unwrap();
     finish(directory.recovered(&name(0))).unwrap();
     drop(directory);
-    assert!(!was_killed("b", 2), "the other one may be torn as it was");
+    assert!(!was_killed("b", 2), "the other log may still have torn writes");
     let mut directory = begin(&disk, "b", 3);
     finish(directory.recovered(&name(1))).unwrap();
     finish(directory.write_boot("b", Uuid([3; 16]), None)).unwrap();
     disk.set_space(Some(0));
-    finish(directory.recovered(&name(0))).expect_err("no space to say so");
+    finish(directory.recovered(&name(0))).expect_err("no space for the boot file");
     disk.set_space(None);
     finish(directory.recovered(&name(7))).unwrap();
     drop(directory);
     assert!(was_killed("b", 4));
-    assert!(!was_killed("c", 5), "a power cut");
+    assert!(!was_killed("c", 5), "a power loss");
 
     finish(begin(&disk, "c", 6).close(BrokerEpoch(5))).unwrap();
-    assert!(!was_killed("d", 7), "closed in order: there is nothing to explain");
-    assert!(was_killed("d", 8), "whatever of it was opened since");
+    assert!(!was_killed("d", 7), "a clean shutdown is not a kill");
+    assert!(was_killed("d", 8), "no log needs recovery after a clean shutdown");
 }
 
 #[test]
-fn what_was_emptied_is_vouched_for_by_nobody() {
+fn format_removes_stale_clean_shutdown_and_boot_files() {
     let disk = MemoryDisk::default();
     finish(open(&disk).close(BrokerEpoch(5))).unwrap();
     let mut directory = finish(Directory::open(disk.clone())).unwrap();
@@ -156,7 +160,7 @@ fn what_was_emptied_is_vouched_for_by_nobody() {
 }
 
 #[test]
-fn damaged_checkpoints_are_empty_ones() {
+fn corrupt_checkpoints_are_treated_as_empty() {
     let disk = MemoryDisk::default();
     disk.put(RECOVERY_POINTS, b"0\n5\n");
     disk.put(LOG_STARTS, b"what?");
@@ -166,7 +170,7 @@ fn damaged_checkpoints_are_empty_ones() {
 }
 
 #[test]
-fn partitions_are_found_by_their_directories() {
+fn partitions_are_listed_from_directory_names() {
     let disk = MemoryDisk::default();
     for path in ["t-0/x", "t-10/x", "a-b-3/x", "t-1.0123-delete/x", "other/x"] {
         disk.put(path, b"");

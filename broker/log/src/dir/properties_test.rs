@@ -15,14 +15,14 @@ fn java_files_are_read() {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read(key in "[ -~\t\n\r]{1,12}", value in "[ -~\t\n\ré]{0,24}") {
+    fn entries_round_trip(key in "[ -~\t\n\r]{1,12}", value in "[ -~\t\n\ré]{0,24}") {
         let text = encode(&[(&key, value.clone())]);
         let read = decode(&text);
         prop_assert_eq!(read.get(&key), Some(&value));
     }
 
     #[test]
-    fn no_text_panics(text in "\\PC{0,64}") {
+    fn decode_never_panics(text in "\\PC{0,64}") {
         decode(&text);
     }
 }

@@ -114,7 +114,7 @@ fn read(entry: &[u8]) -> (ProducerId, Producer) {
 }
 
 fn field<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
-    bytes[at..at + N].try_into().expect("as many bytes as a field has")
+    bytes[at..at + N].try_into().expect("the slice has the field's length")
 }
 
 #[cfg(test)]

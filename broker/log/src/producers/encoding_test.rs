@@ -51,7 +51,7 @@ fn golden() -> Producers {
 }
 
 #[test]
-fn the_file_is_kafkas() {
+fn snapshot_matches_kafka_format() {
     // The output of Apache Kafka 4.1.0's `ProducerStateManager.writeSnapshot` for these producers.
     let golden_file = include_str!("golden.hex").trim();
     let bytes: String = encode(&golden()).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -59,7 +59,7 @@ fn the_file_is_kafkas() {
 }
 
 #[test]
-fn earlier_batches_stand_before_the_last_one() {
+fn earlier_batches_are_encoded_before_last_batch() {
     let producer = producer_with(1, &[kept(0, 5, 0, 10), kept(3, 8, 2, 12), kept(4, 20, 0, 11)]);
     let before = table([(6, Producer::default()), (7, producer)]);
     let bytes = encode(&before);
@@ -71,7 +71,7 @@ fn earlier_batches_stand_before_the_last_one() {
 }
 
 #[test]
-fn a_later_entry_that_does_not_follow_takes_the_earlier_ones_place() {
+fn non_consecutive_entry_replaces_earlier_entries() {
     let one = |epoch, batch: BatchMetadata| producer_with(epoch, &[batch]);
     for (first, second) in [
         (one(0, kept(5, 5, 0, 1)), one(1, kept(0, 6, 0, 2))),
@@ -87,24 +87,24 @@ fn a_later_entry_that_does_not_follow_takes_the_earlier_ones_place() {
 }
 
 #[test]
-fn nobody_is_a_file_of_ten_bytes() {
+fn empty_table_encodes_to_ten_bytes() {
     let bytes = encode(&Producers::default());
     assert_eq!(bytes.len(), ENTRIES_AT);
     assert!(decode(&bytes, Offset(3)).expect("whole").is_empty());
 }
 
 #[test]
-fn what_is_damaged_is_not_read() {
+fn corrupt_snapshot_is_rejected() {
     let bytes = encode(&golden()).to_vec();
     for len in 0..bytes.len() {
-        assert!(decode(&bytes[..len], Offset(0)).is_none(), "cut to {len}");
+        assert!(decode(&bytes[..len], Offset(0)).is_none(), "truncated to {len}");
     }
     for at in 0..bytes.len() {
         let mut corrupted = bytes.clone();
         corrupted[at] ^= 0x10;
         assert!(decode(&corrupted, Offset(0)).is_none(), "at {at}");
     }
-    assert!(decode(&vec![0; bytes.len()], Offset(0)).is_none(), "a length without its data");
+    assert!(decode(&vec![0; bytes.len()], Offset(0)).is_none(), "a zero-filled file");
     // A count that exceeds the entries, with a valid checksum.
     let mut corrupted = bytes;
     corrupted[COUNT_AT..ENTRIES_AT].copy_from_slice(&4i32.to_be_bytes());
@@ -117,7 +117,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..200), has_valid_header in any::<bool>()) {
+    fn decode_of_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200), has_valid_header in any::<bool>()) {
         let mut bytes = bytes;
         if has_valid_header && bytes.len() >= ENTRIES_AT {
             let count = ((bytes.len() - ENTRIES_AT) / ENTRY_LEN) as i32;

@@ -34,7 +34,7 @@ fn written(batches: usize) -> (MemoryDisk, TestLog) {
 }
 
 #[test]
-fn one_stands_where_a_segment_begins_and_one_where_the_log_was_closed() {
+fn snapshot_is_written_at_each_roll_and_on_close() {
     let (disk, log) = written(8);
     assert_eq!(snapshots(&disk), [3, 6]);
     let stored = decode(&disk.content(path(6)).expect("there"), Offset(6)).expect("whole");
@@ -44,12 +44,12 @@ fn one_stands_where_a_segment_begins_and_one_where_the_log_was_closed() {
     let read = disk.bytes_read();
     let mut log = open(&disk, clean(8));
     check_producers(&log);
-    assert!(disk.bytes_read() - read < 2000, "the last snapshot and the end of the log");
+    assert!(disk.bytes_read() - read < 2000, "only the last snapshot and the end of the log are read");
     append(&mut log, 2);
     finish(log.close()).expect("closes");
     assert_eq!(snapshots(&disk), [3, 6, 8, 9, 10]);
     let log = open(&disk, clean(10));
-    assert_eq!(snapshots(&disk), [3, 6, 9, 10], "none of an earlier closing");
+    assert_eq!(snapshots(&disk), [3, 6, 9, 10], "the snapshot of the earlier close is removed");
     check_records(&log);
     // Nothing was appended, so no snapshot is written.
     finish(log.close()).expect("closes");
@@ -57,7 +57,7 @@ fn one_stands_where_a_segment_begins_and_one_where_the_log_was_closed() {
 }
 
 #[test]
-fn a_log_that_has_no_producers_is_not_read_for_them() {
+fn log_without_producer_state_skips_replay() {
     let disk = MemoryDisk::default();
     let config = crate::LogConfig { producers: false, ..crate::recovery_tests::config() };
     let opened = |config: &crate::LogConfig| {
@@ -120,7 +120,7 @@ fn other(base: i64) -> AppendBatch {
 }
 
 #[test]
-fn a_crash_at_any_operation_of_a_cut_leaves_the_producers_of_one_log_or_the_other() {
+fn crash_during_truncation_leaves_producer_state_consistent_with_log() {
     for to in [0, 2, 3, 4, 7, 8] {
         for operations in 0.. {
             let mut finished = false;
@@ -162,14 +162,18 @@ fn a_crash_at_any_operation_of_a_cut_leaves_the_producers_of_one_log_or_the_othe
 fn check_replaced(log: &TestLog, to: i64) {
     for id in 0..2 {
         let last = log.producers().get(ProducerId(id)).map_or(-1, |producer| producer.last_offset().0);
-        assert_eq!(last, (0..to).rev().find(|base| base % 2 == id).unwrap_or(-1), "{id}, cut to {to}");
+        assert_eq!(
+            last,
+            (0..to).rev().find(|base| base % 2 == id).unwrap_or(-1),
+            "producer {id}, truncated to {to}"
+        );
     }
     let replaced = log.producers().get(ProducerId(77)).expect("known");
     assert_eq!((replaced.last_offset(), replaced.batches().len()), (Offset(to + 6), 5));
 }
 
 #[test]
-fn producers_of_records_that_the_power_took_are_not_known() {
+fn batches_lost_in_power_loss_are_not_in_producer_state() {
     // A roll makes a snapshot durable before the records below it.
     for seed in 0..200 {
         let (disk, mut log) = written(2);
@@ -191,7 +195,7 @@ fn producers_of_records_that_the_power_took_are_not_known() {
 }
 
 #[test]
-fn a_snapshot_beyond_the_end_does_not_come_back_when_the_log_has_grown_past_it() {
+fn stale_snapshot_does_not_reappear_after_log_grows_past_it() {
     for seed in 0..200 {
         let (disk, mut log) = written(2);
         append(&mut log, 8);
@@ -227,7 +231,7 @@ fn check_others(log: &TestLog, end: i64) {
 }
 
 #[test]
-fn a_crash_at_any_operation_of_a_closing_loses_no_producer() {
+fn crash_at_any_operation_of_close_loses_no_producer() {
     for operations in 0.. {
         let mut finished = false;
         for seed in 0..10 {
@@ -247,7 +251,7 @@ fn a_crash_at_any_operation_of_a_closing_loses_no_producer() {
 }
 
 #[test]
-fn a_damaged_one_is_removed_and_the_one_before_it_serves() {
+fn corrupt_snapshot_is_removed_and_previous_one_is_used() {
     for recovery in [point(8), clean(8)] {
         let (disk, log) = written(8);
         finish(log.close()).expect("closes");
@@ -265,7 +269,7 @@ fn a_damaged_one_is_removed_and_the_one_before_it_serves() {
         }
         let log = open(&disk, recovery);
         check_records(&log);
-        assert_eq!(snapshots(&disk), Vec::<i64>::new(), "from the log's beginning");
+        assert_eq!(snapshots(&disk), Vec::<i64>::new(), "the whole log is replayed");
     }
 }
 
@@ -278,7 +282,7 @@ fn late(base: i64) -> AppendBatch {
 }
 
 #[test]
-fn those_below_the_log_go_with_its_segments_and_what_they_told_stays_known() {
+fn snapshots_are_deleted_with_segments_and_producer_state_is_kept() {
     let (disk, mut log) = written(11);
     assert_eq!(snapshots(&disk), [3, 6, 9]);
     // A producer whose only batch is about to be deleted.
@@ -303,9 +307,9 @@ fn those_below_the_log_go_with_its_segments_and_what_they_told_stays_known() {
 }
 
 #[test]
-fn a_log_that_starts_over_knows_nobody() {
+fn reset_clears_producer_state() {
     let (disk, mut log) = written(8);
-    finish(log.reset_to(Offset(6))).expect("starts over");
+    finish(log.reset_to(Offset(6))).expect("resets");
     assert!(log.producers().is_empty());
     assert_eq!(snapshots(&disk), Vec::<i64>::new());
     drop(log);
@@ -322,10 +326,10 @@ fn a_log_that_starts_over_knows_nobody() {
 }
 
 #[test]
-fn snapshots_without_segments_are_of_no_log() {
+fn snapshots_without_segments_are_removed() {
     let (disk, mut log) = written(4);
     let stored = disk.content(path(3)).expect("there");
-    finish(log.reset_to(Offset(0))).expect("starts over");
+    finish(log.reset_to(Offset(0))).expect("resets");
     drop(log);
     finish(runtime::Disk::remove_file(&disk, &PathBuf::from("t-0/00000000000000000000.log"))).expect("there");
     disk.put(path(0), &stored);
@@ -336,7 +340,7 @@ fn snapshots_without_segments_are_of_no_log() {
 }
 
 #[test]
-fn a_full_disk_costs_a_snapshot_and_nothing_else() {
+fn full_disk_skips_snapshot_without_losing_producer_state() {
     // Enough space for the indexes of the sealed segment.
     let little = Some(100);
     let (disk, mut log) = written(3);
@@ -357,7 +361,7 @@ fn a_full_disk_costs_a_snapshot_and_nothing_else() {
 }
 
 #[test]
-fn a_cut_of_batches_without_producers_reads_nothing() {
+fn truncation_of_batches_without_producers_skips_replay() {
     let (disk, mut log) = written(2);
     let mut builder = BatchBuilder::new(Offset(2), LeaderEpoch(9));
     builder.push(Timestamp(1), None, Some(&[b'n'; 500]));
@@ -372,12 +376,12 @@ fn a_cut_of_batches_without_producers_reads_nothing() {
     append(&mut log, 1);
     let opened = disk.bytes_read();
     finish(log.truncate(Offset(2))).expect("truncates");
-    assert!(disk.bytes_read() - opened > cut, "then the table is told anew");
+    assert!(disk.bytes_read() - opened > cut, "truncating a producer's batch replays the log");
     check_producers(&log);
 }
 
 #[test]
-fn what_is_damaged_within_the_log_tells_nothing_and_stops_nobody() {
+fn replay_skips_corrupt_batches() {
     let (disk, log) = written(8);
     drop(log);
     for at in [3, 6] {
@@ -399,5 +403,5 @@ fn what_is_damaged_within_the_log_tells_nothing_and_stops_nobody() {
         .iter()
         .map(|kept| kept.last_offset.0)
         .collect();
-    assert_eq!(kept, [3, 5, 7], "all but that in the damaged segment");
+    assert_eq!(kept, [3, 5, 7], "all batches except the one in the corrupt segment");
 }

@@ -94,13 +94,17 @@ impl fmt::Display for ProducerStateError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ProducerStateError::StaleEpoch { found, known } => {
-                write!(f, "producer epoch {found} after {known}")
+                write!(f, "producer epoch {found} is older than the current epoch {known}")
             }
             ProducerStateError::OutOfOrder { found, last } => {
-                write!(f, "sequence number {found} after {last}")
+                write!(f, "out of order sequence number {found}; the last one is {last}")
             }
-            ProducerStateError::NoTransaction => f.write_str("part of a transaction that has not begun"),
-            ProducerStateError::InTransaction => f.write_str("part of no transaction while one is open"),
+            ProducerStateError::NoTransaction => {
+                f.write_str("transactional batch without an open transaction")
+            }
+            ProducerStateError::InTransaction => {
+                f.write_str("non-transactional batch during an open transaction")
+            }
         }
     }
 }

@@ -402,7 +402,7 @@ struct StaticConfigs(Overrides);
 impl StaticConfigs {
     fn optional(&self, name: &str) -> Option<Value> {
         let text = self.0.get(name)?;
-        Some(row(Scope::Broker, name).parse(text).expect("checked when it was taken in"))
+        Some(row(Scope::Broker, name).parse(text).expect("validated in from_map"))
     }
 
     fn value(&self, name: &str) -> Value {
@@ -503,7 +503,7 @@ impl StaticConfigs {
         };
         let advertised = listener::listeners(name, &members.list())?;
         if let Some(listener) = advertised.iter().find(|listener| listener.endpoint.is_wildcard()) {
-            let reason = "An address that clients can connect to is needed, not one of every interface";
+            let reason = "Expected an address that clients can connect to, not a wildcard address";
             return Err(ConfigError::invalid(name, listener, reason));
         }
         Ok(advertised)

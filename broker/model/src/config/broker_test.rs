@@ -13,7 +13,7 @@ fn assert_rejected(text: &str, message: &str) {
 }
 
 #[test]
-fn a_node_without_settings_is_a_whole_cluster_on_loopback() {
+fn default_settings_give_a_single_node_cluster_on_loopback() {
     let (settings, notices) = settings("");
     assert_eq!(notices, []);
     assert_eq!(settings.node_id, BrokerId(1));
@@ -33,7 +33,7 @@ fn a_node_without_settings_is_a_whole_cluster_on_loopback() {
 }
 
 #[test]
-fn either_name_of_a_nodes_id_stands_for_both() {
+fn node_id_and_broker_id_are_aliases() {
     for text in ["broker.id=5", "node.id=5", "broker.id=5\nnode.id=5"] {
         let (settings, _) = settings(text);
         let ids = ["node.id", "broker.id"].map(|name| settings.given.get(name).map(|id| &**id));
@@ -43,7 +43,7 @@ fn either_name_of_a_nodes_id_stands_for_both() {
 }
 
 #[test]
-fn kafkas_own_server_properties_is_taken() {
+fn stock_kafka_server_properties_is_accepted() {
     let (settings, notices) = settings(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.bootstrap.servers=localhost:9093\n\
          listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ninter.broker.listener.name=PLAINTEXT\n\
@@ -77,7 +77,7 @@ fn later_pairs_override_earlier_ones() {
 }
 
 #[test]
-fn names_that_are_not_in_the_table_are_told_apart() {
+fn kafka_only_and_unknown_names_get_different_notices() {
     let (_, notices) = settings("num.partition=3\nlog.dir.failure.timeout.ms=9\nmin.insync.replicas=2");
     let expected = [
         Notice::KafkaOnly("log.dir.failure.timeout.ms".to_owned()),
@@ -87,14 +87,14 @@ fn names_that_are_not_in_the_table_are_told_apart() {
 }
 
 #[test]
-fn what_is_obeyed_is_not_said_to_have_no_effect() {
+fn implemented_config_gets_no_notice() {
     let (settings, notices) = settings("delete.topic.enable=false\nnum.io.threads=8");
     assert!(!settings.delete_topics);
     assert_eq!(notices, [Notice::WithoutEffect("num.io.threads".to_owned())]);
 }
 
 #[test]
-fn security_that_does_not_exist_is_refused_and_not_ignored() {
+fn unsupported_security_settings_are_rejected() {
     assert_rejected(
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "Configuration authorizer.class.name is not supported: Tidemark has no TLS, SASL or authorization",
@@ -115,7 +115,7 @@ fn security_that_does_not_exist_is_refused_and_not_ignored() {
 }
 
 #[test]
-fn values_are_refused_with_the_name_and_the_reason() {
+fn invalid_value_error_gives_config_name_and_reason() {
     assert_rejected("node.id=one", "Invalid value one for configuration node.id: Not a number of type INT");
     assert_rejected("node.id=-2", "Invalid value -2 for configuration node.id: Value must be at least 0");
     assert_rejected(
@@ -128,8 +128,8 @@ fn values_are_refused_with_the_name_and_the_reason() {
     );
     assert_rejected(
         "advertised.listeners=PLAINTEXT://0.0.0.0:9092",
-        "Invalid value PLAINTEXT://0.0.0.0:9092 for configuration advertised.listeners: An address that clients can \
-         connect to is needed, not one of every interface",
+        "Invalid value PLAINTEXT://0.0.0.0:9092 for configuration advertised.listeners: Expected an \
+         address that clients can connect to, not a wildcard address",
     );
     assert_rejected(
         "controller.quorum.voters=1-localhost:9093",
@@ -151,7 +151,7 @@ fn values_are_refused_with_the_name_and_the_reason() {
 }
 
 #[test]
-fn contradictions_are_refused() {
+fn conflicting_settings_are_rejected() {
     assert_rejected(
         "node.id=1\nbroker.id=2",
         "You must set node.id to the same value as broker.id: they are 1 and 2",
@@ -179,7 +179,7 @@ fn contradictions_are_refused() {
 }
 
 #[test]
-fn addresses_of_every_kind() {
+fn endpoint_parses_ipv6_wildcard_and_host_names() {
     let parse = |text| Endpoint::parse(text).map(|endpoint| (endpoint.host.clone(), endpoint.to_string()));
     assert_eq!(parse("[::1]:9092"), Some(("::1".to_owned(), "[::1]:9092".to_owned())));
     assert_eq!(parse(":0"), Some((String::new(), ":0".to_owned())));

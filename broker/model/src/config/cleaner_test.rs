@@ -4,7 +4,7 @@ use super::*;
 use crate::config::Overrides;
 
 #[test]
-fn what_is_set_while_the_broker_runs_comes_first() {
+fn static_and_dynamic_configs_override_kafka_defaults() {
     let none = Overrides::new();
     let defaults = CleanerSettings::resolve(&Layers::fixed(&none, &none));
     let kafkas = CleanerSettings {

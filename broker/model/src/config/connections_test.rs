@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn hosts_are_names_or_addresses() {
+fn overrides_accept_host_names_and_addresses() {
     let read = overrides("app:100, 10.0.0.1:0,::1:7,[fe80::1]:8,").unwrap();
     let read: Vec<(&str, usize)> = read.iter().map(|(host, count)| (host.as_str(), *count)).collect();
     assert_eq!(read, [("app", 100), ("10.0.0.1", 0), ("::1", 7), ("fe80::1", 8)]);

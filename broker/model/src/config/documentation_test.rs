@@ -16,7 +16,7 @@ fn every_config_is_described() {
 }
 
 #[test]
-fn descriptions_are_ordered_and_of_configs_that_there_are() {
+fn descriptions_are_sorted_and_name_known_configs() {
     let all = [
         (Scope::Topic, TOPIC),
         (Scope::Broker, BROKER),
@@ -32,19 +32,20 @@ fn descriptions_are_ordered_and_of_configs_that_there_are() {
 }
 
 #[test]
-fn a_topics_default_is_described_by_what_it_is_the_default_of() {
+fn broker_default_reuses_the_topic_config_description() {
     let text = |name| {
         let Lookup::Known(entry) = lookup(Scope::Broker, name) else { panic!("{name}") };
         documentation(entry)
     };
     assert_eq!(
         text("log.retention.minutes"),
-        "What retention.ms is for topics that don't set it, in minutes, where log.retention.ms does not say. How long \
-         records are kept, in milliseconds; -1 for no limit."
+        "The default retention.ms for topics, in minutes, used if log.retention.ms is not set. How \
+         long records are kept, in milliseconds; -1 for no limit."
     );
     assert!(text("log.preallocate").ends_with(" Accepted and checked; it has no effect here."));
     assert_eq!(
         text("message.max.bytes"),
-        "What max.message.bytes is for topics that don't set it. The largest batch that is taken, as it was sent."
+        "The default max.message.bytes for topics. The maximum size of a record batch as the producer \
+         sent it, in bytes."
     );
 }

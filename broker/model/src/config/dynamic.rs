@@ -10,7 +10,7 @@ use super::value::{ConfigError, Value};
 
 /// Validates each config of a topic, group or client metrics subscription individually.
 pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError> {
-    assert_ne!(scope, Scope::Broker, "brokers have names that are not theirs to change");
+    assert_ne!(scope, Scope::Broker, "broker configs are validated by check_dynamic");
     let entry = |name: &str| match lookup(scope, name) {
         Lookup::Known(entry) => Ok(entry),
         Lookup::KafkaOnly | Lookup::Unknown => Err(ConfigError::Unknown { scope, name: name.to_owned() }),

@@ -17,7 +17,7 @@ fn scope_error(scope: Scope, pairs: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn what_only_a_restart_changes_is_refused_and_all_else_is_taken() {
+fn only_read_only_configs_are_rejected() {
     for entry in table(Scope::Broker) {
         let Some(text) = entry.default else { continue };
         let error = broker_error(&[(entry.name, text)], false);
@@ -32,7 +32,7 @@ fn what_only_a_restart_changes_is_refused_and_all_else_is_taken() {
 }
 
 #[test]
-fn values_are_read_as_at_the_start() {
+fn dynamic_values_are_validated_like_static_ones() {
     let message = "Invalid value x for configuration log.retention.ms: Not a number of type LONG";
     assert_eq!(broker_error(&[("log.retention.ms", "x")], true), message);
     let message = "Invalid value 0 for configuration background.threads: Value must be at least 1";
@@ -40,7 +40,7 @@ fn values_are_read_as_at_the_start() {
 }
 
 #[test]
-fn names_that_mean_nothing_here_are_refused() {
+fn unknown_and_unsupported_names_are_rejected() {
     assert_eq!(broker_error(&[("foo.bar", "1")], false), "Configuration foo.bar is not known");
     assert_eq!(
         broker_error(&[("metric.reporters", "2")], false),
@@ -51,7 +51,7 @@ fn names_that_mean_nothing_here_are_refused() {
 }
 
 #[test]
-fn groups_and_subscriptions_have_configs_of_their_own() {
+fn group_and_client_metrics_configs_are_validated() {
     assert_eq!(scope_error(Scope::Group, &[("consumer.session.timeout.ms", "50000")]), "");
     let message =
         "Invalid value 5 for configuration consumer.session.timeout.ms: Value must be at least 45000";

@@ -17,7 +17,7 @@ const OWN_DEFAULTS: &[&str] = &[
 ];
 
 #[test]
-fn every_config_of_kafka_is_known_and_a_row_has_its_type_and_default() {
+fn table_matches_kafka_config_names_types_and_defaults() {
     let mut others = Vec::new();
     for line in KAFKA.lines() {
         let [scope, name, kind, default] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };

@@ -4,7 +4,7 @@ use super::*;
 use proptest::prelude::*;
 
 #[test]
-fn integers_take_a_sign_and_digits_of_any_script() {
+fn integers_accept_a_sign_and_digits_of_any_script() {
     for (text, number) in [("+05", 5), ("-0", 0), ("١٢", 12), ("-１２", -12)] {
         assert_eq!(integer::<i64>(text), Some(number), "{text}");
     }
@@ -14,7 +14,7 @@ fn integers_take_a_sign_and_digits_of_any_script() {
 }
 
 #[test]
-fn doubles_are_read_and_printed_as_java_does() {
+fn doubles_parse_and_print_as_in_java() {
     for (text, printed) in [
         ("1", "1.0"),
         (".5", "0.5"),
@@ -38,7 +38,7 @@ fn doubles_are_read_and_printed_as_java_does() {
 }
 
 #[test]
-fn durations_may_have_signs_but_no_negative_sum() {
+fn durations_allow_signs_but_not_a_negative_total() {
     for text in ["pt1h", "+PT1H", "PT1H-5M", "PT1,5S", "PT1.S", "-PT0S", "P1DT2H3M4.5S"] {
         assert!(is_non_negative_duration(text), "{text}");
     }
@@ -49,7 +49,7 @@ fn durations_may_have_signs_but_no_negative_sum() {
 
 proptest! {
     #[test]
-    fn a_printed_double_parses_to_itself(bits in any::<u64>()) {
+    fn double_round_trips_through_text(bits in any::<u64>()) {
         let number = f64::from_bits(bits);
         prop_assume!(!number.is_nan());
         prop_assert_eq!(double(&double_text(number)).map(f64::to_bits), Some(bits));

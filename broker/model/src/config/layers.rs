@@ -228,7 +228,7 @@ fn own_source(scope: Scope) -> Source {
         Scope::Topic => Source::Topic,
         Scope::Group => Source::Group,
         Scope::ClientMetrics => Source::ClientMetrics,
-        Scope::Broker => panic!("a broker's configs are in layers of their own"),
+        Scope::Broker => panic!("broker configs have separate layers"),
     }
 }
 

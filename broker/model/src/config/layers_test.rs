@@ -15,7 +15,7 @@ fn entry(scope: Scope, name: &str) -> &'static Entry {
 /// Covers every config and every combination of layers. Configs with variants in hours or minutes are
 /// excluded, because their lists start with the milliseconds variant.
 #[test]
-fn the_first_synonym_is_where_the_value_comes_from() {
+fn first_synonym_matches_the_resolved_value_and_source() {
     for scope in [Scope::Topic, Scope::Broker, Scope::Group, Scope::ClientMetrics] {
         for entry in entry::table(scope).iter().filter(|entry| broker_names(entry).len() <= 1) {
             // A group config with no broker default is listed under its own name, which is not a broker
@@ -47,7 +47,7 @@ fn the_first_synonym_is_where_the_value_comes_from() {
 }
 
 #[test]
-fn a_brokers_config_is_the_first_value_that_it_takes() {
+fn broker_value_skips_invalid_layers() {
     let none = Overrides::new();
     let broker = overrides(&[("producer.id.expiration.ms", "never")]);
     let cluster = overrides(&[("producer.id.expiration.ms", "5")]);
@@ -58,7 +58,7 @@ fn a_brokers_config_is_the_first_value_that_it_takes() {
 }
 
 #[test]
-fn synonyms_come_layer_by_layer_and_within_one_as_they_count() {
+fn synonyms_are_ordered_by_layer_then_precedence() {
     let none = Overrides::new();
     let topic = overrides(&[("retention.ms", "5")]);
     let broker = overrides(&[("log.retention.minutes", "7")]);
@@ -76,12 +76,16 @@ fn synonyms_come_layer_by_layer_and_within_one_as_they_count() {
     let synonyms = |name, layers: &Layers<'_>| layers.synonyms(entry(Scope::Broker, name)).len();
     assert_eq!((synonyms("log.retention.ms", &layers), synonyms("log.retention.minutes", &layers)), (3, 4));
     let hours = Layers { own: &none, ..Layers::fixed(&fixed, &none) };
-    assert_eq!(synonyms("log.roll.ms", &hours), 0, "hours are told behind milliseconds only");
+    assert_eq!(
+        synonyms("log.roll.ms", &hours),
+        0,
+        "the hours variant is listed only after the milliseconds variant"
+    );
     assert_eq!(synonyms("log.roll.hours", &hours), 1);
 }
 
 #[test]
-fn only_what_all_brokers_were_told_is_the_clusters() {
+fn cluster_entries_list_only_known_cluster_wide_configs() {
     let none = Overrides::new();
     let cluster = overrides(&[("message.max.bytes", "6000"), ("no.such.config", "1")]);
     let fixed = overrides(&[("log.roll.hours", "1")]);
@@ -93,7 +97,7 @@ fn only_what_all_brokers_were_told_is_the_clusters() {
 }
 
 #[test]
-fn an_internal_broker_config_is_listed_only_when_it_is_set() {
+fn internal_broker_config_is_listed_only_when_set() {
     let name = "producer.id.expiration.check.interval.ms";
     let (none, fixed) = (Overrides::new(), overrides(&[(name, "5")]));
     let listed = |fixed| Layers::fixed(fixed, &none).broker_entries().iter().any(|entry| entry.name == name);

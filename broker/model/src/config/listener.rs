@@ -111,7 +111,7 @@ pub(super) fn voters(members: &[String]) -> Result<Vec<Voter>, ConfigError> {
         let reject = |reason: &str| ConfigError::invalid(name, member, reason);
         let (id, endpoint) = member.split_once('@').ok_or_else(|| reject("Expected {id}@{host}:{port}"))?;
         let id = id.parse::<i32>().ok().filter(|id| *id >= 0);
-        let id = BrokerId(id.ok_or_else(|| reject("Expected the id before @ to be a number from 0 up"))?);
+        let id = BrokerId(id.ok_or_else(|| reject("Expected a non-negative id before @"))?);
         let endpoint = Endpoint::parse(endpoint).filter(|at| !at.host.is_empty());
         let endpoint = endpoint.ok_or_else(|| reject("Expected {host}:{port} after @"))?;
         if voters.iter().any(|voter| voter.id == id) {

@@ -41,11 +41,13 @@ impl Notice {
     /// The log message for all notices of this kind.
     pub fn why(&self) -> &'static str {
         match self {
-            Notice::Unknown(_) => "unknown settings, which are ignored",
-            Notice::Former(_) => "settings that Kafka no longer has, and that are ignored",
-            Notice::OfTopics { .. } => "settings of topics, which are ignored (in brackets the node's)",
-            Notice::KafkaOnly(_) => "settings of Kafka that are not supported, and are ignored",
-            Notice::WithoutEffect(_) => "settings that are accepted, and have no effect here",
+            Notice::Unknown(_) => "ignoring unknown settings",
+            Notice::Former(_) => "ignoring settings that Kafka has removed",
+            Notice::OfTopics { .. } => {
+                "ignoring topic-level settings (set the broker config in parentheses instead)"
+            }
+            Notice::KafkaOnly(_) => "ignoring unsupported Kafka settings",
+            Notice::WithoutEffect(_) => "accepted settings that have no effect",
         }
     }
 }

@@ -8,9 +8,9 @@ fn notice_for(name: &str) -> (&'static str, String) {
 }
 
 #[test]
-fn a_topics_config_is_told_with_the_brokers_name_for_it() {
+fn topic_config_notice_names_the_broker_config() {
     let (why, shown) = notice_for("flush.messages");
-    assert!(why.starts_with("settings of topics"), "{why}");
+    assert!(why.starts_with("ignoring topic-level settings"), "{why}");
     assert_eq!(shown, "flush.messages (log.flush.interval.messages)");
     assert_eq!(notice_for("retention.ms").1, "retention.ms (log.retention.ms)");
     assert_eq!(notice_for("max.message.bytes").1, "max.message.bytes (message.max.bytes)");
@@ -18,7 +18,7 @@ fn a_topics_config_is_told_with_the_brokers_name_for_it() {
 }
 
 #[test]
-fn what_kafka_has_given_up_is_no_misspelling() {
+fn removed_kafka_config_is_not_reported_as_unknown() {
     for name in ["zookeeper.connect", "inter.broker.protocol.version", "host.name", "port"] {
         assert_eq!(Notice::for_unknown_name(name.to_owned()), Notice::Former(name.to_owned()));
     }
@@ -26,7 +26,7 @@ fn what_kafka_has_given_up_is_no_misspelling() {
 }
 
 #[test]
-fn what_kafka_has_given_up_is_in_no_other_list() {
+fn removed_configs_are_sorted_and_in_no_other_list() {
     let former = kafka_names::FORMER;
     assert!(former.windows(2).all(|pair| pair[0] < pair[1]));
     for name in former {

@@ -9,7 +9,7 @@ fn check(text: &str, pairs: &[(&str, &str)]) {
 }
 
 #[test]
-fn the_examples_of_javas_own_documentation() {
+fn examples_from_java_documentation_parse() {
     check("Truth = Beauty\n", &[("Truth", "Beauty")]);
     check(" Truth:Beauty", &[("Truth", "Beauty")]);
     check("Truth                    :Beauty", &[("Truth", "Beauty")]);
@@ -24,7 +24,7 @@ fn the_examples_of_javas_own_documentation() {
 }
 
 #[test]
-fn comments_blank_lines_and_every_terminator() {
+fn comments_and_blank_lines_are_skipped_with_any_line_ending() {
     check("# a\n  ! b\r\r\n\n \t\u{c}\na=1\rb=2\r\nc=3", &[("a", "1"), ("b", "2"), ("c", "3")]);
     check("a=1 # not a comment", &[("a", "1 # not a comment")]);
     check("# no continuation \\\na=1", &[("a", "1")]);
@@ -32,7 +32,7 @@ fn comments_blank_lines_and_every_terminator() {
 }
 
 #[test]
-fn escapes() {
+fn escapes_are_decoded() {
     check(r"a=\t\n\r\f\\\q\u00e9", &[("a", "\t\n\r\u{c}\\qé")]);
     check(r"a\ b\==c", &[("a b=", "c")]);
     check(r"smile=\uD83D\uDE00", &[("smile", "😀")]);
@@ -42,21 +42,21 @@ fn escapes() {
 }
 
 #[test]
-fn a_malformed_escape_is_refused_with_its_line() {
+fn malformed_escape_is_rejected_with_its_line_number() {
     for text in ["a=\\u12", "a=\\u12g4", "a=\\uD83D", "a=\\uD83D\\u0041", "a=\\uDE00"] {
         assert_eq!(parse(&format!("x=1\n\n{text}")), Err(PropertiesError::Unicode { line: 3 }), "{text}");
     }
 }
 
 #[test]
-fn a_file_beyond_the_bound_is_refused() {
+fn oversized_file_is_rejected() {
     assert_eq!(parse(&"#".repeat(BYTES_MAX + 1)), Err(PropertiesError::TooLong));
     assert_eq!(parse(&"#".repeat(BYTES_MAX)), Ok(Vec::new()));
 }
 
 proptest! {
     #[test]
-    fn what_is_escaped_comes_back(key in "[ -~é😀\t\n\\\\]{1,20}", value in "[ -~é😀\t\n\\\\]{0,20}") {
+    fn escaped_pairs_round_trip(key in "[ -~é😀\t\n\\\\]{1,20}", value in "[ -~é😀\t\n\\\\]{0,20}") {
         // Letters are not escaped, because a backslash changes the meaning of some.
         let escape = |c| match c {
             '\n' => "\\n".to_owned(),
@@ -70,7 +70,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_panics(text in "[\\\\u0-9a-f=: #!\n\r\té]{0,80}") {
+    fn arbitrary_input_never_panics(text in "[\\\\u0-9a-f=: #!\n\r\té]{0,80}") {
         let _ = parse(&text);
     }
 }

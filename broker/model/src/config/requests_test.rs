@@ -4,7 +4,7 @@ use super::*;
 use crate::config::TopicConfig;
 
 #[test]
-fn a_topic_has_what_it_says_itself_unless_that_is_nonsense() {
+fn topic_override_applies_unless_it_is_invalid() {
     let none = Overrides::new();
     let some = Overrides::from([
         ("compression.type".into(), "lz4".into()),
@@ -28,7 +28,7 @@ fn a_topic_has_what_it_says_itself_unless_that_is_nonsense() {
 }
 
 #[test]
-fn replication_has_no_limit_unless_one_is_set() {
+fn replication_is_unthrottled_by_default() {
     let none = Overrides::new();
     let defaults = RequestSettings::resolve(&Layers::fixed(&none, &none));
     assert_eq!((defaults.led_per_second, defaults.followed_per_second), (None, None));

@@ -18,7 +18,7 @@ fn every_security_default_of_kafka_is_harmless() {
 }
 
 #[test]
-fn a_harmless_value_is_accepted_and_reported_as_ignored() {
+fn harmless_value_is_accepted_and_reported_as_ignored() {
     for (name, text) in [
         ("ssl.client.auth", "NONE "),
         ("security.protocol", "plaintext"),
@@ -34,7 +34,7 @@ fn a_harmless_value_is_accepted_and_reported_as_ignored() {
 }
 
 #[test]
-fn a_value_that_asks_for_protection_is_refused() {
+fn value_that_requires_security_is_rejected() {
     for (name, text) in [
         ("ssl.client.auth", "required"),
         ("security.protocol", "SSL"),
@@ -49,7 +49,7 @@ fn a_value_that_asks_for_protection_is_refused() {
 }
 
 #[test]
-fn one_error_names_every_refused_setting_and_no_password() {
+fn error_names_every_rejected_setting_and_no_password() {
     let pairs = [
         ("ssl.key.password", "hunter2"),
         ("super.users", "User:admin"),

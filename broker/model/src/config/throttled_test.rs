@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_list_names_the_partitions_of_each_broker() {
+fn list_selects_the_partitions_of_one_broker() {
     let of = |text, broker| ThrottledReplicas::of(text, BrokerId(broker));
     let named = |list: &ThrottledReplicas| -> Vec<i32> {
         (0..5).filter(|index| list.contains(PartitionIndex(*index))).collect()

@@ -69,7 +69,7 @@ impl CompressionType {
             "lz4" => CompressionType::Lz4,
             "zstd" => CompressionType::Zstd,
             "producer" => CompressionType::Producer,
-            other => panic!("compression.type {other} passed its check"),
+            other => panic!("compression.type {other} should have failed validation"),
         }
     }
 }
@@ -162,7 +162,7 @@ impl TopicConfig {
     /// broker default does not discard the topic's own overrides. Conflicts between values are checked when
     /// they are set, not here.
     pub fn in_force(layers: &Layers<'_>) -> TopicConfig {
-        TopicConfig::read(&|name| Ok(layers.valid(name))).expect("nothing is refused")
+        TopicConfig::read(&|name| Ok(layers.valid(name))).expect("invalid values are skipped")
     }
 
     /// Returns `self`, or an error if its values conflict.
@@ -247,7 +247,7 @@ fn timestamp_type(text: &str) -> TimestampType {
     match text {
         "CreateTime" => TimestampType::CreateTime,
         "LogAppendTime" => TimestampType::LogAppendTime,
-        other => panic!("message.timestamp.type {other} passed its check"),
+        other => panic!("message.timestamp.type {other} should have failed validation"),
     }
 }
 

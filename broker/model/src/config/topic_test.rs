@@ -16,7 +16,7 @@ fn assert_rejected(pairs: &[(&str, &str)], message: &str) {
 }
 
 #[test]
-fn tables_are_ordered_and_every_default_passes_its_own_check() {
+fn tables_are_sorted_and_defaults_are_valid() {
     for scope in [Scope::Broker, Scope::Topic, Scope::Group, Scope::ClientMetrics] {
         let entries = table(scope);
         assert!(entries.windows(2).all(|pair| pair[0].name < pair[1].name), "{scope:?}");
@@ -29,7 +29,7 @@ fn tables_are_ordered_and_every_default_passes_its_own_check() {
     assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
     assert!(
         names.iter().all(|name| matches!(lookup(Scope::Broker, name), Lookup::KafkaOnly)),
-        "in one list only"
+        "a name is in both the table and the Kafka-only list"
     );
 }
 
@@ -53,7 +53,7 @@ fn every_synonym_of_a_topic_config_is_a_broker_config_with_the_same_default() {
 }
 
 #[test]
-fn defaults_are_those_of_kafka_but_durable() {
+fn defaults_match_kafka_except_for_durability() {
     let config = TopicConfig::defaults();
     assert_eq!(config.durability(), Durability::Durable);
     assert_eq!(config.flush_messages, 1);
@@ -74,7 +74,7 @@ fn defaults_are_those_of_kafka_but_durable() {
 }
 
 #[test]
-fn the_first_layer_that_says_something_wins() {
+fn first_layer_that_sets_a_config_wins() {
     let topic = overrides(&[("segment.bytes", "1048577")]);
     let broker = overrides(&[("log.segment.bytes", "1048578"), ("log.roll.hours", "1")]);
     let cluster = overrides(&[("log.roll.ms", "7"), ("log.flush.interval.messages", "9")]);
@@ -96,7 +96,7 @@ fn the_first_layer_that_says_something_wins() {
 }
 
 #[test]
-fn what_a_config_does_not_take_costs_a_topic_nothing_else() {
+fn invalid_value_is_skipped_without_affecting_other_configs() {
     let topic =
         overrides(&[("cleanup.policy", "compact"), ("retention.ms", "never"), ("min.insync.replicas", "2")]);
     let cluster = overrides(&[("log.roll.ms", "-1"), ("log.retention.ms", "7")]);
@@ -110,7 +110,7 @@ fn what_a_config_does_not_take_costs_a_topic_nothing_else() {
 }
 
 #[test]
-fn what_brokers_are_told_for_topics_is_what_topics_take() {
+fn valid_broker_default_is_a_valid_topic_value() {
     let none = Overrides::new();
     for entry in table(Scope::Topic) {
         for synonym in entry.synonyms {
@@ -133,7 +133,7 @@ fn what_brokers_are_told_for_topics_is_what_topics_take() {
 }
 
 #[test]
-fn kafka_4_3_lists_these_topic_configs_and_no_internal_ones() {
+fn listing_has_kafka_4_3_configs_and_hides_unset_internal_ones() {
     let none = Overrides::new();
     let entries = Layers::fixed(&none, &none).entries();
     assert_eq!(entries.len(), 33);
@@ -145,7 +145,7 @@ fn kafka_4_3_lists_these_topic_configs_and_no_internal_ones() {
 }
 
 #[test]
-fn refusals_say_what_was_wrong_as_kafka_says_it() {
+fn validation_errors_use_kafka_messages() {
     assert_rejected(&[("no.such.config", "1")], "Unknown topic config name: no.such.config");
     assert_rejected(&[("log.segment.bytes", "1048576")], "Unknown topic config name: log.segment.bytes");
     assert_rejected(
@@ -197,7 +197,7 @@ fn refusals_say_what_was_wrong_as_kafka_says_it() {
 }
 
 #[test]
-fn values_are_read_as_java_reads_them() {
+fn values_parse_as_in_java() {
     let none = Overrides::new();
     let given = overrides(&[
         ("segment.bytes", " +1048576\t"),
@@ -216,7 +216,7 @@ fn values_are_read_as_java_reads_them() {
 }
 
 #[test]
-fn types_have_kafkas_numbers() {
+fn type_codes_match_kafka() {
     let kinds = [Kind::Bool, Kind::Text, Kind::Int, Kind::Short, Kind::Long, Kind::Double, Kind::List];
     assert_eq!(kinds.map(Kind::code), [1, 2, 3, 4, 5, 6, 7]);
 }

@@ -140,7 +140,7 @@ impl Value {
             (Check::ClientMatch, Value::List(members)) => members.iter().try_for_each(|it| client_match(it)),
             (Check::OffsetReset, Value::Text(text)) => offset_reset(entry, text),
             (Check::HostCounts, Value::Text(text)) => connections::overrides(text).map(drop),
-            (check, value) => panic!("{check:?} can't check {value:?} of {}", entry.name),
+            (check, value) => panic!("{check:?} does not apply to {value:?} of {}", entry.name),
         }
     }
 
@@ -148,7 +148,7 @@ impl Value {
     pub fn bool(self) -> bool {
         match self {
             Value::Bool(value) => value,
-            other => panic!("a boolean, not {other:?}"),
+            other => panic!("expected a boolean, found {other:?}"),
         }
     }
 
@@ -156,7 +156,7 @@ impl Value {
     pub fn number(self) -> i64 {
         match self {
             Value::Number(value) => value,
-            other => panic!("a number, not {other:?}"),
+            other => panic!("expected an integer, found {other:?}"),
         }
     }
 
@@ -164,7 +164,7 @@ impl Value {
     pub fn real(self) -> f64 {
         match self {
             Value::Real(value) => value,
-            other => panic!("a real number, not {other:?}"),
+            other => panic!("expected a real number, found {other:?}"),
         }
     }
 
@@ -172,7 +172,7 @@ impl Value {
     pub fn text(self) -> String {
         match self {
             Value::Text(value) => value,
-            other => panic!("a text, not {other:?}"),
+            other => panic!("expected a string, found {other:?}"),
         }
     }
 
@@ -180,7 +180,7 @@ impl Value {
     pub fn list(self) -> Vec<String> {
         match self {
             Value::List(value) => value,
-            other => panic!("a list, not {other:?}"),
+            other => panic!("expected a list, found {other:?}"),
         }
     }
 }

@@ -23,7 +23,7 @@ fn described_text_is_the_parsed_value_as_kafka_prints_it() {
 }
 
 #[test]
-fn a_double_out_of_range_is_printed_as_java_prints_it() {
+fn out_of_range_double_is_printed_as_in_java() {
     let error = row(Scope::Topic, "min.cleanable.dirty.ratio").parse("2").unwrap_err().to_string();
     assert!(error.starts_with("Invalid value 2.0 for") && error.ends_with("no more than 1"), "{error}");
 }
@@ -58,7 +58,7 @@ fn zero_connections_per_ip_needs_overrides() {
 }
 
 #[test]
-fn a_controller_listener_of_any_name_is_plaintext_when_no_protocol_map_is_set() {
+fn controller_listener_is_plaintext_without_a_protocol_map() {
     let pairs = [("listeners", "PLAINTEXT://:1,QUORUM://:2"), ("controller.listener.names", "quorum")];
     assert_eq!(BrokerSettings::from_pairs(pairs).unwrap().0.controller_listeners[0].name, "QUORUM");
 }

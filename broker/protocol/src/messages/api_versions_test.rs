@@ -7,7 +7,7 @@ use crate::{Frame, supported};
 
 /// The response has error 35 and lists only ApiVersions (KIP-511).
 #[test]
-fn an_unknown_version_is_answered_in_version_0_with_the_own_range() {
+fn unknown_version_gets_a_version_0_response_with_the_supported_range() {
     let frame = Frame::response(3, 0, &ApiVersionsResponse::unsupported(supported())).unwrap().concat();
     // Length, correlation id, error 35, one API: 18 from 0 to 5. No throttle time, no tagged fields.
     assert_eq!(frame, [0, 0, 0, 16, 0, 0, 0, 3, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 5]);
@@ -19,7 +19,7 @@ fn an_unknown_version_is_answered_in_version_0_with_the_own_range() {
 
 /// Even in flexible versions, the body directly follows the correlation id.
 #[test]
-fn a_flexible_answer_has_a_header_without_tagged_fields() {
+fn flexible_response_has_a_header_without_tagged_fields() {
     let frame = Frame::response(3, 3, &ApiVersionsResponse::default()).unwrap().concat();
     // Error 0, no API, throttle time 0, no tagged field.
     assert_eq!(frame, [0, 0, 0, 12, 0, 0, 0, 3, 0, 0, 1, 0, 0, 0, 0, 0]);
@@ -29,7 +29,7 @@ fn a_flexible_answer_has_a_header_without_tagged_fields() {
 
 /// Before version 4, clients cannot read a feature whose minimum level is 0 (KAFKA-17492).
 #[test]
-fn features_that_begin_at_0_are_told_from_version_4_on() {
+fn features_with_minimum_level_0_are_omitted_before_version_4() {
     let feature =
         |name: &str, min_version| SupportedFeatureKey { name: name.into(), min_version, max_version: 1 };
     let response = ApiVersionsResponse {
@@ -51,7 +51,7 @@ fn features_that_begin_at_0_are_told_from_version_4_on() {
 
 /// Versions 0 to 2 have no feature fields, and the encoder drops them instead of failing.
 #[test]
-fn features_are_dropped_where_there_are_none() {
+fn features_are_dropped_before_version_3() {
     let feature = SupportedFeatureKey { name: "metadata.version".into(), min_version: 7, max_version: 30 };
     let response = ApiVersionsResponse {
         supported_features: vec![feature],

@@ -12,7 +12,7 @@ fn response_with(data: PartitionData) -> FetchResponse {
 
 /// Null records break some clients (estuary/flow#1693), so every version encodes an empty byte string.
 #[test]
-fn an_answer_without_records_carries_empty_ones_not_null() {
+fn response_without_records_encodes_them_as_empty_not_null() {
     for version in 4..=18 {
         let mut writer = Writer::new();
         response_with(PartitionData::default()).encode(&mut writer, version).unwrap();
@@ -27,7 +27,7 @@ fn an_answer_without_records_carries_empty_ones_not_null() {
 
 /// Other brokers may send null.
 #[test]
-fn null_records_are_read_as_none() {
+fn null_records_decode_as_empty() {
     let mut writer = Writer::new();
     response_with(PartitionData::default()).encode(&mut writer, 12).unwrap();
     let mut bytes = writer.into_bytes().to_vec();
@@ -39,7 +39,7 @@ fn null_records_are_read_as_none() {
 
 /// The caller may set both name and id. The encoder uses the one that the version has.
 #[test]
-fn a_topic_is_named_before_version_13_and_identified_from_then_on() {
+fn topic_is_encoded_by_name_before_version_13_and_by_id_after() {
     let topic = FetchTopic { topic: "t".into(), topic_id: Uuid([5; 16]), ..FetchTopic::default() };
     let request = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
     let read = |version| {
@@ -54,7 +54,7 @@ fn a_topic_is_named_before_version_13_and_identified_from_then_on() {
 
 /// Dropping the replica id would make the leader treat the follower as a consumer, so encoding fails instead.
 #[test]
-fn a_follower_says_who_it_is_in_the_field_of_its_version() {
+fn replica_id_in_the_wrong_field_for_the_version_fails_to_encode() {
     let old = FetchRequest { replica_id: 3, ..FetchRequest::default() };
     let replica_state = ReplicaState { replica_id: 3, replica_epoch: 9 };
     let new = FetchRequest { replica_state, ..FetchRequest::default() };

@@ -21,14 +21,14 @@ fn all_topics_is_an_empty_list_in_version_0_and_null_later() {
 
 /// Before version 4, a client cannot disable auto-creation.
 #[test]
-fn topics_may_be_created_unless_the_client_can_and_does_say_no() {
+fn auto_creation_is_allowed_unless_the_client_disables_it() {
     assert!(decoded(&[0, 0, 0, 0], 3).allow_auto_topic_creation);
     assert!(!decoded(&[0, 0, 0, 0, 0], 4).allow_auto_topic_creation);
 }
 
 /// A topic requested by an unknown id has a null name, which older versions cannot encode.
 #[test]
-fn a_topic_without_a_name_needs_version_12() {
+fn null_topic_name_needs_version_12() {
     let topic = MetadataResponseTopic { name: None, ..MetadataResponseTopic::default() };
     let response = MetadataResponse { topics: vec![topic], ..MetadataResponse::default() };
     assert!(response.encode(&mut Writer::new(), 12).is_ok());

@@ -16,7 +16,7 @@ fn response_with(partition: PartitionProduceResponse) -> ProduceResponse {
 
 /// Older clients still get the error code.
 #[test]
-fn an_explanation_is_dropped_before_version_8() {
+fn error_details_are_dropped_before_version_8() {
     let partition = PartitionProduceResponse {
         error_code: 87,
         error_message: Some("why".into()),
@@ -36,7 +36,7 @@ fn an_explanation_is_dropped_before_version_8() {
 /// The current leader (KIP-951) is a tagged field from version 10. Setting it for an older version is a
 /// server bug.
 #[test]
-fn the_current_leader_is_told_from_version_10_on() {
+fn current_leader_is_encoded_only_from_version_10() {
     let current_leader = LeaderIdAndEpoch { leader_id: 2, leader_epoch: 4 };
     let response =
         response_with(PartitionProduceResponse { current_leader, ..PartitionProduceResponse::default() });

@@ -43,7 +43,7 @@ impl Quorum {
         wait: Duration,
         effects: &mut Vec<Effect>,
     ) -> RequestId {
-        assert!(self.log.is_durable(), "a fetch would tell what is not so");
+        assert!(self.log.is_durable(), "a fetch would acknowledge records that are not durable");
         let EpochEnd { epoch: last_epoch, end: from } = self.log.last();
         let fetch = Fetch {
             replica: self.config.me,
@@ -90,7 +90,7 @@ impl Quorum {
                 // An elected leader has all committed records.
                 assert!(
                     self.high_watermark.is_none_or(|committed| to >= committed),
-                    "told to remove committed records from {to} on: {self:?}"
+                    "the leader requires truncating committed records from {to}: {self:?}"
                 );
                 if to < self.log.end().0 && to >= self.log.start() {
                     self.log.truncated(to);
@@ -209,7 +209,7 @@ impl Quorum {
 
     /// Handles the installation of the fetched snapshot.
     pub(super) fn installed(&mut self, id: SnapshotId, effects: &mut Vec<Effect>) {
-        assert_eq!(self.fetching(), Some(id), "installed, and not told to: {self:?}");
+        assert_eq!(self.fetching(), Some(id), "installed a snapshot that was not being fetched: {self:?}");
         self.log.replaced(id);
         self.placed_end = id.end;
         // A snapshot contains only committed records.

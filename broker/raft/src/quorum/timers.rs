@@ -76,7 +76,7 @@ impl Quorum {
                     let since = Instant(now.0.saturating_sub(nanos(self.begin_epoch_interval())));
                     if leader.has_fetched_since(peer, since) {
                         let at = now + self.begin_epoch_interval();
-                        self.role.requests_mut().expect("a leader has one").schedule(peer, at);
+                        self.role.requests_mut().expect("a leader has a request tracker").schedule(peer, at);
                         continue;
                     }
                     self.send_epoch_request(peer, effects)
@@ -85,9 +85,9 @@ impl Quorum {
                 // A fetch acknowledges the log, so wait until the log is durable.
                 Role::Unattached(_) if !self.log.is_durable() => return,
                 Role::Unattached(_) => self.send_fetch(peer, Duration::ZERO, effects),
-                Role::Follower(_) => unreachable!("a follower asks its leader only"),
+                Role::Follower(_) => unreachable!("a follower sends requests only to its leader"),
             };
-            self.role.requests_mut().expect("it asked above").on_sent(peer, id);
+            self.role.requests_mut().expect("the role has a request tracker").on_sent(peer, id);
         }
     }
 }

@@ -128,7 +128,11 @@ impl Quorum {
     pub(super) fn transition(&mut self, epoch: LeaderEpoch, role: Role, effects: &mut Vec<Effect>) {
         let (from, to) = (self.role.name(), role.name());
         let later = epoch > self.epoch;
-        assert!(epoch >= self.epoch, "{from} of epoch {} can't become {to} of {epoch}", self.epoch);
+        assert!(
+            epoch >= self.epoch,
+            "invalid transition from {from} in epoch {} to {to} in epoch {epoch}",
+            self.epoch
+        );
         let allowed = match (from, to) {
             (RoleName::Candidate, RoleName::Leader) | (RoleName::Leader, RoleName::Resigned) => !later,
             (RoleName::Prospective, RoleName::Candidate) => later,
@@ -146,10 +150,14 @@ impl Quorum {
             (RoleName::Follower | RoleName::Resigned, RoleName::Follower) => later,
             (_, RoleName::Unattached | RoleName::Follower) => true,
         };
-        assert!(allowed, "{from} of epoch {} can't become {to} of {epoch}", self.epoch);
+        assert!(allowed, "invalid transition from {from} in epoch {} to {to} in epoch {epoch}", self.epoch);
         if !later && let Some(voted) = self.role.voted(self.config.me) {
             let still = role.voted(self.config.me);
-            assert_eq!(still, Some(voted), "a vote in epoch {epoch} is forgotten by {from} becoming {to}");
+            assert_eq!(
+                still,
+                Some(voted),
+                "the transition from {from} to {to} loses the vote in epoch {epoch}"
+            );
         }
         let previous_role = std::mem::replace(&mut self.role, role);
         let before = std::mem::replace(&mut self.epoch, epoch);

@@ -68,7 +68,7 @@ impl Quorum {
                 Role::Follower(role) => role.deadline = retry_at,
                 Role::Candidate(role) => role.deadline = retry_at,
                 Role::Prospective(_) | Role::Leader(_) | Role::Resigned(_) => {
-                    unreachable!("{} does not stand", self.role.name())
+                    unreachable!("a replica in role {} cannot start an election", self.role.name())
                 }
             }
             return;
@@ -143,7 +143,7 @@ impl Quorum {
                 let granting = candidate.granted.iter().copied().collect();
                 self.become_leader(self.epoch, granting, effects);
             }
-            _ => unreachable!("only who stands can win"),
+            _ => unreachable!("only a prospective or a candidate can win"),
         }
     }
 
@@ -173,7 +173,7 @@ impl Quorum {
                 }
                 candidate.deadline = candidate.deadline.min(at);
             }
-            _ => unreachable!("only who stands can lose"),
+            _ => unreachable!("only a prospective or a candidate can lose"),
         }
     }
 

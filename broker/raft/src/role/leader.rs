@@ -116,7 +116,7 @@ impl Leader {
         }
         if self.observers.len() >= OBSERVERS_MAX && !self.observers.contains_key(&replica) {
             let oldest = self.observers.iter().min_by_key(|(_, progress)| progress.fetched);
-            let oldest = *oldest.expect("a full map has an oldest").0;
+            let oldest = *oldest.expect("the map is not empty").0;
             // A delayed fetch of the evicted observer still gets its response.
             self.observers.remove(&oldest);
         }

@@ -39,7 +39,7 @@ fn a_majority_commits() {
 }
 
 #[test]
-fn half_of_the_voters_is_no_majority_and_an_observer_no_voter() {
+fn half_of_the_voters_and_an_observer_do_not_commit() {
     let (mut leader, config) = leader(&[1, 2, 3, 4], 0);
     leader.record_fetch(key(2), Offset(30), Offset(30), &config, Instant(0));
     leader.record_fetch(key(9), Offset(30), Offset(30), &config, Instant(0));
@@ -57,7 +57,7 @@ fn a_voter_with_another_directory_does_not_commit() {
 }
 
 #[test]
-fn a_majority_is_heard_when_its_last_member_was() {
+fn majority_fetch_time_is_the_oldest_fetch_of_the_latest_majority() {
     let (mut leader, config) = leader(&[1, 2, 3, 4, 5], 0);
     let at = |ms| Instant(0) + Duration::from_millis(ms);
     assert_eq!(leader.majority_fetched_at(&config), None);
@@ -70,17 +70,17 @@ fn a_majority_is_heard_when_its_last_member_was() {
 }
 
 #[test]
-fn a_majority_followed_for_certain_when_it_has_asked_again_since() {
+fn majority_followed_time_needs_a_second_fetch() {
     let (mut leader, config) = leader(&[1, 2, 3], 0);
     let at = |ms| Instant(0) + Duration::from_millis(ms);
     leader.record_fetch(key(2), Offset(0), Offset(1), &config, at(5));
-    assert_eq!(leader.majority_followed_at(&config), None, "its question may have been long on its way");
+    assert_eq!(leader.majority_followed_at(&config), None, "a single fetch may have been delayed");
     leader.record_fetch(key(2), Offset(0), Offset(1), &config, at(9));
     assert_eq!(leader.majority_followed_at(&config), Some(at(5)));
 }
 
 #[test]
-fn a_replica_is_caught_up_when_it_has_what_there_was_at_its_fetch_before() {
+fn replica_is_caught_up_when_it_reaches_the_log_end_of_its_previous_fetch() {
     let (mut leader, config) = leader(&[1, 2, 3], 0);
     let caught_up = |leader: &Leader| leader.voters()[&BrokerId(2)].caught_up;
     leader.record_fetch(key(2), Offset(5), Offset(10), &config, Instant(1));

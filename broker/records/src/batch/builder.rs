@@ -33,7 +33,7 @@ pub type HeaderRef<'a> = (&'a str, Option<&'a [u8]>);
 impl BatchBuilder {
     /// An empty batch that will start at `base_offset`, appended in `leader_epoch` (0 and -1 from a producer).
     pub fn new(base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchBuilder {
-        assert!(base_offset >= Offset::ZERO, "a batch at offset {base_offset}");
+        assert!(base_offset >= Offset::ZERO, "negative base offset {base_offset}");
         BatchBuilder {
             base_offset,
             leader_epoch,
@@ -108,7 +108,7 @@ impl BatchBuilder {
     /// Sets the time from which compaction may remove the batch's tombstones or markers (KIP-534). Call it
     /// before adding records.
     pub fn delete_horizon(mut self, horizon: Timestamp) -> BatchBuilder {
-        assert!(self.is_empty(), "records are counted from the delete horizon");
+        assert!(self.is_empty(), "the delete horizon must be set before the first record");
         self.attributes = self.attributes.with_delete_horizon(true);
         self.base_timestamp = horizon;
         self
@@ -192,8 +192,8 @@ impl BatchBuilder {
         value: Option<&[u8]>,
         headers: impl ExactSizeIterator<Item = (&'a [u8], Option<&'a [u8]>)> + Clone,
     ) {
-        assert!(offset_delta > self.last_offset_delta, "records of a batch in the order of their offsets");
-        assert!(timestamp >= Timestamp::NONE, "timestamp {timestamp} below none");
+        assert!(offset_delta > self.last_offset_delta, "record offsets must increase");
+        assert!(timestamp >= Timestamp::NONE, "timestamp {timestamp} is below -1");
         if self.record_count == 0 && !self.attributes.has_delete_horizon() {
             self.base_timestamp = timestamp;
         }
@@ -218,7 +218,7 @@ impl BatchBuilder {
             write_field(body, Some(key));
             write_field(body, value);
         }
-        assert_eq!(body.len() - start, length, "the record's length was told before it was written");
+        assert_eq!(body.len() - start, length, "the record's size differs from the computed length");
         self.record_count += 1;
         self.last_offset_delta = offset_delta;
     }

@@ -82,7 +82,7 @@ impl fmt::Display for BatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             BatchError::Truncated { needed, have } => {
-                write!(f, "batch truncated: {needed} bytes needed, {have} at hand")
+                write!(f, "batch truncated: {needed} bytes needed, {have} available")
             }
             BatchError::TrailingBytes { extra } => write!(f, "{extra} bytes after the batch"),
             BatchError::UnsupportedMagic(magic) => {

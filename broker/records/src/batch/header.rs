@@ -148,7 +148,7 @@ impl BatchHeader {
 
     /// Sets the base offset and the leader epoch. The CRC covers neither, so the records need not be read.
     pub fn assign_offset(&mut self, base_offset: Offset, leader_epoch: LeaderEpoch) {
-        assert!(base_offset >= Offset::ZERO, "a batch is placed at offset {base_offset}");
+        assert!(base_offset >= Offset::ZERO, "negative base offset {base_offset}");
         self.base_offset = base_offset;
         self.leader_epoch = leader_epoch;
     }
@@ -183,7 +183,7 @@ impl BatchHeader {
 
     /// The batch's stored form in two pieces: this header, and the records of `batch`, which are not copied.
     pub fn pieces(&self, batch: &Bytes) -> (Bytes, Bytes) {
-        assert_eq!(batch.len(), self.total_len(), "header of another batch");
+        assert_eq!(batch.len(), self.total_len(), "the header's length does not match the batch");
         (Bytes::copy_from_slice(&self.to_bytes()), batch.slice(HEADER_LEN..))
     }
 

@@ -63,7 +63,7 @@ impl<'a> Recompression<'a> {
         rewrite: Rewrite,
         limits: DecodeLimits,
     ) -> Result<Recompression<'a>, BatchError> {
-        assert_eq!(batch.len(), header.total_len(), "header of another batch");
+        assert_eq!(batch.len(), header.total_len(), "the header's length does not match the batch");
         let Rewrite { to, level, renumber, decompressed_bytes } = rewrite;
         let source = Decoder::new(header.compression(), &batch[HEADER_LEN..], limits);
         Ok(Recompression {

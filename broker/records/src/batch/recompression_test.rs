@@ -32,7 +32,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
-    fn records_and_header_stay_as_they_are(
+    fn recompression_preserves_records_and_header(
         lens in prop::collection::vec(0..20_000usize, 1..8),
         step_bytes in 1..100_000usize,
     ) {
@@ -50,7 +50,7 @@ proptest! {
 }
 
 #[test]
-fn a_bomb_is_seen_to_grow_while_it_does() {
+fn output_size_of_compression_bomb_is_visible_between_steps() {
     let bomb = batch(Compression::Zstd, &[50_000_000]);
     assert!(bomb.len() < 100_000);
     let header = BatchHeader::parse(&bomb).unwrap();
@@ -61,7 +61,7 @@ fn a_bomb_is_seen_to_grow_while_it_does() {
 }
 
 #[test]
-fn what_can_not_be_decompressed_is_an_error() {
+fn truncated_payload_is_an_error() {
     for from in &ALL[1..] {
         let whole = batch(*from, &[1_000, 2_000]);
         let mut cut = BatchHeader::parse(&whole).unwrap();

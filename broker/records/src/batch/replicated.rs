@@ -80,12 +80,14 @@ impl fmt::Display for ReplicatedBatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ReplicatedBatchError::Damaged(error) => error.fmt(f),
-            ReplicatedBatchError::NoWholeBatch => f.write_str("not one whole batch"),
+            ReplicatedBatchError::NoWholeBatch => f.write_str("the first batch is incomplete"),
             ReplicatedBatchError::Gap { expected, found } => {
-                write!(f, "a batch begins at {found}, not at {expected}")
+                write!(f, "batch starts at offset {found}, expected {expected}")
             }
             ReplicatedBatchError::Holes(base) => write!(f, "the batch at {base} lacks records"),
-            ReplicatedBatchError::Epoch(epoch) => write!(f, "a batch of epoch {epoch} has no place there"),
+            ReplicatedBatchError::Epoch(epoch) => {
+                write!(f, "batch has leader epoch {epoch}, outside the expected range")
+            }
         }
     }
 }

@@ -80,7 +80,7 @@ impl<'a> Scanner<'a> {
         batch: &'a [u8],
         limits: DecodeLimits,
     ) -> Result<Scanner<'a>, BatchError> {
-        assert_eq!(batch.len(), header.total_len(), "header of another batch");
+        assert_eq!(batch.len(), header.total_len(), "the header's length does not match the batch");
         let payload = &batch[HEADER_LEN..];
         // Kafka's cleaner may leave a header without a payload, and with the codec of the removed records.
         let codec = if payload.is_empty() { super::Compression::None } else { header.compression() };

@@ -25,7 +25,7 @@ fn record_info(offset: i64, timestamp: i64) -> RecordInfo {
 
 proptest! {
     #[test]
-    fn it_agrees_with_the_records(specs in prop::collection::vec((0..i32::MAX, 0..20_000usize), 1..20)) {
+    fn timeline_matches_decoded_records(specs in prop::collection::vec((0..i32::MAX, 0..20_000usize), 1..20)) {
         let specs: Vec<_> = specs.into_iter().map(|(timestamp, len)| (timestamp.into(), len)).collect();
         for codec in ALL {
             let batch = batch(codec, &specs);
@@ -39,7 +39,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_never_panics_and_ends_it(at: prop::sample::Index, byte: u8) {
+    fn corrupt_batch_never_panics_and_iteration_ends(at: prop::sample::Index, byte: u8) {
         for codec in ALL {
             let mut corrupted = batch(codec, &[(5, 100), (6, 3000), (7, 0)]).to_vec();
             let at = at.index(corrupted.len());
@@ -51,7 +51,7 @@ proptest! {
 }
 
 #[test]
-fn no_more_is_decompressed_than_allowed() {
+fn decompression_stops_at_limit() {
     for codec in &ALL[1..] {
         let batch = batch(*codec, &[(1, 10), (2, 100_000), (3, 10)]);
         let mut timeline = Timeline::new(&batch, 50_000).unwrap();

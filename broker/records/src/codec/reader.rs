@@ -249,7 +249,7 @@ impl Reader {
         if self.at != self.end {
             return Err(DecodeError::TaggedFieldSize);
         }
-        assert!(end >= self.end && end <= self.frame.len(), "a reader widens to where it was narrowed from");
+        assert!(end >= self.end && end <= self.frame.len(), "widen needs the limit that narrow returned");
         self.end = end;
         Ok(())
     }

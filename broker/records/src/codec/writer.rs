@@ -56,13 +56,13 @@ impl Writer {
 
     /// The written bytes as non-empty segments, for one vectored write.
     pub fn finish(self) -> Vec<Bytes> {
-        assert!(!self.framed, "a frame is finished with its length");
+        assert!(!self.framed, "a frame must be finished with finish_frame");
         self.into_segments()
     }
 
     /// The segments of a frame begun with [`Writer::frame`]: an int32 length, then what was written.
     pub fn finish_frame(mut self) -> Result<Vec<Bytes>, EncodeError> {
-        assert!(self.framed, "only what began as a frame has a place for its length");
+        assert!(self.framed, "finish_frame needs a writer from Writer::frame");
         let length = i32::try_from(self.len()).map_err(|_| EncodeError::FrameTooLong)?;
         self.gathered[..PREFIX].copy_from_slice(&length.to_be_bytes());
         Ok(self.into_segments())

@@ -55,7 +55,7 @@ fn decode_tagged(
     reader: &mut Reader,
     version: i16,
 ) -> Result<(), DecodeError> {
-    assert!(schema.fields.len() <= 64, "the set of tags seen has 64 places");
+    assert!(schema.fields.len() <= 64, "a structure may have at most 64 fields");
     let mut seen = 0u64;
     for _ in 0..reader.uvarint()? {
         let tag = reader.uvarint()?;

@@ -32,13 +32,13 @@ impl Versions {
             return Versions { min, max: min };
         }
         if text[at] == b'+' {
-            assert!(at + 1 == text.len(), "nothing follows the plus");
+            assert!(at + 1 == text.len(), "unexpected text after the plus");
             return Versions { min, max: i16::MAX };
         }
-        assert!(text[at] == b'-', "a range is written 0-12");
+        assert!(text[at] == b'-', "a range must have the form 0-12");
         let (max, at) = number(text, at + 1);
-        assert!(at == text.len(), "nothing follows a range");
-        assert!(min <= max, "a range ascends");
+        assert!(at == text.len(), "unexpected text after the range");
+        assert!(min <= max, "a range must be ascending");
         Versions { min, max }
     }
 
@@ -61,7 +61,7 @@ const fn number(text: &[u8], mut at: usize) -> (i16, usize) {
         value = value * 10 + (text[at] - b'0') as i16;
         at += 1;
     }
-    assert!(at > begin, "a version is a number");
+    assert!(at > begin, "a version must be a number");
     (value, at)
 }
 
@@ -190,7 +190,7 @@ impl Field {
 
     /// May be null at `versions`. Its Rust type is an `Option` (or `RecordBytes`).
     pub const fn nullable(mut self, versions: &str) -> Field {
-        assert!(self.optional, "a nullable field has a type with a place for null");
+        assert!(self.optional, "a nullable field needs a type that can represent null");
         self.nullable = Versions::parse(versions);
         self
     }

@@ -29,11 +29,11 @@ pub(super) async fn bytes_arrive_in_order<R: Runtime>(rt: &R) {
     });
     let mut got = Vec::new();
     let read = within(rt, HANG_TIMEOUT, accepted.read_to_end(&mut got)).await;
-    read.expect("the transfer hangs").expect("the transfer ends in order");
-    let sent = sending.await.expect("nobody aborts it").expect("writing succeeds");
+    read.expect("the transfer hangs").expect("the transfer ends without an error");
+    let sent = sending.await.expect("the task is not aborted").expect("writing succeeds");
     assert_eq!(got.len(), sent, "bytes are missing");
     let wrong = got.iter().enumerate().find(|(at, byte)| **byte != byte_at(*at));
-    assert_eq!(wrong, None, "a byte is not in its place");
+    assert_eq!(wrong, None, "a byte is at the wrong position");
 }
 
 pub(super) async fn vectored_writes_keep_their_order<R: Runtime>(rt: &R) {
@@ -47,13 +47,13 @@ pub(super) async fn vectored_writes_keep_their_order<R: Runtime>(rt: &R) {
         let mut rest = &mut slices[..];
         while rest.iter().any(|slice| !slice.is_empty()) {
             let written = poll_fn(|cx| Pin::new(&mut writer).poll_write_vectored(cx, rest)).await?;
-            assert!(written > 0, "a vectored write of something wrote nothing");
+            assert!(written > 0, "a non-empty vectored write wrote nothing");
             IoSlice::advance_slices(&mut rest, written);
         }
         writer.flush().await
     });
     assert_eq!(receive(rt, &mut accepted, len).await, whole, "parts arrived out of order");
-    sending.await.expect("nobody aborts it").expect("writing succeeds");
+    sending.await.expect("the task is not aborted").expect("writing succeeds");
 }
 
 pub(super) async fn both_directions_at_once<R: Runtime>(rt: &R) {
@@ -70,9 +70,9 @@ pub(super) async fn both_directions_at_once<R: Runtime>(rt: &R) {
     }
     for (sending, receiving) in ends {
         let sent = within(rt, HANG_TIMEOUT, sending).await.expect("the two directions block each other");
-        sent.expect("nobody aborts it").expect("writing succeeds");
+        sent.expect("the task is not aborted").expect("writing succeeds");
         let got = within(rt, HANG_TIMEOUT, receiving).await.expect("the end of file never comes");
-        assert_eq!(got.expect("nobody aborts it").expect("reading succeeds"), 4 << 20);
+        assert_eq!(got.expect("the task is not aborted").expect("reading succeeds"), 4 << 20);
     }
 }
 
@@ -80,7 +80,7 @@ pub(super) async fn a_reader_that_waits_holds_the_writer_back<R: Runtime>(rt: &R
     let (mut connected, mut accepted) = pair(rt).await;
     let mut sending = rt.spawn("send", async move { connected.write_all(&vec![9; VOLUME]).await });
     let early = within(rt, Duration::from_millis(200), &mut sending).await;
-    assert!(early.is_none(), "{VOLUME} bytes were taken while nobody read: no backpressure");
+    assert!(early.is_none(), "no backpressure: {VOLUME} bytes were accepted without a read");
     let mut got = 0;
     let mut buffer = vec![0; 100_000];
     loop {
@@ -91,7 +91,7 @@ pub(super) async fn a_reader_that_waits_holds_the_writer_back<R: Runtime>(rt: &R
         }
     }
     assert_eq!(got, VOLUME);
-    sending.await.expect("nobody aborts it").expect("writing succeeds");
+    sending.await.expect("the task is not aborted").expect("writing succeeds");
 }
 
 pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
@@ -104,9 +104,9 @@ pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
             let (mut stream, _) = listener.accept().await.expect("a connection is accepted");
             inner.spawn_detached("echo", async move {
                 let mut word = [0; 8];
-                stream.read_exact(&mut word).await.expect("a client speaks");
-                stream.write_all(&word).await.expect("a client listens");
-                stream.flush().await.expect("a client listens");
+                stream.read_exact(&mut word).await.expect("the client sends a message");
+                stream.write_all(&word).await.expect("the echo can be written");
+                stream.flush().await.expect("the echo can be flushed");
             });
         }
     });
@@ -114,7 +114,7 @@ pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
     for client in 0..CLIENTS {
         let inner = rt.clone();
         clients.push(rt.spawn("client", async move {
-            let mut stream = inner.connect(addr).await.expect("a listening port is connected to");
+            let mut stream = inner.connect(addr).await.expect("connecting to a listening port succeeds");
             pause(&inner, (client % 7) as u64).await;
             let word = (client as u64).to_be_bytes();
             send(&inner, &mut stream, &word).await;
@@ -122,7 +122,7 @@ pub(super) async fn many_connections_at_once<R: Runtime>(rt: &R) {
         }));
     }
     for client in clients {
-        within(rt, HANG_TIMEOUT, client).await.expect("a client hangs").expect("nobody aborts it");
+        within(rt, HANG_TIMEOUT, client).await.expect("a client hangs").expect("the task is not aborted");
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) async fn sleepers_do_not_wait_for_each_other<R: Runtime>(rt: &R) {
         }));
     }
     for sleeper in sleepers {
-        sleeper.await.expect("nobody aborts a sleeper");
+        sleeper.await.expect("the task is not aborted");
     }
     // Run sequentially, the sleeps would take 25 seconds.
     let took = rt.now().since(start);
@@ -58,13 +58,13 @@ pub(super) async fn sleepers_do_not_wait_for_each_other<R: Runtime>(rt: &R) {
 
 pub(super) async fn a_sleep_until_the_end_of_time_goes_on<R: Runtime>(rt: &R) {
     let woke = within(rt, Duration::from_millis(20), rt.sleep_until(Instant(u64::MAX))).await;
-    assert!(woke.is_none(), "a sleep until the end of time ended");
+    assert!(woke.is_none(), "a sleep until the maximum instant ended");
 }
 
 pub(super) async fn the_wall_clock_advances<R: Runtime>(rt: &R) {
     let before = rt.wall_ms();
     pause(rt, 50).await;
     // The wall clock may jump, so check only that it changes.
-    assert!(rt.wall_ms() != before, "the wall clock stands still");
+    assert!(rt.wall_ms() != before, "the wall clock does not advance");
     assert!(before > 0, "the wall clock reads {before}: before 1970");
 }

@@ -22,7 +22,7 @@ pub(super) async fn open_write_wants_a_file<R: Runtime>(rt: &R) {
     let file =
         rt.disk().open(&check_dir.path("some"), OpenMode::Write).await.expect("an existing file opens");
     file.write_at(1, vec![Bytes::from_static(b"X")]).await.expect("it can be written");
-    assert_eq!(content(&file).await, b"aXc", "Write keeps what was there");
+    assert_eq!(content(&file).await, b"aXc", "OpenMode::Write preserves the content");
 }
 
 pub(super) async fn open_create_new_wants_none<R: Runtime>(rt: &R) {
@@ -33,7 +33,7 @@ pub(super) async fn open_create_new_wants_none<R: Runtime>(rt: &R) {
     assert_eq!(error_kind(again, "creating a file twice"), DiskErrorKind::AlreadyExists);
     rt.disk().create_dir(&check_dir.path("dir")).await.expect("a directory can be created");
     let taken = rt.disk().open(&check_dir.path("dir"), OpenMode::CreateNew).await;
-    assert_eq!(error_kind(taken, "creating a file in a directory's place"), DiskErrorKind::AlreadyExists);
+    assert_eq!(error_kind(taken, "creating a file with a directory's name"), DiskErrorKind::AlreadyExists);
 }
 
 pub(super) async fn open_truncate_empties<R: Runtime>(rt: &R) {
@@ -42,7 +42,11 @@ pub(super) async fn open_truncate_empties<R: Runtime>(rt: &R) {
     let file =
         rt.disk().open(&check_dir.path("some"), OpenMode::Truncate).await.expect("an existing file opens");
     assert_eq!(file.len().await.expect("a file has a length"), 0);
-    assert_eq!(old.len().await.expect("a file has a length"), 0, "it is the same file, not another one");
+    assert_eq!(
+        old.len().await.expect("a file has a length"),
+        0,
+        "OpenMode::Truncate empties the same file instead of replacing it"
+    );
     let new =
         rt.disk().open(&check_dir.path("new"), OpenMode::Truncate).await.expect("a missing file is created");
     new.write_at(0, vec![Bytes::from_static(b"n")]).await.expect("it can be written");
@@ -59,9 +63,16 @@ pub(super) async fn a_file_knows_when_it_was_written_to<R: Runtime>(rt: &R) {
     assert!((now - 60_000..=now + TICK_MS).contains(&written), "written at {written}, it is {now}");
     rt.sleep_until(rt.now() + Duration::from_millis(200)).await;
     assert_eq!(content(&file).await, b"abc");
-    assert_eq!(file.modified().await.expect("a file has a time"), written, "reading is no writing");
+    assert_eq!(
+        file.modified().await.expect("a file has a time"),
+        written,
+        "a read does not change the modification time"
+    );
     file.write_at(1, vec![Bytes::from_static(b"X")]).await.expect("a write inside");
-    assert!(file.modified().await.expect("a file has a time") > written, "written to since");
+    assert!(
+        file.modified().await.expect("a file has a time") > written,
+        "a write advances the modification time"
+    );
 }
 
 pub(super) async fn what_was_written_is_read<R: Runtime>(rt: &R) {
@@ -69,12 +80,12 @@ pub(super) async fn what_was_written_is_read<R: Runtime>(rt: &R) {
     let file = check_dir.file(rt, "some", b"0123456789").await;
     file.write_at(3, vec![Bytes::from_static(b"abc")]).await.expect("a write inside");
     file.write_at(9, vec![Bytes::from_static(b"xyz")]).await.expect("a write across the end");
-    file.write_at(2, Vec::new()).await.expect("a write of nothing");
+    file.write_at(2, Vec::new()).await.expect("an empty write");
     file.write_at(99, vec![Bytes::new()]).await.expect("a write of an empty part");
     assert_eq!(content(&file).await, b"012abc678xyz");
-    assert_eq!(file.len().await.expect("a file has a length"), 12, "a write of nothing grows nothing");
+    assert_eq!(file.len().await.expect("a file has a length"), 12, "an empty write does not extend the file");
     assert_eq!(&file.read_at(2, 4).await.expect("a read inside")[..], b"2abc");
-    assert_eq!(&file.read_at(5, 0).await.expect("a read of nothing")[..], b"");
+    assert_eq!(&file.read_at(5, 0).await.expect("an empty read")[..], b"");
 }
 
 pub(super) async fn parts_are_written_in_order<R: Runtime>(rt: &R) {
@@ -125,16 +136,16 @@ pub(super) async fn reads_end_where_the_file_ends<R: Runtime>(rt: &R) {
     assert_eq!(&file.read_at(10, 5).await.expect("a read at the end")[..], b"");
     assert_eq!(&file.read_at(1 << 40, 5).await.expect("a read past the end")[..], b"");
     // An implementation that allocates the requested length instead of the available one fails here.
-    assert_eq!(&file.read_at(8, 1 << 40).await.expect("a read of far too much")[..], b"89");
+    assert_eq!(&file.read_at(8, 1 << 40).await.expect("a read with a huge length")[..], b"89");
 }
 
 pub(super) async fn set_len_cuts_and_extends<R: Runtime>(rt: &R) {
     let check_dir = CheckDir::new(rt, "set-len").await;
     let file = check_dir.file(rt, "some", b"0123456789").await;
-    file.set_len(4).await.expect("a file can be cut");
+    file.set_len(4).await.expect("a file can be truncated");
     assert_eq!(content(&file).await, b"0123");
     file.set_len(8).await.expect("a file can be extended");
-    assert_eq!(content(&file).await, b"0123\0\0\0\0", "what was cut came back");
+    assert_eq!(content(&file).await, b"0123\0\0\0\0", "truncated data reappeared");
     file.set_len(0).await.expect("a file can be emptied");
     assert_eq!(file.len().await.expect("a file has a length"), 0);
 }
@@ -169,7 +180,7 @@ pub(super) async fn a_removed_file_stays_open<R: Runtime>(rt: &R) {
     file.sync().await.expect("it can still be synced");
     assert_eq!(content(&file).await, b"abcd");
     let other = check_dir.file(rt, "some", b"other").await;
-    assert_eq!(content(&file).await, b"abcd", "the name's next file is another one");
+    assert_eq!(content(&file).await, b"abcd", "a new file with the same name is a different file");
     assert_eq!(content(&other).await, b"other");
 }
 
@@ -178,17 +189,17 @@ pub(super) async fn a_reader_may_not_write<R: Runtime>(rt: &R) {
     check_dir.file(rt, "some", b"abc").await;
     let file = rt.disk().open(&check_dir.path("some"), OpenMode::Read).await.expect("an existing file opens");
     let written = file.write_at(0, vec![Bytes::from_static(b"X")]).await;
-    assert_eq!(error_kind(written, "writing through Read"), DiskErrorKind::Io);
-    assert_eq!(error_kind(file.set_len(0).await, "cutting through Read"), DiskErrorKind::Io);
+    assert_eq!(error_kind(written, "writing to a read-only file"), DiskErrorKind::Io);
+    assert_eq!(error_kind(file.set_len(0).await, "truncating a read-only file"), DiskErrorKind::Io);
     assert_eq!(content(&file).await, b"abc");
 }
 
 pub(super) async fn free_space_is_told<R: Runtime>(rt: &R) {
     let check_dir = CheckDir::new(rt, "free-space").await;
-    let free = rt.disk().free().await.expect("a disk says what is free");
+    let free = rt.disk().free().await.expect("the disk reports its free space");
     // Other processes may use the disk too, so write only one byte.
     assert!(free > 1, "this suite needs some space");
-    let size = rt.disk().size().await.expect("a disk says how large it is");
+    let size = rt.disk().size().await.expect("the disk reports its size");
     assert!(size >= free, "{free} bytes are free of {size}");
     check_dir.file(rt, "some", b"a").await;
 }

@@ -39,7 +39,7 @@ pub(super) async fn a_directory_exists_once<R: Runtime>(rt: &R) {
     assert_eq!(error_kind(again, "creating a directory twice"), DiskErrorKind::AlreadyExists);
     let over_a_file = rt.disk().create_dir(&check_dir.path("file")).await;
     assert_eq!(
-        error_kind(over_a_file, "creating a directory in a file's place"),
+        error_kind(over_a_file, "creating a directory with a file's name"),
         DiskErrorKind::AlreadyExists
     );
 }
@@ -48,16 +48,16 @@ pub(super) async fn a_parent_must_exist<R: Runtime>(rt: &R) {
     let check_dir = CheckDir::new(rt, "parents").await;
     let path = check_dir.path("none").join("name");
     assert_eq!(
-        error_kind(rt.disk().create_dir(&path).await, "a directory in nothing"),
+        error_kind(rt.disk().create_dir(&path).await, "creating a directory without a parent"),
         DiskErrorKind::NotFound
     );
     for mode in [OpenMode::CreateNew, OpenMode::Truncate] {
         let opened = rt.disk().open(&path, mode).await;
-        assert_eq!(error_kind(opened, "creating a file in nothing"), DiskErrorKind::NotFound);
+        assert_eq!(error_kind(opened, "creating a file without a parent"), DiskErrorKind::NotFound);
     }
     check_dir.file(rt, "file", b"").await;
     let moved = rt.disk().rename(&check_dir.path("file"), &path).await;
-    assert_eq!(error_kind(moved, "moving a file into nothing"), DiskErrorKind::NotFound);
+    assert_eq!(error_kind(moved, "moving a file into a missing directory"), DiskErrorKind::NotFound);
 }
 
 pub(super) async fn a_rename_replaces<R: Runtime>(rt: &R) {
@@ -70,9 +70,9 @@ pub(super) async fn a_rename_replaces<R: Runtime>(rt: &R) {
         .expect("a rename replaces a file");
     let found = rt.disk().open(&check_dir.path("place"), OpenMode::Read).await.expect("the name is there");
     assert_eq!(content(&found).await, b"new");
-    assert_eq!(content(&old).await, b"old!", "who had the replaced file open still has it");
+    assert_eq!(content(&old).await, b"old!", "an open handle still refers to the replaced file");
     let expected = [Entry { name: "place".to_string(), kind: EntryKind::File { len: 3 } }];
-    assert_eq!(list(rt, &check_dir.0).await, expected, "the old name is gone");
+    assert_eq!(list(rt, &check_dir.0).await, expected, "the old name no longer exists");
 }
 
 pub(super) async fn a_rename_moves_between_directories<R: Runtime>(rt: &R) {
@@ -131,7 +131,7 @@ pub(super) async fn only_an_empty_directory_is_removed<R: Runtime>(rt: &R) {
     let inner = CheckDir(dir.clone());
     inner.file(rt, "file", b"").await;
     assert_eq!(
-        error_kind(rt.disk().remove_dir(&dir).await, "removing a full directory"),
+        error_kind(rt.disk().remove_dir(&dir).await, "removing a non-empty directory"),
         DiskErrorKind::WrongKind
     );
     rt.disk().remove_file(&inner.path("file")).await.expect("a file can be removed");
@@ -149,7 +149,7 @@ pub(super) async fn a_file_is_no_directory<R: Runtime>(rt: &R) {
         DiskErrorKind::WrongKind
     );
     let below = rt.disk().open(&file.join("name"), OpenMode::CreateNew).await;
-    assert_eq!(error_kind(below, "a file in a file"), DiskErrorKind::WrongKind);
+    assert_eq!(error_kind(below, "creating a file below a file"), DiskErrorKind::WrongKind);
     for mode in [OpenMode::Read, OpenMode::Write, OpenMode::Truncate] {
         let opened = rt.disk().open(&check_dir.0, mode).await;
         assert_eq!(error_kind(opened, "opening a directory"), DiskErrorKind::WrongKind);
@@ -164,9 +164,9 @@ pub(super) async fn a_lock_excludes<R: Runtime>(rt: &R) {
     let second = rt.disk().lock(&check_dir.path("lock")).await;
     assert_eq!(error_kind(second, "taking a lock twice"), DiskErrorKind::Locked);
     let names: Vec<String> = list(rt, &check_dir.0).await.into_iter().map(|entry| entry.name).collect();
-    assert_eq!(names, ["lock"], "the lock lives in a file of its name");
+    assert_eq!(names, ["lock"], "the lock creates its file");
     let third = rt.disk().lock(&check_dir.path("lock")).await;
-    assert_eq!(error_kind(third, "taking a lock after a refusal"), DiskErrorKind::Locked);
+    assert_eq!(error_kind(third, "taking a lock after a failed attempt"), DiskErrorKind::Locked);
     drop(held);
 }
 

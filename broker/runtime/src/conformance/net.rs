@@ -24,22 +24,22 @@ pub(super) async fn pair<R: Runtime>(rt: &R) -> (R::Stream, R::Stream) {
     let accepted = within(rt, HANG_TIMEOUT, listener.accept()).await;
     let (accepted, _) = accepted.expect("accept hangs").expect("a connection is accepted");
     let connected = within(rt, HANG_TIMEOUT, connecting).await.expect("connect hangs");
-    (connected.expect("nobody aborts it").expect("a listening port is connected to"), accepted)
+    (connected.expect("the task is not aborted").expect("connecting to a listening port succeeds"), accepted)
 }
 
 pub(super) async fn port_zero_is_some_port<R: Runtime>(rt: &R) {
     let (_first, one) = listener(rt).await;
     let (_second, other) = listener(rt).await;
-    assert_ne!(one.port(), 0, "port 0 is no port");
+    assert_ne!(one.port(), 0, "port 0 was not replaced by a real port");
     assert_ne!(one, other, "two listeners share an address");
-    assert_eq!(one.ip(), ANY.ip(), "it listens elsewhere than asked");
+    assert_eq!(one.ip(), ANY.ip(), "the listener is bound to another IP address");
 }
 
 pub(super) async fn an_address_is_its_own_name<R: Runtime>(rt: &R) {
     let found = within(rt, HANG_TIMEOUT, rt.resolve("127.0.0.1", 9092)).await.expect("resolving hangs");
     assert_eq!(found.expect("an address"), [SocketAddr::new(ANY.ip(), 9092)]);
     let unknown = within(rt, HANG_TIMEOUT, rt.resolve("no name at all", 9092)).await;
-    assert!(unknown.is_some_and(|found| found.is_err()), "a host without an address");
+    assert!(unknown.is_some_and(|found| found.is_err()), "an invalid host name did not fail");
 }
 
 pub(super) async fn a_taken_port_is_refused<R: Runtime>(rt: &R) {
@@ -56,7 +56,7 @@ pub(super) async fn both_ends_know_each_other<R: Runtime>(rt: &R) {
     let connecting = rt.spawn("connect", async move { inner.connect(addr).await });
     let (accepted, peer) =
         within(rt, HANG_TIMEOUT, listener.accept()).await.expect("accept hangs").expect("accepted");
-    let connected = connecting.await.expect("nobody aborts it").expect("connected");
+    let connected = connecting.await.expect("the task is not aborted").expect("connected");
     assert_eq!(connected.peer_addr().expect("a stream has a peer"), addr);
     assert_eq!(accepted.peer_addr().expect("a stream has a peer"), peer);
     assert_ne!(peer, addr, "both ends have one address");
@@ -66,7 +66,7 @@ pub(super) async fn connecting_to_a_closed_port_is_refused<R: Runtime>(rt: &R) {
     let (listener, addr) = listener(rt).await;
     drop(listener);
     match within(rt, HANG_TIMEOUT, rt.connect(addr)).await.expect("connecting to a closed port hangs") {
-        Ok(_) => panic!("connected to a port that nobody listens on"),
+        Ok(_) => panic!("connected to a closed port"),
         Err(error) => assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused, "{error}"),
     }
 }
@@ -129,8 +129,7 @@ pub(super) async fn writing_to_a_closed_connection_fails<R: Runtime>(rt: &R) {
             }
         }
     };
-    let error =
-        within(rt, HANG_TIMEOUT, writing).await.expect("writing to a closed connection goes on for ever");
+    let error = within(rt, HANG_TIMEOUT, writing).await.expect("writing to a closed connection never fails");
     let kinds = [io::ErrorKind::BrokenPipe, io::ErrorKind::ConnectionReset, io::ErrorKind::ConnectionAborted];
     assert!(kinds.contains(&error.kind()), "{error}");
 }

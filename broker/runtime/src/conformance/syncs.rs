@@ -11,7 +11,7 @@ pub(super) async fn a_file_syncs<R: Runtime>(rt: &R) {
     file.sync().await.expect("a written file syncs");
     file.write_at(3, vec![Bytes::from_static(b"def")]).await.expect("it can be written again");
     file.sync().await.expect("and synced again");
-    file.set_len(2).await.expect("it can be cut");
+    file.set_len(2).await.expect("it can be truncated");
     file.sync().await.expect("and synced once more");
     assert_eq!(content(&file).await, b"ab");
 }
@@ -48,13 +48,13 @@ pub(super) async fn many_files_sync_as_one_round<R: Runtime>(rt: &R) {
             files.push(check_dir.file(rt, &format!("{count}-{n}"), b"dirty").await);
         }
         let synced = rt.disk().sync_many(files.clone()).await;
-        synced.unwrap_or_else(|error| panic!("a round of {count} files syncs: {error}"));
+        synced.unwrap_or_else(|error| panic!("a group commit of {count} files succeeds: {error}"));
         assert_eq!(content(&files[0]).await, b"dirty");
     }
 }
 
 pub(super) async fn an_empty_round_is_fine<R: Runtime>(rt: &R) {
-    rt.disk().sync_many(Vec::new()).await.expect("a round of no files syncs");
+    rt.disk().sync_many(Vec::new()).await.expect("an empty group commit succeeds");
 }
 
 pub(super) async fn everything_may_sync<R: Runtime>(rt: &R) {
@@ -81,7 +81,7 @@ pub(super) async fn writes_go_on_while_a_sync_runs<R: Runtime>(rt: &R) {
             .await
             .expect("a write during a sync");
     }
-    syncs.await.expect("nobody aborts it");
+    syncs.await.expect("the task is not aborted");
     let expected: Vec<u8> = (0..100u64).flat_map(u64::to_be_bytes).collect();
     assert_eq!(content(&file).await, expected);
 }

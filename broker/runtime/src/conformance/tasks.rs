@@ -45,7 +45,7 @@ pub(super) async fn an_aborted_task_stops_and_says_so<R: Runtime>(rt: &R) {
     assert_eq!(within(rt, HANG_TIMEOUT, task).await, Some(Err(Aborted)), "an aborted task ends as Aborted");
     let mut received = Vec::new();
     reader.read_to_end(&mut received).await.expect("a pipe can be read");
-    assert!(received.is_empty(), "an aborted task went on");
+    assert!(received.is_empty(), "an aborted task kept running");
 }
 
 pub(super) async fn aborting_a_finished_task_keeps_its_output<R: Runtime>(rt: &R) {
@@ -72,7 +72,7 @@ pub(super) async fn an_abort_drops_the_future<R: Runtime>(rt: &R) {
     task.abort();
     let mut rest = Vec::new();
     let closed = within(rt, HANG_TIMEOUT, reader.read_to_end(&mut rest)).await;
-    assert!(closed.is_some(), "what an aborted task held was not dropped");
+    assert!(closed.is_some(), "an aborted task's future was not dropped");
 }
 
 pub(super) async fn draws_differ<R: Runtime>(rt: &R) {
@@ -80,9 +80,9 @@ pub(super) async fn draws_differ<R: Runtime>(rt: &R) {
     for _ in 0..4 {
         let inner = rt.clone();
         let random = rt.spawn("drawer", async move { (0..1000).map(|_| inner.draw()).collect::<Vec<u64>>() });
-        seen.extend(random.await.expect("nobody aborts a drawer"));
+        seen.extend(random.await.expect("the task is not aborted"));
     }
-    assert_eq!(seen.len(), 5000, "64-bit draws repeat");
+    assert_eq!(seen.len(), 5000, "64-bit random values repeat");
 }
 
 pub(super) async fn draws_use_every_bit<R: Runtime>(rt: &R) {
@@ -96,12 +96,12 @@ pub(super) async fn draws_use_every_bit<R: Runtime>(rt: &R) {
 }
 
 async fn signal_done(mut writer: DuplexStream) {
-    writer.write_all(b"done").await.expect("the other end waits");
+    writer.write_all(b"done").await.expect("the other end is open");
 }
 
 async fn assert_done<R: Runtime>(rt: &R, reader: &mut DuplexStream) {
     let mut received = [0; 4];
     let read = within(rt, HANG_TIMEOUT, reader.read_exact(&mut received)).await;
-    read.expect("the task never ran").expect("the task told only a part");
+    read.expect("the task never ran").expect("the task wrote only part of the message");
     assert_eq!(&received, b"done");
 }

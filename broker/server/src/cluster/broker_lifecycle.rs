@@ -167,7 +167,7 @@ impl<R: Runtime> Lifecycle<R> {
         let leave = tokio::select! { biased;
             leave = leaving.recv() => leave,
             why = self.heartbeat_loop() => {
-                error!(%why, "this broker has lost its place in the cluster");
+                error!(%why, "this broker has lost its registration; stopping");
                 if self.dir_failure.fail(OfflineReason::Displaced) {
                     self.rt.observe(Event::Fenced(OfflineReason::Displaced));
                 }
@@ -185,11 +185,11 @@ impl<R: Runtime> Lifecycle<R> {
                     rt.sleep_until(rt.now() + FAST_HEARTBEAT_INTERVAL).await;
                 }
                 Err(AttemptError::Stale(why)) => {
-                    info!(why, "this broker is not registered any more: it stops at once");
+                    info!(why, "skipping the controlled shutdown: this broker is no longer registered");
                     break;
                 }
                 Err(_) if rt.now() >= last_response + NO_CONTROLLER_TIMEOUT => {
-                    warn!("there is no controller to let this broker go: it stops all the same");
+                    warn!("skipping the controlled shutdown: no controller responds");
                     break;
                 }
                 Err(failed) => self.pause(&failed.why(), RETRY_BACKOFF).await,
@@ -265,9 +265,14 @@ impl<R: Runtime> Lifecycle<R> {
                     if self.rt.now() >= next_warning {
                         next_warning = self.rt.now() + REPORT_INTERVAL;
                         match is_duplicate {
-                            true => warn!(why, "not registered yet: another process may be this broker"),
+                            true => {
+                                warn!(why, "not registered yet: another process may be using this node.id")
+                            }
                             false => {
-                                warn!(why, "not registered yet: a majority of the controllers has to run")
+                                warn!(
+                                    why,
+                                    "not registered yet: a majority of the controllers must be running"
+                                )
                             }
                         }
                     }
@@ -308,7 +313,7 @@ impl<R: Runtime> Lifecycle<R> {
                 Ok(_) => FAST_HEARTBEAT_INTERVAL,
                 Err(AttemptError::Stale(_)) => return false,
                 Err(failed) => {
-                    debug!(why = failed.why(), "the controller can't be asked now");
+                    debug!(why = failed.why(), "heartbeat failed while waiting to be unfenced");
                     RETRY_BACKOFF
                 }
             };
@@ -343,10 +348,7 @@ impl<R: Runtime> Lifecycle<R> {
                     // An administrator has unregistered the broker. That stands until a restart.
                     None => {
                         if !warned {
-                            warn!(
-                                why,
-                                "this broker has been unregistered: it is to be stopped, or started again"
-                            );
+                            warn!(why, "this broker has been unregistered: stop it or restart it");
                         }
                         warned = true;
                         self.heartbeat_interval
@@ -365,7 +367,7 @@ impl<R: Runtime> Lifecycle<R> {
                     }
                 },
                 Err(failed) => {
-                    debug!(why = failed.why(), "a heartbeat came to nothing");
+                    debug!(why = failed.why(), "heartbeat failed");
                     self.channel.request_failed();
                     RETRY_BACKOFF.min(self.heartbeat_interval)
                 }
@@ -381,13 +383,14 @@ impl<R: Runtime> Lifecycle<R> {
             return Err(LifecycleError::Displaced);
         }
         warn!(
-            "this broker's registration was displaced, by an earlier one that came late: it registers again"
+            "a late request from an earlier incarnation displaced this broker's registration; \
+             registering again"
         );
         Ok(())
     }
 
     async fn pause(&mut self, why: &str, long: Duration) {
-        debug!(why, "the controller can't be asked now");
+        debug!(why, "request to the controller failed; will retry");
         self.rt.sleep_until(self.rt.now() + long).await;
     }
 

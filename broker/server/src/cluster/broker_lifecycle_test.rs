@@ -16,13 +16,13 @@ fn image_of(brokers: &[(i32, i64)]) -> ClusterImage {
 }
 
 #[test]
-fn the_only_broker_vouches_for_what_it_has() {
+fn sole_broker_reuses_its_registered_epoch() {
     assert_eq!(sole_broker_epoch(&image_of(&[(1, 5)]), BrokerId(1)), Some(BrokerEpoch(5)));
     assert_eq!(sole_broker_epoch(&image_of(&[]), BrokerId(1)), None);
 }
 
 #[test]
-fn a_broker_that_is_refused_says_why_and_what_to_do() {
+fn rejected_registration_reports_reason_and_remedy() {
     let why = |code: ErrorCode| check(code as i16).unwrap_err().why();
     assert!(why(ErrorCode::UnsupportedVersion).contains("kafka-features downgrade"));
     let refused = "The controller refuses the broker's registration. (InvalidRegistration)";
@@ -30,7 +30,7 @@ fn a_broker_that_is_refused_says_why_and_what_to_do() {
 }
 
 #[test]
-fn the_only_voter_does_not_vouch_while_other_brokers_are_registered() {
+fn epoch_is_not_reused_while_other_brokers_are_registered() {
     assert_eq!(sole_broker_epoch(&image_of(&[(1, 5), (2, 7)]), BrokerId(1)), None);
     assert_eq!(sole_broker_epoch(&image_of(&[(2, 7)]), BrokerId(1)), None);
 }

@@ -29,20 +29,20 @@ fn poll_around_leader_change(
 }
 
 #[test]
-fn a_change_that_was_answered_stays_answered_though_another_node_leads_before_its_end_is_known() {
+fn response_is_kept_if_leader_changes_before_high_watermark_is_known() {
     let outcomes = poll_around_leader_change(true, async |()| done_response(), async |()| pending().await);
     assert_eq!(outcomes, [Poll::Pending, Poll::Ready(done_response())]);
 }
 
 #[test]
-fn a_change_that_is_not_answered_when_another_node_leads_may_have_been_made() {
-    let never = async |_: &mut ()| unreachable!("nothing was answered");
+fn leader_change_before_response_leaves_outcome_unknown() {
+    let never = async |_: &mut ()| unreachable!("there was no response");
     let outcomes = poll_around_leader_change(true, async |()| pending().await, never);
     assert_eq!(outcomes, [Poll::Pending, Poll::Ready(ForwardResult::NoResponse)]);
 }
 
 #[test]
-fn the_end_of_an_answered_change_is_told_and_what_changes_nothing_has_none() {
+fn high_watermark_is_queried_only_after_metadata_change() {
     let end = async |_: &mut ()| ready(Some(Offset(7))).await;
     let expected =
         ForwardResult::Response { response: Bytes::from_static(b"done"), committed: Some(Offset(7)) };

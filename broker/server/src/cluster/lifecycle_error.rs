@@ -37,8 +37,10 @@ pub(crate) fn from_rejection(rejection: ApiError) -> AttemptError {
 
 pub(crate) fn from_link_error(error: NodeClientError) -> AttemptError {
     AttemptError::Retriable(match error {
-        NodeClientError::Failed(failure) => format!("the active controller has not answered: {failure:?}"),
-        NodeClientError::UnsupportedVersion => "the active controller speaks another version".to_owned(),
+        NodeClientError::Failed(failure) => format!("no response from the active controller: {failure:?}"),
+        NodeClientError::UnsupportedVersion => {
+            "the active controller does not support the required API version".to_owned()
+        }
     })
 }
 
@@ -59,8 +61,8 @@ fn classify(code: ErrorCode, why: String) -> AttemptError {
     match code {
         ErrorCode::InconsistentClusterId | ErrorCode::InvalidRegistration => AttemptError::Fatal(why),
         ErrorCode::UnsupportedVersion => AttemptError::Fatal(format!(
-            "{why} If Apache Kafka was here before: start it again, and take the feature back by \
-             `kafka-features downgrade`."
+            "{why} If the cluster ran Apache Kafka before, start that again and disable the feature \
+             with `kafka-features downgrade`."
         )),
         ErrorCode::StaleBrokerEpoch => AttemptError::Stale(why),
         ErrorCode::DuplicateBrokerRegistration => AttemptError::Duplicate(

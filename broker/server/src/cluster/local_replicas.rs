@@ -256,11 +256,11 @@ impl<R: Runtime> LocalReplicas<R> {
         match renamed {
             Ok(()) => Ok(()),
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "no space to set directories aside");
+                warn!(%error, "cannot rename partition directories: the disk is full; will retry");
                 Ok(())
             }
             Err(error) => {
-                error!(%error, "directories can't be set aside");
+                error!(%error, "cannot rename partition directories");
                 if self.dir_failure.fail(OfflineReason::WriteFailed) {
                     self.rt.observe(Event::Fenced(OfflineReason::WriteFailed));
                 }

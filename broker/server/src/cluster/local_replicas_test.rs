@@ -7,7 +7,7 @@ use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord, Par
 const TOPIC: Uuid = Uuid([7; 16]);
 
 fn add(image: &mut ClusterImage, record: impl Into<MetadataRecord>) {
-    image.replay(image.end(), &record.into()).expect("a record that fits");
+    image.replay(image.end(), &record.into()).expect("a valid record");
 }
 
 /// Broker 1 has replicas of partitions 0 and 1, and none of 2.
@@ -32,7 +32,7 @@ fn image() -> ClusterImage {
 /// `min.insync.replicas` and one partition's ISR change in the same image. If the config arrived first, the
 /// leader could commit with a removed member and get ahead of an electable replica.
 #[test]
-fn who_is_in_sync_and_how_many_have_to_be_are_told_at_once() {
+fn isr_and_min_isr_changes_are_sent_together() {
     let settings = BrokerSettings::from_pairs([("node.id", "1")]).expect("settings").0;
     let before = image();
     let mut after = before.clone();
@@ -58,7 +58,7 @@ fn who_is_in_sync_and_how_many_have_to_be_are_told_at_once() {
 /// The controller marks broker 1's replica as lost. Until that begins a new epoch, a leader may still count
 /// on the replica.
 #[test]
-fn a_replica_goes_when_an_epoch_has_begun_without_it() {
+fn replica_is_lost_only_after_an_epoch_begins_without_it() {
     let before = image();
     let all = PartitionChangeRecord {
         partition_id: 0,
@@ -74,10 +74,13 @@ fn a_replica_goes_when_an_epoch_has_begun_without_it() {
         is_marked_lost(&after.changes_since(&before).partitions[0], BrokerId(me))
     };
     assert!(is_lost(all.clone(), 1));
-    assert!(!is_lost(all.clone(), 2), "it has lost nothing");
+    assert!(!is_lost(all.clone(), 2), "broker 2's replica is not lost");
     assert!(!is_lost(PartitionChangeRecord { leader: -2, ..all.clone() }, 1), "the epoch is the same");
-    assert!(!is_lost(PartitionChangeRecord { directories: None, ..all.clone() }, 1), "it is only behind");
+    assert!(!is_lost(PartitionChangeRecord { directories: None, ..all.clone() }, 1), "the replica only lags");
     assert!(!is_lost(PartitionChangeRecord { isr: Some(vec![1, 2]), ..all.clone() }, 1), "it is in sync");
     let eligible = Some(vec![1]);
-    assert!(!is_lost(PartitionChangeRecord { eligible_leader_replicas: eligible, ..all }, 1), "it may lead");
+    assert!(
+        !is_lost(PartitionChangeRecord { eligible_leader_replicas: eligible, ..all }, 1),
+        "it is in the ELR"
+    );
 }

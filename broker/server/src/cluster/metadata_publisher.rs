@@ -111,7 +111,7 @@ impl<R: Runtime> MetadataPublisher<R> {
             let image = self.committed.load();
             if image.end() > self.applied || self.joining.is_some() {
                 if let Err(ShardStopped) = self.apply(image.visible()).await {
-                    debug!("shards have stopped: nothing is applied any more");
+                    debug!("metadata publisher stopping: the shards have stopped");
                     return;
                 }
                 self.applied = image.end();

@@ -91,8 +91,8 @@ async fn run<R: Runtime>(rt: R, source: BlockSource<R>, mut requests: mpsc::Rece
     let mut block_request: Option<R::Task<BlockResult<R>>> = None;
     loop {
         tokio::select! { biased;
-            finished = async { block_request.as_mut().expect("asked only while it is there").await }, if block_request.is_some() => {
-                let (source, block) = finished.expect("nobody aborts it");
+            finished = async { block_request.as_mut().expect("the branch is enabled only while the task exists").await }, if block_request.is_some() => {
+                let (source, block) = finished.expect("the task is never aborted");
                 (block_request, idle) = (None, Some(source));
                 if !block.is_some_and(|block| blocks.add(block)) {
                     for reply in waiting.drain(..) {
@@ -186,7 +186,7 @@ impl<R: Runtime> BlockSource<R> {
         match link.call(0..=0, deadline, |_| Some(request)).await {
             Ok((_, response)) => block(&response),
             Err(error) => {
-                debug!(?error, "the controller gives out no producer ids");
+                debug!(?error, "AllocateProducerIds request failed");
                 None
             }
         }
@@ -196,7 +196,7 @@ impl<R: Runtime> BlockSource<R> {
 fn block(response: &AllocateProducerIdsResponse) -> Option<ProducerIdBlock> {
     let code = ErrorCode::from_code(response.error_code);
     if code != ErrorCode::None {
-        debug!(%code, "the controller gives out no producer ids");
+        debug!(%code, "the controller rejected AllocateProducerIds");
         return None;
     }
     (response.producer_id_start >= 0).then_some(ProducerIdBlock {

@@ -7,10 +7,10 @@ fn block(first: i64, size: i32) -> ProducerIdBlock {
 }
 
 #[test]
-fn ids_are_given_in_order_block_after_block() {
+fn ids_are_allocated_in_order_across_blocks() {
     let mut blocks = IdBlocks::default();
     assert_eq!(blocks.take(), None);
-    assert!(!blocks.should_prefetch(), "nobody has asked yet");
+    assert!(!blocks.should_prefetch(), "no ID has been requested yet");
     assert!(blocks.add(block(1000, 20)));
     let given: Vec<i64> = (0..18).map(|_| blocks.take().expect("one of twenty").0).collect();
     assert_eq!(given, (1000..1018).collect::<Vec<_>>());
@@ -22,20 +22,20 @@ fn ids_are_given_in_order_block_after_block() {
 }
 
 #[test]
-fn a_block_that_may_have_been_given_before_is_not_taken() {
+fn invalid_or_overlapping_block_is_rejected() {
     let mut blocks = IdBlocks::default();
     for wrong in [block(5, 0), block(5, -1), block(i64::MAX, 2)] {
         assert!(!blocks.add(wrong), "{wrong:?}");
     }
     assert!(blocks.add(block(100, 10)));
-    assert!(!blocks.add(block(200, 10)), "one is waiting");
+    assert!(!blocks.add(block(200, 10)), "a block is already prefetched");
     assert_eq!(blocks.take(), Some(ProducerId(100)));
     assert!(!blocks.add(block(105, 10)), "it overlaps");
     assert!(blocks.add(block(110, 10)));
 }
 
 #[test]
-fn what_the_controller_answers_is_looked_at() {
+fn controller_response_is_validated() {
     let parse = |error_code, producer_id_start, producer_id_len| {
         let response = AllocateProducerIdsResponse {
             error_code,

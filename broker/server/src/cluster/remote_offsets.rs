@@ -115,7 +115,7 @@ async fn list_offsets<R: Runtime>(
     match link.call(LIST_OFFSETS, deadline, |_| Some(request)).await {
         Ok((_, response)) => response.topics,
         Err(error) => {
-            debug!(leader = %link.to().host, ?error, "it does not say where partitions end");
+            debug!(leader = %link.to().host, ?error, "ListOffsets request failed");
             Vec::new()
         }
     }

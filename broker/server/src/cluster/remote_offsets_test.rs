@@ -6,7 +6,7 @@ use protocol::messages::list_offsets::ListOffsetsPartitionResponse;
 
 /// Broker 1 leads all partitions of a, b and c, except b-1, which has no leader.
 #[test]
-fn leaders_are_asked_for_what_they_lead() {
+fn partitions_are_grouped_by_leader() {
     let image = image();
     let keys = [("b", 0), ("b", 1), ("b", 2), ("b", 3), ("a", 1)];
     let key = |(topic, index)| image.topic_named(topic).unwrap().key(PartitionIndex(index));
@@ -21,7 +21,7 @@ fn leaders_are_asked_for_what_they_lead() {
 }
 
 #[test]
-fn what_is_refused_or_of_no_topic_is_not_known() {
+fn errors_and_unknown_topics_yield_no_offset() {
     let image = image();
     let partition = |(index, error, offset): (i32, ErrorCode, i64)| ListOffsetsPartitionResponse {
         partition_index: index,

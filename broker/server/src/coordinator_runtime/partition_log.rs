@@ -182,7 +182,7 @@ impl OffsetsLog {
             }
             empty_reads = if next == before { empty_reads + 1 } else { 0 };
             if empty_reads == EMPTY_READS_MAX {
-                return Err(self.unreadable(&"nothing where there are records"));
+                return Err(self.unreadable(&"repeated empty reads below the log end offset"));
             }
         }
         let watched = || PendingAppend {

@@ -15,7 +15,7 @@ fn leads(result: Result<Listing, ErrorCode>) -> Poll<bool> {
     let mut context = Context::from_waker(Waker::noop());
     assert!(leads.as_mut().poll(&mut context).is_pending());
     let Ok(Message::ListOffsets(ListOffsets { parts, reply })) = inbox.try_recv() else {
-        panic!("the shard is not asked");
+        panic!("the shard received no request");
     };
     assert_eq!((parts[0].partition, parts[0].epoch), (key, LeaderEpoch(3)));
     assert!(reply.send(vec![Listed { slot: 0, result }]).is_ok());
@@ -23,7 +23,7 @@ fn leads(result: Result<Listing, ErrorCode>) -> Poll<bool> {
 }
 
 #[test]
-fn whoever_has_been_replaced_hears_it_from_the_shard() {
+fn replaced_leader_learns_of_it_from_the_shard() {
     assert_eq!(leads(Ok(Listing::Known(None))), Poll::Ready(true));
     assert_eq!(leads(Err(ErrorCode::FencedLeaderEpoch)), Poll::Ready(false));
     assert_eq!(leads(Err(ErrorCode::NotLeaderOrFollower)), Poll::Ready(false));

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn pauses_grow_until_something_is_taken() {
+fn backoff_doubles_until_an_append_succeeds() {
     let (mut backoff, mut now) = (WriteBackoff::default(), Instant(7));
     let mut fail = |backoff: &mut WriteBackoff| {
         backoff.on_failure(now);

@@ -23,14 +23,14 @@ fn topics(pairs: &[(&str, TopicId)]) -> Topics {
 }
 
 #[test]
-fn whoever_is_there_is_told_of_topics_that_go_with_their_ids_and_without() {
+fn deleted_topics_are_reported_with_and_without_ids() {
     let reported = deleted(&image(), &later());
     assert_eq!(reported, topics(&[("a", A), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN)]));
     assert_eq!(deleted(&later(), &later()), topics(&[]));
 }
 
 #[test]
-fn whoever_looks_finds_what_is_gone_and_leaves_alone_what_a_later_topic_may_have() {
+fn periodic_check_keeps_offsets_that_may_belong_to_recreated_topic() {
     let known = topics(&[("a", A), ("a", NEW), ("a", UNKNOWN), ("b", B), ("b", UNKNOWN), ("c", UNKNOWN)]);
     assert_eq!(nonexistent(&later(), known), topics(&[("a", A), ("b", B), ("b", UNKNOWN)]));
 }

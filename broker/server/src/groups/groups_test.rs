@@ -4,7 +4,7 @@ use super::partition_of;
 
 /// The expected numbers are Java's: `Utils.abs(group.hashCode()) % 50`.
 #[test]
-fn a_group_belongs_where_kafka_has_it() {
+fn group_maps_to_same_partition_as_in_kafka() {
     let expected = [("", 0), ("test", 48), ("console-consumer-1", 24), ("grüße", 23), ("😀", 49)];
     for (group, partition) in expected {
         assert_eq!(partition_of(group, 50), partition, "{group:?}");

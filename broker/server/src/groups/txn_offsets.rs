@@ -73,7 +73,7 @@ impl TxnOffsets {
         self.buffered -= ended.len();
         let mut effective = Vec::new();
         for (key, (at, record)) in ended {
-            let last = self.last_effective.get_mut(&key).expect("known since it was held");
+            let last = self.last_effective.get_mut(&key).expect("the key was added when it was buffered");
             if committed && *last < Some(at) {
                 *last = Some(at);
                 effective.push(record);

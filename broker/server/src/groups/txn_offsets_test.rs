@@ -71,7 +71,7 @@ fn read(log: &[Entry]) -> Vec<String> {
 }
 
 #[test]
-fn offsets_count_when_their_transaction_is_committed() {
+fn offsets_take_effect_when_their_transaction_commits() {
     let log = [
         Commit("committed", Some(1)),
         Commit("aborted", Some(2)),
@@ -89,7 +89,7 @@ fn offsets_count_when_their_transaction_is_committed() {
 }
 
 #[test]
-fn the_last_record_in_the_log_decides_wherever_the_markers_stand() {
+fn last_record_in_log_wins_regardless_of_marker_order() {
     let t = |producer| Commit("t", producer);
     let overtaken = [t(Some(1)), t(None), End(1, committed())];
     assert_eq!(read(&overtaken), ["t 1"]);
@@ -104,9 +104,13 @@ fn the_last_record_in_the_log_decides_wherever_the_markers_stand() {
 }
 
 #[test]
-fn only_so_many_offsets_are_held() {
+fn offsets_beyond_buffer_limit_are_skipped() {
     let mut transactions = TxnOffsets { buffered: BUFFERED_MAX, ..Default::default() };
     assert!(pass(&mut transactions, Some(1), Offset(0), offset("t", Offset(0))).is_empty());
     assert_eq!((transactions.skipped, transactions.open.len()), (1, 0));
-    assert_eq!(pass(&mut transactions, None, Offset(1), offset("t", Offset(1))).len(), 1, "it need not wait");
+    assert_eq!(
+        pass(&mut transactions, None, Offset(1), offset("t", Offset(1))).len(),
+        1,
+        "a non-transactional offset is not buffered"
+    );
 }

@@ -149,7 +149,7 @@ async fn wait_until_applied(context: &Context, end: Offset) {
 
 /// Adds the length prefix to a forwarded response.
 fn framed(response: Bytes) -> EncodedResponse {
-    let length = i32::try_from(response.len()).expect("it came in a frame");
+    let length = i32::try_from(response.len()).expect("the response arrived in a frame");
     let parts = vec![Bytes::from([&length.to_be_bytes()[..], &response[..]].concat())];
     EncodedResponse { parts, events: Vec::new(), not_controller: false, lease: None, charge: None }
 }

@@ -27,7 +27,7 @@ fn measure(is_enabled: bool) -> Duration {
 }
 
 #[test]
-fn work_counts_and_waits_do_not() {
+fn polling_time_counts_and_waiting_time_does_not() {
     assert_eq!(measure(true), Duration::from_nanos(15));
     assert_eq!(measure(false), Duration::ZERO);
 }

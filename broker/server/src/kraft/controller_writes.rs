@@ -41,14 +41,17 @@ impl PendingCommits {
     }
 
     fn add(&mut self, end: Offset, done: CommitCallback) {
-        assert!(self.waiting.back().is_none_or(|(last, _)| *last <= end), "decided later, resting on less");
+        assert!(
+            self.waiting.back().is_none_or(|(last, _)| *last <= end),
+            "a later decision waits for a lower offset"
+        );
         self.waiting.push_back((end, done));
     }
 
     /// Completes the responses that wait for offsets up to `to`.
     pub(super) fn committed(&mut self, to: Offset) {
         while self.waiting.front().is_some_and(|(end, _)| *end <= to) {
-            let (end, done) = self.waiting.pop_front().expect("just looked at");
+            let (end, done) = self.waiting.pop_front().expect("checked above");
             done(Ok(end));
         }
     }
@@ -119,7 +122,7 @@ impl<R: Runtime> KraftDriver<R> {
                     return Ok(false);
                 }
                 Err(DriverError::Append(AppendError::NoSpace(error))) => {
-                    warn!(%error, "the disk is full: a metadata change is refused");
+                    warn!(%error, "rejecting a metadata change: the disk is full");
                     let message = "The disk is full.".to_owned();
                     done(Err(ApiError { reason: Reason::Storage, message }));
                     self.resign_on_full_disk().await?;
@@ -152,7 +155,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// resigns too.
     async fn resign_on_full_disk(&mut self) -> Result<(), DriverError> {
         if self.quorum.voters().is_some_and(|voters| voters.len() > 1) {
-            warn!("another controller takes over, if one has space");
+            warn!("resigning as controller so that a voter with disk space can take over");
             self.perform(Input::AppendFailed).await?;
         }
         Ok(())
@@ -165,7 +168,7 @@ impl<R: Runtime> KraftDriver<R> {
         // One timestamp for the batch: Kafka's raft client exits on a timestamp delta other than 0.
         let now = self.wall();
         for record in records {
-            let value = record.encode().expect("the controller decides records that can be written");
+            let value = record.encode().expect("the controller's records can be encoded");
             batch.push(now, None, Some(&value));
         }
         // Replay before appending, so that an invalid record never reaches the log. Replay on a cheap copy,
@@ -206,10 +209,10 @@ impl<R: Runtime> KraftDriver<R> {
             }
             match due {
                 TimedAction::Fenced(id, epoch) => {
-                    warn!(%id, "a broker has fallen silent and is fenced");
+                    warn!(%id, "fenced a broker: its session has expired");
                     self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
                 }
-                TimedAction::Balanced(leaders) => info!(leaders, "preferred leaders lead again"),
+                TimedAction::Balanced(leaders) => info!(leaders, "elected preferred leaders"),
             }
         }
         Ok(())

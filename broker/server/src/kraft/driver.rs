@@ -343,7 +343,7 @@ impl<R: Runtime> KraftDriver<R> {
     fn publish_leadership(&mut self) {
         let me = self.settings.node_id;
         let active = self.controller.active().is_some();
-        assert!(active || self.pending.is_empty(), "answers wait for commits by another leader");
+        assert!(active || self.pending.is_empty(), "responses are pending on an inactive controller");
         let leader = self.quorum.leader().filter(|leader| *leader != me || active);
         let before = *self.leadership.load();
         let in_contact = leader.is_some() && self.quorum.has_live_leader();
@@ -361,8 +361,9 @@ impl<R: Runtime> KraftDriver<R> {
         if let Some(lasted) = self.no_controller_warning.check(is_led, self.rt.now()) {
             warn!(
                 seconds = lasted.as_secs(),
-                "there is no active controller: a majority of the controllers has to run, and to reach each \
-                 other; until then nobody takes over from a broker that fails, and no topic can be changed"
+                "no active controller: a majority of the controllers must be running and able to reach \
+                 each other; until then failed brokers are not replaced as leaders and topics cannot be \
+                 changed"
             );
         }
     }
@@ -388,7 +389,7 @@ impl<R: Runtime> KraftDriver<R> {
             // The task that failed the directory has logged the reason.
             DriverError::DirFailed => return,
             DriverError::Full(error) => {
-                warn!(%error, "the disk is full: the metadata log is left as it is");
+                warn!(%error, "stopping without closing the metadata log: the disk is full");
                 return;
             }
             DriverError::Disk(_) => OfflineReason::SyncFailed,
@@ -398,7 +399,7 @@ impl<R: Runtime> KraftDriver<R> {
                 OfflineReason::MetadataFailed
             }
         };
-        error!(%error, "this node can't follow the cluster's metadata any more");
+        error!(%error, "the metadata task has failed; stopping");
         self.fail_dir(why);
     }
 
@@ -425,7 +426,7 @@ impl<R: Runtime> KraftDriver<R> {
                 let _ = stopped.send(());
             }
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "the disk is full: the metadata log is left for the next start to recover");
+                warn!(%error, "cannot close the metadata log: the disk is full; the next start will recover it");
             }
             Err(error) => {
                 error!(%error, "the metadata log can't be closed");
@@ -448,12 +449,14 @@ impl fmt::Display for DriverError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             DriverError::Disk(error) | DriverError::Full(error) => error.fmt(f),
-            DriverError::DirFailed => f.write_str("the data directory is fenced"),
+            DriverError::DirFailed => f.write_str("the data directory has failed"),
             DriverError::Append(error) => write!(f, "metadata log: {error}"),
             DriverError::Truncate(error) => write!(f, "metadata log: {error}"),
             DriverError::Replay(error) => error.fmt(f),
-            DriverError::Decision(error) => write!(f, "a decision that can't be replayed: {error}"),
-            DriverError::NotLeader => f.write_str("decided without leading the metadata quorum"),
+            DriverError::Decision(error) => write!(f, "cannot replay the controller's own records: {error}"),
+            DriverError::NotLeader => {
+                f.write_str("the controller wrote records while not the leader of the metadata quorum")
+            }
         }
     }
 }

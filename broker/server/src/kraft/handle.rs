@@ -198,7 +198,7 @@ impl Handle {
         });
         if self.rejects_writes {
             let message =
-                "The controller has not answered: this may have been done, or be done yet.".to_owned();
+                "The controller did not respond. The request may or may not take effect.".to_owned();
             return Err(ApiError { reason: Reason::NotController, message });
         }
         let stopped =

@@ -221,7 +221,7 @@ fn feature_error(unsupported: &[(String, i16)]) -> Option<String> {
     let options: String = downgradable.map(|(name, _)| format!(" --feature {name}=0")).collect();
     let remedy = match options.is_empty() {
         true => String::new(),
-        false => format!(": while Apache Kafka runs, take them back by `kafka-features downgrade{options}`"),
+        false => format!(": while Apache Kafka runs, disable them with `kafka-features downgrade{options}`"),
     };
     let levels = levels.join(", ");
     (!unsupported.is_empty())

@@ -8,19 +8,19 @@ use records::metadata::FeatureLevelRecord;
 fn stored() -> Bytes {
     let record = FeatureLevelRecord { name: "metadata.version".into(), feature_level: 29 };
     let mut batch = BatchBuilder::new(Offset(5), LeaderEpoch(2));
-    let value = MetadataRecord::FeatureLevel(record).encode().expect("a record that fits");
+    let value = MetadataRecord::FeatureLevel(record).encode().expect("a valid record");
     batch.push(Timestamp(1), None, Some(&value));
     batch.build()
 }
 
 #[test]
-fn a_batch_is_its_records() {
+fn batch_decodes_to_its_records() {
     let batch = decode(Offset(5), &stored()).expect("a whole batch");
     assert_eq!((batch.base, batch.end, batch.records.len()), (Offset(5), Offset(6), 1));
 }
 
 #[test]
-fn a_flipped_bit_is_told() {
+fn flipped_bit_is_detected() {
     let stored = stored();
     // The checksum covers all bytes after it: attributes, counts and records.
     for at in 21..stored.len() {

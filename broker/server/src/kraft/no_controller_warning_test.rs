@@ -3,13 +3,13 @@
 use super::*;
 
 #[test]
-fn it_is_said_when_it_lasts_and_then_every_minute() {
+fn warning_skips_short_elections_and_repeats_every_minute() {
     let mut warning = NoControllerWarning::default();
     let mut warnings = |led: fn(u64) -> bool| -> Vec<(u64, u64)> {
         let check = |second| Some((second, warning.check(led(second), at(second))?.as_secs()));
         (0..200).filter_map(check).collect()
     };
-    assert!(warnings(|second| second % 4 == 0).is_empty(), "each of them is soon over");
+    assert!(warnings(|second| second % 4 == 0).is_empty(), "short outages are not logged");
     assert_eq!(warnings(|second| second < 10), [(15, 5), (75, 65), (135, 125), (195, 185)]);
 }
 

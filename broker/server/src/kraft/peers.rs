@@ -86,7 +86,7 @@ impl Peers {
 
     /// Queues a request to a voter. Unless that fails, the result arrives later as an event.
     pub(super) fn send(&self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
-        let queues = self.queues.get(&to).expect("the quorum asks other voters only");
+        let queues = self.queues.get(&to).expect("the quorum sends only to other voters");
         let peer = match request {
             Request::Fetch(_) | Request::FetchSnapshot(_) => &queues.fetches,
             Request::Vote(_) | Request::BeginEpoch { .. } | Request::EndEpoch { .. } => &queues.others,
@@ -185,12 +185,13 @@ impl<R: Runtime> PeerConnection<R> {
             }
         };
         response.map_err(|invalid| {
-            debug!(%to, %invalid, "an answer of another voter tells nothing");
+            debug!(%to, %invalid, "invalid response from a voter");
             if warning.is_due(link.deadline(Duration::ZERO), invalid) {
                 warn!(
                     voter = %to.id,
                     own = %local.cluster.0,
-                    "a voter of controller.quorum.voters belongs to another cluster: the ids in both meta.properties differ"
+                    "a voter in controller.quorum.voters belongs to another cluster: the cluster IDs \
+                     in their meta.properties differ"
                 );
             }
             Failure::Lost

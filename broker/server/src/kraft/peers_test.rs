@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn another_clusters_voter_is_complained_of_now_and_then() {
+fn cluster_id_mismatch_warning_is_rate_limited() {
     let mut warning = ClusterIdWarning::default();
     let at = |seconds| Instant::default() + Duration::from_secs(seconds);
     let other = InvalidResponse::Rejected(ErrorCode::InconsistentClusterId);

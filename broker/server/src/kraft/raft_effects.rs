@@ -141,7 +141,7 @@ impl<R: Runtime> KraftDriver<R> {
             Err(DriverError::Append(AppendError::NoSpace(error))) => {
                 self.record_write_result(false);
                 if self.full.record(self.rt.now()) {
-                    warn!(%error, "the disk is full: the metadata log does not go on here");
+                    warn!(%error, "cannot append to the metadata log: the disk is full");
                 }
                 Ok(Input::AppendFailed)
             }
@@ -151,8 +151,8 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Truncates the log. The removed records were never committed, so they were never applied.
     async fn truncate(&mut self, to: Offset) -> Result<(), DriverError> {
-        assert!(to >= self.controller.committed().end(), "committed, and cut off at {to}");
-        info!(%to, end = %self.log.end(), "the metadata log is cut where the leader's differs");
+        assert!(to >= self.controller.committed().end(), "truncation to {to} would remove committed records");
+        info!(%to, end = %self.log.end(), "truncating the metadata log where it diverges from the leader's");
         // Lower the recovery point first, so that recovery validates the records written there later.
         let LogOffsets { name, recovery_point, log_start } = self.log_offsets();
         let lowered = LogOffsets { name, recovery_point: recovery_point.min(to), log_start };
@@ -176,7 +176,7 @@ impl<R: Runtime> KraftDriver<R> {
             return Err(DriverError::Disk(error));
         }
         if self.full.record(self.rt.now()) {
-            warn!(%error, "the disk is full: this node waits for space before it goes on with the quorum");
+            warn!(%error, "the disk is full; this node pauses its quorum participation until it has space");
         }
         self.record_write_result(false);
         let retry_at = self.rt.now() + DISK_FULL_RETRY_INTERVAL;
@@ -199,7 +199,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// Responds to another replica, adding the requested log records or snapshot bytes.
     async fn reply(&mut self, token: Token, mut response: Response) -> Result<(), DriverError> {
         let PendingRaftRequest { bytes_max, reply } =
-            self.raft_requests.remove(&token).expect("answered once");
+            self.raft_requests.remove(&token).expect("each request gets one response");
         let bytes = match &mut response.body {
             Ok(ResponseBody::Records(records)) if records.from < self.log.end().0 && !reply.is_closed() => {
                 let slice = self.log.slice(records.from, self.log.end().0, bytes_max, true);
@@ -273,6 +273,6 @@ impl<R: Runtime> KraftDriver<R> {
         if !decision.records.is_empty() {
             self.activation.push_back(decision);
         }
-        info!(%epoch, records = %self.log.end(), "active controller");
+        info!(%epoch, records = %self.log.end(), "became the active controller");
     }
 }

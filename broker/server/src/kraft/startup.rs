@@ -242,7 +242,7 @@ pub(super) async fn election_state<D: Disk>(
     if votes {
         return Err(BootError(corruption));
     }
-    warn!(corruption, "this node does not vote, and does without");
+    warn!(corruption, "ignoring a corrupt quorum-state file: this node is not a voter");
     Ok(None)
 }
 

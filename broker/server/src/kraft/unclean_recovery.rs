@@ -134,15 +134,16 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
                 if short > 0 {
                     warn!(
                         partitions = short,
-                        "leaders are elected though not all replicas have told what they have"
+                        "elected leaders although some replicas did not report their log end"
                     );
                 }
                 if let Some((first, leader)) = committed.value.first() {
                     let partitions = committed.value.len();
-                    warn!(partitions, %first, %leader, "replicas that have most are elected in the place of last leaders");
+                    warn!(partitions, %first, %leader, "unclean recovery elected the most complete replicas instead of the last known \
+                     leaders");
                 }
             }
-            Err(rejection) => debug!(%rejection, "nobody is elected by what replicas have told"),
+            Err(rejection) => debug!(%rejection, "unclean recovery election failed"),
         }
     }
 
@@ -212,7 +213,7 @@ async fn ends<R: Runtime>(
         let response = match link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await {
             Ok((_, response)) => response,
             Err(error) => {
-                debug!(broker = %link.to().host, ?error, "it does not say where its logs end");
+                debug!(broker = %link.to().host, ?error, "OffsetForLeaderEpoch request for unclean recovery failed");
                 break;
             }
         };

@@ -25,7 +25,7 @@ pub(super) fn remote_partitions(
 }
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
-    text.family("kafka_consumergroup_members", MetricType::Gauge, "Members of a group.");
+    text.family("kafka_consumergroup_members", MetricType::Gauge, "Number of members in the group.");
     for group in &inputs.groups {
         text.sample("kafka_consumergroup_members", &[("consumergroup", &group.group)], group.members);
     }
@@ -36,12 +36,12 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
             .map(|(topic, index, offset)| (group.group.as_str(), topic.as_str(), *index, *offset))
     });
     let reported: Vec<_> = all.clone().take(OFFSETS_MAX).collect();
-    let help = "What a group has committed.";
+    let help = "Committed offset of the group for the partition.";
     text.family("kafka_consumergroup_current_offset", MetricType::Gauge, help);
     for (group, topic, index, offset) in &reported {
         sample(text, "kafka_consumergroup_current_offset", (group, topic, *index), offset.0);
     }
-    let help = "Records between what a group has committed and the partition's end.";
+    let help = "Records between the group's committed offset and the partition's high watermark.";
     text.family("kafka_consumergroup_lag", MetricType::Gauge, help);
     for (group, topic, index, offset) in &reported {
         if let Some(end) = end(inputs, topic, *index) {
@@ -54,7 +54,7 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
         }
     }
     let omitted = all.count() - reported.len();
-    let help = "Committed offsets that this page has no room for.";
+    let help = "Committed offsets omitted from this page because of its size limit.";
     text.single("tidemark_consumergroup_offsets_untold", MetricType::Gauge, help, omitted);
 }
 

@@ -53,7 +53,7 @@ fn page() -> String {
 }
 
 #[test]
-fn a_page_tells_of_node_partitions_and_groups() {
+fn page_has_node_partition_and_group_metrics() {
     let page = page();
     for line in [
         "kafka_brokers 2",
@@ -90,13 +90,13 @@ fn a_page_tells_of_node_partitions_and_groups() {
 }
 
 #[test]
-fn every_family_is_told_once_and_before_its_samples() {
+fn each_family_is_declared_once_before_its_samples() {
     let (mut families, page) = (std::collections::BTreeSet::new(), page());
     let mut family = "";
     for line in page.lines() {
         if let Some(rest) = line.strip_prefix("# TYPE ") {
             family = rest.split(' ').next().unwrap();
-            assert!(families.insert(family), "{family} comes twice");
+            assert!(families.insert(family), "{family} is declared twice");
         } else if !line.starts_with('#') {
             assert!(line.starts_with(family), "{line} among {family}");
         }

@@ -10,22 +10,27 @@ const LATENCY: &str = "tidemark_request_seconds";
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
     let version = env!("CARGO_PKG_VERSION");
-    text.family("tidemark_build_info", MetricType::Gauge, "The version that runs.");
+    text.family("tidemark_build_info", MetricType::Gauge, "Version of the running binary.");
     text.sample("tidemark_build_info", &[("version", version)], 1);
-    let help = "The id of the active controller; -1 while this node hears of none.";
+    let help = "ID of the active controller, or -1 if this node is not in contact with one.";
     let controller = inputs.controller.unwrap_or(BrokerId::NONE).0;
     text.single("tidemark_active_controller", MetricType::Gauge, help, controller);
     let active = inputs.image.brokers().filter(|broker| broker.is_active()).count();
-    text.single("kafka_brokers", MetricType::Gauge, "Brokers that are available.", active);
+    text.single("kafka_brokers", MetricType::Gauge, "Number of active brokers.", active);
     let fenced = inputs.image.brokers().count() - active;
     text.single(
         "tidemark_brokers_away",
         MetricType::Gauge,
-        "Brokers that are fenced or on their way down.",
+        "Number of brokers that are fenced or in controlled shutdown.",
         fenced,
     );
     let without = inputs.image.partitions_without_leader().count();
-    text.single("tidemark_partitions_offline", MetricType::Gauge, "Partitions that nobody leads.", without);
+    text.single(
+        "tidemark_partitions_offline",
+        MetricType::Gauge,
+        "Number of partitions without a leader.",
+        without,
+    );
     for counted in &inputs.metrics_snapshot.counted {
         text.single(
             &format!("tidemark_{}_total", counted.name),
@@ -35,7 +40,8 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
         );
     }
     if !inputs.metrics_snapshot.answered.is_empty() {
-        let help = "From a request's last byte to its answer, waits that the client asked for included.";
+        let help =
+            "Time from a request's last byte to its response, including waits that the client requested.";
         text.family(LATENCY, MetricType::Histogram, help);
         inputs.metrics_snapshot.answered.iter().for_each(|api| latencies(text, api));
     }
@@ -62,14 +68,24 @@ fn latencies(text: &mut MetricsWriter, histogram: &LatencyHistogram) {
 fn write_process(text: &mut MetricsWriter, process: &Process) {
     let Process { resident_bytes, cpu_seconds, descriptors, descriptors_max, started_ms } = process;
     let started = *started_ms as f64 / 1e3;
-    text.single("process_resident_memory_bytes", MetricType::Gauge, "Memory in use.", resident_bytes);
-    text.single("process_cpu_seconds_total", MetricType::Counter, "Processor time used.", cpu_seconds);
-    text.single("process_open_fds", MetricType::Gauge, "Files and sockets that are open.", descriptors);
-    text.single("process_max_fds", MetricType::Gauge, "How many may be.", descriptors_max);
+    text.single(
+        "process_resident_memory_bytes",
+        MetricType::Gauge,
+        "Resident memory in bytes.",
+        resident_bytes,
+    );
+    text.single("process_cpu_seconds_total", MetricType::Counter, "CPU time used, in seconds.", cpu_seconds);
+    text.single("process_open_fds", MetricType::Gauge, "Number of open file descriptors.", descriptors);
+    text.single(
+        "process_max_fds",
+        MetricType::Gauge,
+        "Maximum number of open file descriptors.",
+        descriptors_max,
+    );
     text.single(
         "process_start_time_seconds",
         MetricType::Gauge,
-        "When it started, since the Unix epoch.",
+        "Start time of the process, in seconds since the Unix epoch.",
         started,
     );
 }

@@ -18,21 +18,21 @@ struct LedPartition<'a> {
 type Family = (&'static str, &'static str, fn(&LedPartition<'_>) -> i64);
 
 const FAMILIES: &[Family] = &[
-    ("kafka_topic_partition_current_offset", "One past the last committed record.", |led| {
+    ("kafka_topic_partition_current_offset", "High watermark of the partition.", |led| {
         led.log.high_watermark.0
     }),
-    ("kafka_topic_partition_oldest_offset", "The first record that is left.", |led| led.log.start.0),
-    ("kafka_topic_partition_leader", "The broker that leads it.", |led| {
+    ("kafka_topic_partition_oldest_offset", "Log start offset of the partition.", |led| led.log.start.0),
+    ("kafka_topic_partition_leader", "ID of the partition's leader.", |led| {
         led.partition.leader.map_or(-1, |leader| leader.0.into())
     }),
-    ("kafka_topic_partition_leader_is_preferred", "Whether its first replica leads.", |led| {
+    ("kafka_topic_partition_leader_is_preferred", "1 if the preferred replica is the leader.", |led| {
         (led.partition.leader == led.partition.replicas.first().copied()).into()
     }),
-    ("kafka_topic_partition_replicas", "Its replicas.", |led| led.partition.replicas.len() as i64),
-    ("kafka_topic_partition_in_sync_replica", "Those that are in sync.", |led| {
+    ("kafka_topic_partition_replicas", "Number of replicas.", |led| led.partition.replicas.len() as i64),
+    ("kafka_topic_partition_in_sync_replica", "Number of in-sync replicas.", |led| {
         led.partition.isr.len() as i64
     }),
-    ("kafka_topic_partition_under_replicated_partition", "Whether some are not.", |led| {
+    ("kafka_topic_partition_under_replicated_partition", "1 if the partition is under-replicated.", |led| {
         (led.partition.isr.len() < led.partition.replicas.len()).into()
     }),
 ];
@@ -40,7 +40,7 @@ const FAMILIES: &[Family] = &[
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
     let led: Vec<LedPartition<'_>> = inputs.logs.values().filter_map(|log| led(inputs, log)).collect();
     let first = led.iter().filter(|led| led.log.partition.index.0 == 0);
-    text.family("kafka_topic_partitions", MetricType::Gauge, "Partitions of a topic.");
+    text.family("kafka_topic_partitions", MetricType::Gauge, "Number of partitions of the topic.");
     for LedPartition { topic, .. } in first {
         text.sample("kafka_topic_partitions", &[("topic", &topic.name)], topic.partitions.len());
     }
@@ -51,10 +51,17 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
         }
     }
     let under_min_isr = led.iter().filter(|led| is_under_min_isr(inputs, led)).count();
-    let help = "Partitions led here that take no acks=all: fewer are in sync than min.insync.replicas.";
+    let help =
+        "Partitions led by this broker that reject acks=all because the ISR is below min.insync.replicas.";
     text.single("tidemark_partitions_under_min_isr", MetricType::Gauge, help, under_min_isr);
-    write_logs(text, inputs, "tidemark_log_size_bytes", "Bytes of a log that is here.", |log| log.bytes);
-    write_logs(text, inputs, "tidemark_log_lag", "Committed records that it lacks.", LogStats::lag);
+    write_logs(text, inputs, "tidemark_log_size_bytes", "Size of the local log in bytes.", |log| log.bytes);
+    write_logs(
+        text,
+        inputs,
+        "tidemark_log_lag",
+        "Committed records that the local log lacks.",
+        LogStats::lag,
+    );
 }
 
 /// Whether too few replicas are in sync to commit anything.

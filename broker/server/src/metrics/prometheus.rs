@@ -68,7 +68,7 @@ impl MetricsWriter {
     }
 
     fn line(&mut self, line: std::fmt::Arguments<'_>) {
-        writeln!(self.0, "{line}").expect("a string takes everything");
+        writeln!(self.0, "{line}").expect("writing to a String cannot fail");
     }
 }
 

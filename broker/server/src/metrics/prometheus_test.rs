@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn names_that_clients_choose_stay_within_their_quotes() {
+fn label_values_are_escaped() {
     let mut text = MetricsWriter::default();
     text.family("a", MetricType::Gauge, "As.");
     text.sample("a", &[("of", "x\"} 1\ny\\"), ("n", "2")], 1.5);

@@ -9,14 +9,16 @@ use std::collections::BTreeMap;
 type Family = (&'static str, &'static str, fn(&TopicStats) -> u64);
 
 const FAMILIES: &[Family] = &[
-    ("tidemark_topic_messages_in_total", "Records appended here as the leader.", |topic| {
-        topic.messages_in.get()
+    ("tidemark_topic_messages_in_total", "Records appended as the leader.", |topic| topic.messages_in.get()),
+    ("tidemark_topic_bytes_in_total", "Bytes appended as the leader, as stored.", |topic| {
+        topic.bytes_in.get()
     }),
-    ("tidemark_topic_bytes_in_total", "Their bytes, as they are stored.", |topic| topic.bytes_in.get()),
     ("tidemark_topic_bytes_out_total", "Bytes of records sent to consumers.", |topic| topic.bytes_out.get()),
-    ("tidemark_topic_replication_bytes_in_total", "Bytes of records copied from other brokers.", |topic| {
-        topic.replication_bytes_in.get()
-    }),
+    (
+        "tidemark_topic_replication_bytes_in_total",
+        "Bytes of records replicated from other brokers.",
+        |topic| topic.replication_bytes_in.get(),
+    ),
     ("tidemark_topic_replication_bytes_out_total", "Bytes of records sent to followers.", |topic| {
         topic.replication_bytes_out.get()
     }),

@@ -102,24 +102,24 @@ impl<R: Runtime> Acceptor<R> {
     /// Accepts connections until the task is aborted.
     async fn accept(mut self, mut listener: R::Listener) {
         loop {
-            let permit = self.permits.clone().acquire_owned().await.expect("nobody closes this semaphore");
+            let permit = self.permits.clone().acquire_owned().await.expect("the semaphore is never closed");
             let (stream, peer) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    debug!(%error, "a connection could not be accepted");
+                    debug!(%error, "failed to accept a connection");
                     self.rt.sleep_until(self.rt.now() + ACCEPT_BACKOFF).await;
                     continue;
                 }
             };
             let Some((ip_permit, throttle)) = self.admit(peer).await else {
-                debug!(%peer, "closed: as many connections as max.connections.per.ip allows");
+                debug!(%peer, "closing connection: max.connections.per.ip is reached");
                 continue;
             };
             let held = (permit, ip_permit, self.connection_refs.clone());
             let (rt, context, force_close, name) =
                 (self.rt.clone(), self.context.clone(), self.force_close.clone(), self.name);
             if !throttle.is_zero() {
-                debug!(%peer, "closed in a while: more connections than connection_creation_rate allows");
+                debug!(%peer, "closing connection after a delay: connection_creation_rate is exceeded");
                 self.rt.spawn_detached("throttled", async move {
                     // Delay the close, or the client would reconnect immediately.
                     tokio::select! { biased;
@@ -194,7 +194,7 @@ async fn resolve<R: Runtime>(rt: &R, configured: Vec<(String, usize)>) -> PerIpO
             () = rt.sleep_until(deadline) => Vec::new(),
         };
         if found.is_empty() {
-            warn!(host, "a host of max.connections.per.ip.overrides has no address, and is passed over");
+            warn!(host, "cannot resolve a host in max.connections.per.ip.overrides; skipping it");
         }
         by_ip.extend(found.iter().map(|addr| (addr.ip().to_canonical(), *count)));
     }

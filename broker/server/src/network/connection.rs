@@ -97,7 +97,7 @@ pub async fn serve<R: Runtime>(
     let end =
         read_requests(&rt, reader, &context, (listener_type, &client), queue, idle_max, &mut connection)
             .await;
-    debug!(%peer, %end, "connection ends");
+    debug!(%peer, %end, "connection closed");
     if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = &end {
         log_invalid_request(&rt, &context, peer, &end);
     }
@@ -139,7 +139,8 @@ pub async fn serve<R: Runtime>(
 /// sees only a closed connection.
 fn log_invalid_request<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end: &CloseReason) {
     let Ok(permit) = context.invalid_request_log_permit.clone().try_acquire_owned() else { return };
-    info!(%peer, %end, "a client is cut off whose requests can't be taken");
+    info!(%peer, %end, "closing connection: invalid or unsupported request; the client may be using TLS on a plaintext \
+     listener");
     let (waiting, next) = (rt.clone(), rt.now() + INVALID_REQUEST_LOG_INTERVAL);
     rt.spawn_detached("stranger", async move {
         waiting.sleep_until(next).await;
@@ -174,10 +175,10 @@ impl std::fmt::Display for CloseReason {
             CloseReason::Malformed(why) => write!(f, "malformed request: {why}"),
             CloseReason::Stalled => f.write_str("the HTTP request timed out"),
             CloseReason::Idle => f.write_str("idle for too long"),
-            CloseReason::NotReady => f.write_str("the broker has no place in the cluster yet"),
-            CloseReason::Closing => f.write_str("the broker stops"),
-            CloseReason::Http => f.write_str("it was HTTP"),
-            CloseReason::Unwritable => f.write_str("the client stalled or does not take responses"),
+            CloseReason::NotReady => f.write_str("the broker has not joined the cluster yet"),
+            CloseReason::Closing => f.write_str("the broker is shutting down"),
+            CloseReason::Http => f.write_str("the HTTP request was served"),
+            CloseReason::Unwritable => f.write_str("the client stalled or does not read responses"),
         }
     }
 }

@@ -10,7 +10,7 @@ const SWEEP_THRESHOLD: usize = 1024;
 
 /// One connection's permit for its address, released on drop.
 #[derive(Debug)]
-pub struct IpPermit(#[expect(dead_code, reason = "it is counted by being there")] Arc<()>);
+pub struct IpPermit(#[expect(dead_code, reason = "only its reference count is used")] Arc<()>);
 
 /// The connection count of each address. Bound: twice the number of connected addresses, or
 /// [`SWEEP_THRESHOLD`] if that is larger.

@@ -8,7 +8,7 @@ fn ip(n: u32) -> IpAddr {
 }
 
 #[test]
-fn an_address_has_so_many_places_and_gets_them_back() {
+fn limit_applies_per_address_and_permits_are_released_on_drop() {
     let mut per_ip = ConnectionsPerIp::default();
     let first = per_ip.admit(ip(1), 2).unwrap();
     let _second = per_ip.admit(ip(1), 2).unwrap();
@@ -20,7 +20,7 @@ fn an_address_has_so_many_places_and_gets_them_back() {
 }
 
 #[test]
-fn who_has_left_is_forgotten() {
+fn addresses_without_connections_are_removed() {
     let mut per_ip = ConnectionsPerIp::default();
     let stays = per_ip.admit(ip(0), 1);
     (1..10_000).for_each(|n| drop(per_ip.admit(ip(n), 1)));

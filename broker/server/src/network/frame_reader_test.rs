@@ -81,7 +81,7 @@ fn a_length_prefix_leases_memory_only_for_an_ordinary_frame_of_a_proven_connecti
 }
 
 #[test]
-fn a_large_frame_has_the_buffer_of_one_that_nobody_needs_any_more() {
+fn large_frame_reuses_a_released_buffer() {
     const LARGE: usize = 900_000;
     let stream = (0..3).flat_map(|_| partial_frame(LARGE, LARGE)).collect();
     let mut reader = FrameReader::new(Stalled(stream), LARGE, memory());
@@ -93,7 +93,7 @@ fn a_large_frame_has_the_buffer_of_one_that_nobody_needs_any_more() {
     let kept = frame();
     let (address, part) = (kept.as_ptr(), kept.slice(7..70));
     drop(kept);
-    assert_ne!(frame().as_ptr(), address, "somebody has a part of it");
+    assert_ne!(frame().as_ptr(), address, "a slice of the buffer is still in use");
     drop(part);
     assert_eq!(frame().as_ptr(), address);
 }
@@ -159,7 +159,7 @@ fn partial_frames_beyond_the_pool_are_not_read_and_delay_neither_short_nor_huge_
 }
 
 #[test]
-fn lengths_out_of_bounds_lose_the_framing() {
+fn out_of_range_length_is_a_framing_error() {
     for length in [-1, 0, 7, 1001, i32::MAX, i32::MIN] {
         let mut reader = FrameReader::new(Chunks(vec![length.to_be_bytes().to_vec()]), 1000, memory());
         assert!(matches!(block_on(reader.length()), Err(FrameError::Length(l)) if l.claimed == length));
@@ -168,7 +168,7 @@ fn lengths_out_of_bounds_lose_the_framing() {
 
 proptest! {
     #[test]
-    fn frames_come_out_as_they_went_in(
+    fn frames_round_trip_for_any_chunking(
         frames in prop::collection::vec((any::<u8>(), 8..150_000usize), 0..6),
         cuts in prop::collection::vec(1..20_000usize, 1..40),
     ) {

@@ -118,10 +118,13 @@ impl Readiness {
             Readiness { is_broker: true, is_open: true, is_active: true, .. }
             | Readiness { is_broker: false, has_controller: true, .. } => None,
             Readiness { has_controller: false, .. } => Some(
-                "no active controller: a majority of the controllers has to run, and to reach each other",
+                "no active controller: a majority of the controllers must be running and able to reach \
+                 each other",
             ),
-            Readiness { is_open: false, .. } => Some("starting: it registers, or recovers its logs"),
-            Readiness { .. } => Some("fenced: the controller does not count on this broker"),
+            Readiness { is_open: false, .. } => {
+                Some("starting: the broker is registering or recovering its logs")
+            }
+            Readiness { .. } => Some("fenced: the controller does not consider this broker active"),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 use protocol::{Frame, REQUEST_BYTES_MAX_DEFAULT};
 
 #[test]
-fn http_is_no_length_of_a_frame() {
+fn http_method_is_detected_from_invalid_frame_length() {
     let length_error = |prefix: &[u8; 4]| Frame::length(*prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err();
     assert!(is_request(&length_error(b"GET ")));
     assert!([b"HEAD", b"POST", b"PUT ", b"DELE"].iter().all(|prefix| is_request(&length_error(prefix))));
@@ -13,14 +13,14 @@ fn http_is_no_length_of_a_frame() {
 }
 
 #[test]
-fn a_path_is_what_stands_between_two_spaces() {
+fn path_is_parsed_without_query_string() {
     assert_eq!(path(b"GET /metrics HTTP/1.1\r\nHost: a b\r\n\r\n"), Some(&b"/metrics"[..]));
     assert_eq!(path(b"GET /metrics?name[]=x HTTP/1.0\r\n\r\n"), Some(&b"/metrics"[..]));
     assert_eq!(path(b"GET \r\n\r\n"), Some(&b"\r\n\r\n"[..]));
 }
 
 #[test]
-fn an_answer_says_how_long_it_is() {
+fn response_has_content_length() {
     let parts = response("200 OK", "", "alive\n".to_owned()).concat();
     let text = String::from_utf8(parts).unwrap();
     assert!(text.starts_with("HTTP/1.1 200 OK\r\n") && text.ends_with("\r\n\r\nalive\n"), "{text}");
@@ -28,7 +28,7 @@ fn an_answer_says_how_long_it_is() {
 }
 
 #[test]
-fn a_node_that_is_not_ready_says_why() {
+fn node_that_is_not_ready_reports_the_reason() {
     let reason = |is_broker, has_controller, is_open, is_active| {
         let reason = Readiness { is_broker, has_controller, is_open, is_active }.not_ready_reason();
         reason.map(|why| why.split(':').next().unwrap())
@@ -39,7 +39,7 @@ fn a_node_that_is_not_ready_says_why() {
     assert_eq!(reason(true, true, false, true), Some("starting"));
     assert_eq!(reason(true, true, true, false), Some("fenced"));
     assert_eq!(reason(true, true, true, true), None);
-    assert_eq!(reason(true, false, true, true), None, "a broker goes on without a controller");
+    assert_eq!(reason(true, false, true, true), None, "a broker stays ready without a controller");
     assert_eq!(reason(false, false, false, false), Some("no active controller"));
     assert_eq!(reason(false, true, false, false), None);
 }

@@ -22,31 +22,33 @@ pub fn check(settings: &BrokerSettings) -> Result<(), String> {
     let is_explicit = settings.given.contains_key("listeners") || !settings.advertised_listeners.is_empty();
     if !is_explicit && let Some(listener) = unreachable_loopback_listener(settings) {
         return Err(format!(
-            "listeners is not set, and other machines can't connect to {listener}: name an address that they reach"
+            "listeners is not set, and other machines cannot connect to {listener}: set an address \
+             that they can reach"
         ));
     }
     if settings.advertised_listeners.is_empty() {
         let wildcard = settings.listeners.iter().find(|listener| listener.endpoint.is_wildcard());
         return match wildcard {
             Some(listener) => Err(format!(
-                "listeners: {listener} is every interface, to which no client can connect: set advertised.listeners"
+                "listeners: {listener} is a wildcard address, which clients cannot connect to: set \
+                 advertised.listeners"
             )),
             None => Ok(()),
         };
     }
     if let Some(wildcard) = advertised(settings).find(|advertised| advertised.endpoint.is_wildcard()) {
         return Err(format!(
-            "advertised.listeners: {wildcard} is every interface, to which no client can connect"
+            "advertised.listeners: {wildcard} is a wildcard address, which clients cannot connect to"
         ));
     }
     let known = |name: &str| settings.listeners.iter().any(|listener| listener.name == name);
     if let Some(Listener { name, .. }) = advertised(settings).find(|advertised| !known(&advertised.name)) {
-        return Err(format!("advertised.listeners names {name}, which listeners does not"));
+        return Err(format!("advertised.listeners contains {name}, which is not in listeners"));
     }
     // Other brokers use this listener, and so do clients that discover brokers through a controller.
     let inner = &settings.inter_broker_listener;
     if advertised(settings).all(|advertised| advertised.name != *inner) {
-        return Err(format!("advertised.listeners does not say where {inner} is"));
+        return Err(format!("advertised.listeners does not contain the inter-broker listener {inner}"));
     }
     Ok(())
 }
@@ -77,7 +79,7 @@ pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<Sock
             Ok(ip) => vec![ip],
             Err(_) => {
                 let found = rt.resolve(host, *port).await;
-                return found.map_err(|why| format!("listeners: {host} is no address to listen on: {why}"));
+                return found.map_err(|why| format!("listeners: cannot resolve {host}: {why}"));
             }
         },
     };

@@ -86,7 +86,7 @@ impl<R: Runtime> Responder<R> {
                 let EncodedResponse { parts, events, lease, mut charge, .. } = match response_result {
                     Ok(response) => response,
                     Err(why) => {
-                        warn!(api, version, %why, "a request can't be answered");
+                        warn!(api, version, %why, "closing connection: cannot build a response");
                         return;
                     }
                 };

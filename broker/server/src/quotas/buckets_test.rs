@@ -13,17 +13,21 @@ fn at(ms: u64) -> Instant {
 }
 
 #[test]
-fn whoever_has_saved_up_may_move_a_windows_worth_at_once() {
+fn full_bucket_allows_a_burst_of_one_window() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
     assert_eq!(buckets.charge(key("a"), 100.0, 1000, at(0)), Duration::ZERO);
     assert_eq!(buckets.charge(key("a"), 100.0, 50, at(0)), Duration::from_millis(500));
-    assert_eq!(buckets.charge(key("b"), 100.0, 1000, at(0)), Duration::ZERO, "others have their own");
+    assert_eq!(
+        buckets.charge(key("b"), 100.0, 1000, at(0)),
+        Duration::ZERO,
+        "each client has its own bucket"
+    );
     assert_eq!(buckets.charge(key("a"), 100.0, 0, at(400)), Duration::from_millis(100));
     assert_eq!(buckets.charge(key("a"), 100.0, 10, at(600)), Duration::ZERO);
 }
 
 #[test]
-fn a_quota_of_nothing_holds_up_as_long_as_anything_does() {
+fn zero_quota_gives_maximum_throttle_time() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
     assert_eq!(buckets.charge(key("a"), 0.0, 0, at(0)), Duration::ZERO);
     assert_eq!(buckets.charge(key("a"), 0.0, 1, at(0)), THROTTLE_MAX);
@@ -31,7 +35,7 @@ fn a_quota_of_nothing_holds_up_as_long_as_anything_does() {
 }
 
 #[test]
-fn a_storm_is_paid_for_within_the_longest_wait() {
+fn deficit_after_burst_clears_within_maximum_throttle_time() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
     for _ in 0..1000 {
         assert!(buckets.charge(key("a"), 1000.0, 1 << 30, at(0)) <= THROTTLE_MAX);
@@ -40,7 +44,7 @@ fn a_storm_is_paid_for_within_the_longest_wait() {
 }
 
 #[test]
-fn no_time_counts_twice_where_askers_overtake_each_other() {
+fn out_of_order_charges_do_not_refill_twice() {
     let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
     buckets.charge(key("a"), 1000.0, 20_000, at(0));
     for ms in [100, 50, 100, 50] {
@@ -51,7 +55,7 @@ fn no_time_counts_twice_where_askers_overtake_each_other() {
 
 /// Connections are admitted in this way: each one only while the bucket is not overdrawn.
 #[test]
-fn whoever_is_let_in_while_nothing_is_owed_comes_at_its_rate() {
+fn admission_without_deficit_follows_the_rate() {
     let (mut buckets, mut admitted) = (Buckets::new(Duration::from_secs(10), THROTTLE_MAX), 0);
     let throttle_time = loop {
         let throttle_time = buckets.charge(key("a"), 5.0, 0, at(0));
@@ -66,7 +70,7 @@ fn whoever_is_let_in_while_nothing_is_owed_comes_at_its_rate() {
 }
 
 #[test]
-fn accounts_that_are_full_again_are_closed() {
+fn full_buckets_are_removed() {
     let mut buckets = Buckets::new(Duration::from_secs(1), THROTTLE_MAX);
     for n in 0..10 * SWEEP_THRESHOLD {
         buckets.charge(key(&n.to_string()), 1000.0, 100, at(n as u64));
@@ -77,7 +81,7 @@ fn accounts_that_are_full_again_are_closed() {
 proptest! {
     /// A client that obeys its throttle times gets at least its rate, and at most one window's worth more.
     #[test]
-    fn in_the_long_run_everybody_gets_what_they_may(sizes in prop::collection::vec(1usize..5000, 200..400)) {
+    fn long_term_throughput_matches_the_quota(sizes in prop::collection::vec(1usize..5000, 200..400)) {
         let (rate, window) = (1000.0, Duration::from_secs(2));
         let mut buckets = Buckets::new(window, THROTTLE_MAX);
         let (mut now, mut moved) = (at(0), 0);

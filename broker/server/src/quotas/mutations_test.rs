@@ -23,7 +23,7 @@ fn at(seconds: u64) -> Instant {
 }
 
 #[test]
-fn what_was_overdrawn_is_waited_for_and_then_there_is_as_much_again() {
+fn overdrawn_quota_refills_after_throttle_time() {
     let (image, strict) = (image(), mutator("limited", true));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.permits(&image, &strict, at(0)), Permits::of(20.0));
@@ -34,7 +34,7 @@ fn what_was_overdrawn_is_waited_for_and_then_there_is_as_much_again() {
 }
 
 #[test]
-fn whoever_knows_no_refusal_shares_the_account_and_is_never_refused() {
+fn permissive_client_is_charged_but_never_rejected() {
     let (image, permissive) = (image(), mutator("limited", false));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.charge(&image, &permissive, 10_000, at(0)), Duration::from_secs(4990));
@@ -43,7 +43,7 @@ fn whoever_knows_no_refusal_shares_the_account_and_is_never_refused() {
 }
 
 #[test]
-fn others_change_what_they_like() {
+fn client_without_quota_is_unlimited() {
     let (image, other) = (image(), mutator("other", true));
     let mut mutations = Mutations::new(Duration::from_secs(10));
     assert_eq!(mutations.charge(&image, &other, 10_000, at(0)), Duration::ZERO);

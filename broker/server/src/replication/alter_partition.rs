@@ -104,7 +104,7 @@ impl<R: Runtime> AlterPartitionManager<R> {
         match link.call(VERSIONS, deadline, |_| Some(request)).await {
             Ok((_, response)) => results(&response, pending),
             Err(error) => {
-                debug!(?error, "the controller does not say what became of in-sync replicas");
+                debug!(?error, "AlterPartition request failed");
                 None
             }
         }

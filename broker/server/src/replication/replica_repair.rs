@@ -157,13 +157,13 @@ impl<R: Runtime> ReplicaRepairer<R> {
             return;
         }
         if state == CorruptLogState::Unreadable && self.is_disk_failing().await {
-            error!(partition = %key, "too many logs can't be read: the disk is failing");
+            error!(partition = %key, "too many unreadable logs: the disk is failing");
             return self.fail_dir(OfflineReason::Unreadable);
         }
         let lost = self.give_up_replica(key, is_open).await;
         let now = self.rt.now();
         if !lost && !is_open && now >= since + REPAIR_TIMEOUT {
-            error!(partition = %key, "nobody else has all of a log that can't be opened");
+            error!(partition = %key, "cannot open a corrupt log, and no other replica is complete; stopping");
             self.fail_dir(if state == CorruptLogState::Unreadable {
                 OfflineReason::Unreadable
             } else {
@@ -210,24 +210,25 @@ impl<R: Runtime> ReplicaRepairer<R> {
         let Some(topic) = image.topic(key.topic) else { return false };
         let Some(partition) = topic.partition(key.index) else { return false };
         if is_open && !self.is_dispensable(topic, partition) {
-            warn!(partition = %key, "a log is damaged: it is kept, as too few are in sync without it");
+            warn!(partition = %key, "keeping a corrupt log: the ISR would be too small without it");
             return false;
         }
         let name = PartitionName::new(&*topic.name, key.index);
         match dir_rename::can_quarantine(self.rt.disk(), &name).await {
             Ok(true) => {}
             Ok(false) => {
-                warn!(dir = %name, "a log is damaged: there is no space to keep it, or another one is kept");
+                warn!(dir = %name, "cannot quarantine a corrupt log: not enough disk space, or an earlier copy is still \
+                 quarantined");
                 return false;
             }
             Err(error) => {
-                warn!(dir = %name, %error, "a log is damaged, and its directory can't be read");
+                warn!(dir = %name, %error, "cannot quarantine a corrupt log: its directory is unreadable");
                 return false;
             }
         }
         let lost = self.send_lost(key).await;
         if lost {
-            info!(dir = %name, "a log is damaged: others have all of it, and it is copied anew");
+            info!(dir = %name, "giving up a corrupt log; it will be replicated again from a complete replica");
         }
         lost
     }
@@ -260,7 +261,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
         match result {
             Ok((_, response)) => is_lost(&response),
             Err(error) => {
-                debug!(?error, "the controller does not say what becomes of a damaged log");
+                debug!(?error, "AssignReplicasToDirs request for a corrupt log failed");
                 self.channel.request_failed();
                 false
             }

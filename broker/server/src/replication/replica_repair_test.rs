@@ -20,7 +20,7 @@ fn failed(kind: DiskErrorKind) -> ReadError {
 }
 
 #[test]
-fn what_all_replicas_have_alike_is_no_damage() {
+fn errors_common_to_all_replicas_are_not_local_corruption() {
     let torn = InvalidBatch::Batch(BatchError::CrcMismatch { stored: 1, computed: 2 });
     let misplaced = InvalidBatch::Offset { found: Offset(1), expected: Offset(2) };
     let overwritten = InvalidBatch::Batch(BatchError::UnsupportedMagic(77));
@@ -35,7 +35,7 @@ fn what_all_replicas_have_alike_is_no_damage() {
 }
 
 #[test]
-fn a_replica_is_lost_when_the_controller_says_so_of_it() {
+fn replica_is_lost_only_if_response_has_no_error() {
     let response = |error_code, of_partition: Option<i16>| {
         let partition = |error_code| AnsweredPartitionData { partition_index: 0, error_code };
         let partitions = of_partition.map(partition).into_iter().collect();

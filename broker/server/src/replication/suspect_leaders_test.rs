@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_leader_is_in_doubt_for_a_moment_and_shown_for_longer_unless_it_is_found_again() {
+fn unreachable_leader_is_suspect_briefly_and_listed_longer_until_contact_resumes() {
     let (suspect_leaders, at) =
         (SuspectLeaders::default(), |ms| Instant::default() + Duration::from_millis(ms));
     let (one, two) = (suspect_leaders.register(BrokerId(1)), suspect_leaders.register(BrokerId(2)));

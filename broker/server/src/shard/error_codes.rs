@@ -16,7 +16,7 @@ pub fn read(partition: PartitionKey, error: &ReadError) -> ErrorCode {
         // Compaction replaced the segment after the read was planned. A retry will succeed.
         ReadError::Replaced => ErrorCode::NotLeaderOrFollower,
         ReadError::Disk(error) => {
-            warn!(%partition, %error, "a read failed");
+            warn!(%partition, %error, "log read failed");
             ErrorCode::KafkaStorageError
         }
         ReadError::Corrupt { .. } => {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn what_was_damaged_may_be_sent_again_and_what_was_written_wrong_may_not() {
+fn corrupt_batch_is_retriable_and_malformed_batch_is_not() {
     let code = |why| produce(why).code;
     for magic in [0, 1] {
         assert_eq!(code(ProduceValidationError::Magic(magic)), ErrorCode::InvalidRecord);
@@ -31,7 +31,7 @@ fn what_was_damaged_may_be_sent_again_and_what_was_written_wrong_may_not() {
 }
 
 #[test]
-fn timestamps_that_are_not_the_producers_to_set_are_invalid() {
+fn negative_or_log_append_timestamp_is_invalid_timestamp() {
     let negative = ProduceValidationError::Timestamp { timestamp: -2, index: None };
     for why in [negative, ProduceValidationError::LogAppendTime] {
         assert_eq!(produce(why).code, ErrorCode::InvalidTimestamp);
@@ -47,7 +47,7 @@ fn rejection_keeps_its_reason_and_its_records() {
 }
 
 #[test]
-fn only_a_record_at_fault_is_pointed_at() {
+fn record_index_is_reported_only_for_single_record_errors() {
     assert_eq!(record(ProduceValidationError::NoKey { index: 7 }), Some(7));
     assert_eq!(record(ProduceValidationError::Timestamp { timestamp: -2, index: Some(7) }), Some(7));
     assert_eq!(record(ProduceValidationError::Timestamp { timestamp: -2, index: None }), None);

@@ -316,7 +316,7 @@ impl<R: Runtime> Shard<R> {
         let done = match outcome {
             Ok(done) => done,
             Err(error) => {
-                error!(%error, "sync failed: what was written since the last one can't be trusted");
+                error!(%error, "fsync failed: data written since the last fsync may be lost");
                 for partition in self.partitions.values_mut() {
                     partition.log.fail_sync(&error);
                 }

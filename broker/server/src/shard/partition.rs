@@ -386,7 +386,7 @@ impl<D: Disk> Partition<D> {
             tail.push(self.key, entry, now);
         }
         let new = New { base, crc, rolled: self.log.active_base() != segment };
-        let RoleState::Leader(leader) = &mut self.state else { unreachable!("looked at above") };
+        let RoleState::Leader(leader) = &mut self.state else { unreachable!("checked above") };
         let step = leader.local_appended(self.log.end(), now);
         Ok(AppendOutcome { results, new: Some(new), step })
     }

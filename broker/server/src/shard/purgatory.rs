@@ -99,7 +99,7 @@ impl<T> Purgatory<T> {
         mut waits: Vec<Wait>,
         deadline: Instant,
     ) -> Result<Token, T> {
-        assert!(!waits.is_empty(), "parked without anything to wait for");
+        assert!(!waits.is_empty(), "a delayed operation needs at least one wait");
         if self.delayed.len() >= self.delayed_max {
             return Err(operation);
         }
@@ -163,7 +163,7 @@ impl<T> Purgatory<T> {
         }
         let mut completed = Vec::new();
         for token in tokens {
-            let delayed = self.delayed.get_mut(&token).expect("a line without its waiter");
+            let delayed = self.delayed.get_mut(&token).expect("a wait without its operation");
             delayed.waits.retain(|wait| wait.partition != partition || !offsets.contains(&wait.watched));
             lost(&mut delayed.operation);
             if delayed.until == Until::Any || delayed.waits.is_empty() {

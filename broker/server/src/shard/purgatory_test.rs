@@ -13,7 +13,7 @@ fn wait(index: i32, watched: WatchedOffset, at: i64) -> Wait {
 }
 
 #[test]
-fn any_returns_at_the_first_line_and_all_at_the_last() {
+fn any_completes_at_first_wait_and_all_at_last() {
     let mut purgatory = Purgatory::new(10);
     let waits = vec![wait(0, WatchedOffset::Committed, 5), wait(1, WatchedOffset::Committed, 7)];
     purgatory.delay("any", Until::Any, waits.clone(), Instant(100)).unwrap();
@@ -24,14 +24,14 @@ fn any_returns_at_the_first_line_and_all_at_the_last() {
     purgatory.advance(partition(0), WatchedOffset::Committed, Offset(5), &mut completed);
     assert_eq!(completed, ["any"]);
     purgatory.advance(partition(1), WatchedOffset::Local, Offset(9), &mut completed);
-    assert_eq!(completed, ["any"], "another line of the same partition frees nothing");
+    assert_eq!(completed, ["any"], "another offset of the same partition completes nothing");
     purgatory.advance(partition(1), WatchedOffset::Committed, Offset(9), &mut completed);
     assert_eq!(completed, ["any", "all"]);
     assert!(purgatory.delayed() == 0 && purgatory.watchers.is_empty() && purgatory.deadlines.is_empty());
 }
 
 #[test]
-fn it_is_known_where_somebody_waits() {
+fn waited_for_lists_partitions_with_waits() {
     let mut purgatory = Purgatory::new(10);
     let waits = vec![
         wait(1, WatchedOffset::Committed, 5),
@@ -47,14 +47,14 @@ fn it_is_known_where_somebody_waits() {
 }
 
 #[test]
-fn a_full_house_gives_back_what_it_was_brought() {
+fn full_purgatory_returns_the_operation() {
     let mut purgatory = Purgatory::new(1);
     purgatory.delay(1, Until::Any, vec![wait(0, WatchedOffset::Local, 1)], Instant(1)).unwrap();
     assert_eq!(purgatory.delay(2, Until::Any, vec![wait(0, WatchedOffset::Local, 1)], Instant(1)), Err(2));
 }
 
 #[test]
-fn a_partition_that_goes_away_frees_whoever_waits_for_it() {
+fn evicting_a_partition_cancels_its_waits() {
     let mut purgatory = Purgatory::new(10);
     let both = vec![wait(0, WatchedOffset::Local, 1), wait(1, WatchedOffset::Local, 1)];
     purgatory.delay("any", Until::Any, both.clone(), Instant(1)).unwrap();
@@ -63,7 +63,7 @@ fn a_partition_that_goes_away_frees_whoever_waits_for_it() {
     let mut notified = Vec::new();
     let offsets = [WatchedOffset::Local, WatchedOffset::Committed];
     assert_eq!(purgatory.evict(partition(0), &offsets, |what| notified.push(*what)), ["any"]);
-    assert_eq!(notified, ["any", "all"], "what waits for others too goes on, and knows");
+    assert_eq!(notified, ["any", "all"], "an operation with other waits is notified and stays delayed");
     let mut completed = Vec::new();
     purgatory.advance(partition(1), WatchedOffset::Local, Offset(1), &mut completed);
     assert_eq!(completed, ["all", "other"]);
@@ -93,7 +93,7 @@ fn watched(local: bool) -> WatchedOffset {
 proptest! {
     /// An operation is delayed exactly as long as its condition does not hold in the model.
     #[test]
-    fn nobody_waits_in_vain_and_nobody_leaves_early(steps in prop::collection::vec(step(), 1..60)) {
+    fn operations_complete_exactly_when_the_model_does(steps in prop::collection::vec(step(), 1..60)) {
         let mut purgatory = Purgatory::new(1000);
         let mut now = 0u64;
         let mut offsets: BTreeMap<(i32, bool), i64> = BTreeMap::new();
@@ -132,7 +132,7 @@ proptest! {
                 .map(|(id, _)| *id)
                 .collect();
             for id in due {
-                prop_assert!(completed.contains(&id), "waiter {} waits in vain", id);
+                prop_assert!(completed.contains(&id), "operation {} should have completed", id);
                 model.remove(&id);
             }
             prop_assert_eq!(purgatory.delayed(), model.len());

@@ -125,12 +125,12 @@ impl Checkpoints {
         high_watermarks_every: Duration,
     ) -> Checkpoints {
         for corruption in directory.corrupt_checkpoints() {
-            warn!(%corruption, "a checkpoint is taken for an empty one: recovery takes longer");
+            warn!(%corruption, "ignoring a corrupt checkpoint file; recovery will take longer");
         }
         let retention_clock =
             RetentionClock::resume(directory.last_time(), rt.now(), Timestamp(rt.wall_ms()));
         if retention_clock.has_unconfirmed_jump() {
-            info!("what has grown too old since the last run stays for a while: the clock may be wrong");
+            info!("delaying time-based retention: the clock may have jumped since the last run");
         }
         let (sender, inbox) = mpsc::channel(INBOX_MAX);
         let (every, marked_unclean) = (high_watermarks_every, Arc::new(SetOnce::new()));
@@ -284,7 +284,8 @@ async fn run<R: Runtime>(
                 if matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
                     && let Err(error) = directory.remove_boot_file().await
                 {
-                    warn!(%error, "the next start may take replicas for whole that are not");
+                    warn!(%error, "cannot remove the boot marker; the next start may treat incomplete replicas as \
+                     intact");
                 }
                 let _ = marked_unclean.set(());
                 continue;
@@ -298,7 +299,7 @@ async fn run<R: Runtime>(
                 }
                 let wall_time = retention_clock.read(rt.now(), Timestamp(rt.wall_ms()));
                 if let Err(error) = write_at(&directory, &mut table, wall_time).await {
-                    warn!(%error, "recovery points not written: the next recovery takes longer");
+                    warn!(%error, "cannot write the recovery points; the next recovery will take longer");
                     handle_write_error(&rt, &dir_failure, &error);
                 }
                 continue;
@@ -308,7 +309,7 @@ async fn run<R: Runtime>(
                 if !dir_failure.has_failed()
                     && let Err(error) = directory.write_high_watermarks(&table.high_watermarks).await
                 {
-                    warn!(%error, "high watermarks not written: after a restart less is known to be committed");
+                    warn!(%error, "cannot write the high watermarks; they will be stale after a restart");
                     handle_write_error(&rt, &dir_failure, &error);
                 }
                 continue;
@@ -338,7 +339,8 @@ async fn run<R: Runtime>(
                 if !dir_failure.has_failed()
                     && let Err(error) = directory.write_boot(&boot, incarnation, found).await
                 {
-                    warn!(%error, "should this process be killed, the next one can't vouch for its replicas");
+                    warn!(%error, "cannot write the boot marker; a kill of this process will be treated as a power \
+                     loss");
                     handle_write_error(&rt, &dir_failure, &error);
                 }
                 let _ = reply.send(());
@@ -396,7 +398,7 @@ async fn run<R: Runtime>(
                     close(directory, &mut table, &closed_at, epoch, wall_time).await
                 };
                 let closed = closed.unwrap_or_else(|error| {
-                    warn!(%error, "the clean-shutdown file is not written");
+                    warn!(%error, "cannot write the clean-shutdown file; the next start will run recovery");
                     false
                 });
                 let _ = reply.send(closed);
@@ -431,7 +433,7 @@ fn handle_write_error<R: Runtime>(rt: &R, dir_failure: &LogDirFailure, error: &D
 /// The error for a durable update after a log directory failure. It stops the caller from changing a log,
 /// which would then disagree with the checkpoints.
 fn dir_failed_error() -> DiskError {
-    let detail = "the data directory is fenced".to_owned();
+    let detail = "the data directory has failed".to_owned();
     DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
 }
 

@@ -4,7 +4,7 @@ use super::*;
 use model::PartitionIndex;
 
 #[test]
-fn logs_that_were_not_opened_keep_their_points() {
+fn unopened_logs_keep_their_checkpoints() {
     let name = |topic: &str| PartitionName::new(topic, PartitionIndex(0));
     let mut table = CheckpointTable::default();
     for topic in ["opened", "unopened"] {
@@ -21,7 +21,7 @@ fn logs_that_were_not_opened_keep_their_points() {
 }
 
 #[test]
-fn what_is_forgotten_was_not_committed_either() {
+fn removing_a_log_removes_its_high_watermark() {
     let name = PartitionName::new("t", PartitionIndex(0));
     let mut table = CheckpointTable::default();
     table.high_watermarks.insert(name.clone(), Offset(7));
@@ -30,14 +30,14 @@ fn what_is_forgotten_was_not_committed_either() {
 }
 
 #[test]
-fn what_is_cut_off_was_not_committed_whatever_was_written_down() {
+fn truncation_lowers_checkpointed_high_watermark() {
     let name = PartitionName::new("t", PartitionIndex(0));
     let mut table = CheckpointTable::default();
     table.truncate(&name, Offset(5));
-    assert_eq!(table, CheckpointTable::default(), "nothing is known of it");
+    assert_eq!(table, CheckpointTable::default(), "the log has no entry");
     table.high_watermarks.insert(name.clone(), Offset(7));
     table.truncate(&name, Offset(7));
-    assert!(!table.high_watermark_lowered, "the file is right");
+    assert!(!table.high_watermark_lowered, "the file is still correct");
     table.truncate(&name, Offset(5));
     assert_eq!((table.high_watermarks[&name], table.high_watermark_lowered), (Offset(5), true));
 }

@@ -41,14 +41,14 @@ async fn run<R: Runtime>(rt: R, dir_failure: LogDirFailure, mut woken: mpsc::Rec
         let retry_at = match remove_all(rt.disk(), &dir_failure).await {
             Ok(()) => None,
             Err(DeletionError::Sync(error)) => {
-                error!(%error, "the names of directories can't be made durable");
+                error!(%error, "cannot fsync the data directory");
                 if dir_failure.fail(OfflineReason::SyncFailed) {
                     rt.observe(Event::Fenced(OfflineReason::SyncFailed));
                 }
                 return;
             }
             Err(DeletionError::Remove(error)) => {
-                warn!(%error, "what is deleted can't be removed now: it is tried again");
+                warn!(%error, "cannot delete a directory; will retry");
                 Some(rt.now() + RETRY_BACKOFF)
             }
         };

@@ -30,7 +30,7 @@ pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<DirOwner, 
         Ok(None) => Ok(DirOwner::Unassigned),
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
         Err(reason) => {
-            warn!(%reason, "nobody can tell whose a directory is");
+            warn!(%reason, "cannot read the topic ID from partition.metadata");
             Ok(DirOwner::Unknown(reason))
         }
     }
@@ -58,13 +58,13 @@ pub async fn rename_dirs<D: Disk>(
         let renamed_to = free_name(&dirs, &name, reason);
         match reason {
             RenameReason::Deleted => {
-                info!(dir = %name, renamed_to, "a partition's directory is to be removed")
+                info!(dir = %name, renamed_to, "renaming a partition directory for deletion")
             }
             RenameReason::Stray => {
-                warn!(dir = %name, renamed_to, "a directory of no known topic is set aside")
+                warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
             }
             RenameReason::Damaged => {
-                warn!(dir = %name, renamed_to, "a damaged log is set aside, to be copied anew")
+                warn!(dir = %name, renamed_to, "quarantining a corrupt log; it will be replicated again")
             }
         }
         match disk.rename(&name.dir(), Path::new(&renamed_to)).await {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_full_disk_is_told_of_at_once_and_then_every_ten_seconds() {
+fn full_disk_is_logged_at_once_and_then_every_ten_seconds() {
     let mut full = DiskFullReporter::default();
     let at = |millis| Instant::default() + Duration::from_millis(millis);
     let logged: Vec<u64> = (0..25_000).step_by(100).filter(|millis| full.record(at(*millis))).collect();

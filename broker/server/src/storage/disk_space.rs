@@ -92,7 +92,7 @@ async fn watch<R: Runtime>(
             }
             let still = free < ENOUGH_BYTES || latest > since;
             if still && !*short.load() && rt.now() >= since + SHORT_AFTER {
-                warn!("the disk has been full for a second: others are to lead until it has space");
+                warn!("the disk has been full for a second; resigning leaderships until it has space");
                 short.publish(true);
                 changed.notify_one();
             }

@@ -12,7 +12,7 @@ fn image(fenced: &[i32], partitions: &[PartitionSpec]) -> ClusterImage {
     let mut image = ClusterImage::new(ClusterId("here".into()));
     let mut add = |record: MetadataRecord| {
         let end = image.end();
-        image.replay(end, &record).expect("a record that fits");
+        image.replay(end, &record).expect("a valid record");
     };
     for broker_id in 1..=3 {
         let fenced = fenced.contains(&broker_id);
@@ -52,21 +52,21 @@ const MINE: PartitionSpec = (&[1], &[1], &[], 1);
 const LAST: PartitionSpec = (&[1, 2], &[1], &[], 1);
 
 #[test]
-fn whoever_shares_what_it_holds_gives_way() {
+fn broker_that_shares_an_isr_resigns() {
     check(true, &[], &[SHARED]);
     check(true, &[], &[OTHERS, FOLLOWED]);
     check(true, &[], &[MINE, SHARED]);
 }
 
 #[test]
-fn nobody_gives_way_for_nothing() {
+fn broker_that_shares_no_isr_does_not_resign() {
     check(false, &[], &[]);
     check(false, &[], &[MINE]);
     check(false, &[], &[OTHERS]);
 }
 
 #[test]
-fn what_is_here_alone_can_still_be_read() {
+fn last_complete_replica_does_not_resign() {
     check(false, &[], &[SHARED, LAST]);
     check(false, &[1], &[(&[1, 2], &[1], &[], -1)]);
     // The ISR is empty, so the first available ELR member will lead.
@@ -74,7 +74,7 @@ fn what_is_here_alone_can_still_be_read() {
 }
 
 #[test]
-fn whoever_is_fenced_stays_it_while_others_lead() {
+fn fenced_broker_stays_fenced_while_others_lead() {
     check(true, &[1], &[OTHERS]);
     check(true, &[1], &[OTHERS, (&[1], &[1], &[], -1)]);
     // The partition is leaderless, but this broker could not be elected.
@@ -82,6 +82,6 @@ fn whoever_is_fenced_stays_it_while_others_lead() {
 }
 
 #[test]
-fn a_broker_that_is_not_registered_gives_no_way() {
+fn unregistered_broker_does_not_resign() {
     assert!(!should_resign(&image(&[], &[SHARED]), BrokerId(9)));
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_stall_lasts_for_as_long_as_it_is_told_of() {
+fn stall_ends_when_reports_stop() {
     let at = |ms| Instant::default() + Duration::from_millis(ms);
     let stall = DiskStall::default();
     assert!(!stall.is_stalled(at(0)));

@@ -47,19 +47,23 @@ pub async fn format<R: Runtime>(
     formatting: Formatting,
 ) -> Result<Formatted, StartError> {
     if has_other_nodes(settings) && settings.cluster_id.is_none() {
-        let why = "this node is one of several: the cluster's id has to be given, the same to all of them";
+        let why =
+            "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
         return Err(StartError::Settings(why.to_owned()));
     }
     if let Some(ClusterId(id)) = &settings.cluster_id
         && (id.is_empty() || id.chars().any(|c| c.is_whitespace() || c.is_control()))
     {
-        return Err(StartError::Settings(format!("{id:?} can't be a cluster's id")));
+        return Err(StartError::Settings(format!(
+            "invalid cluster ID {id:?}: it must not be empty or contain whitespace or control characters"
+        )));
     }
     let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
     if let Some(meta) = directory.meta().cloned() {
         if !formatting.ignore_formatted {
             return Err(StartError::Identity(format!(
-                "it is formatted already, for node {} of cluster {}: --ignore-formatted leaves it as it is",
+                "it is already formatted for node {} of cluster {}: use --ignore-formatted to leave it \
+                 unchanged",
                 meta.node, meta.cluster
             )));
         }
@@ -134,16 +138,16 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
         Some(cluster) => {
             let node = (meta.node != settings.node_id).then(|| format!("node {} of ", settings.node_id));
             let other = format!("{}cluster {cluster}", node.unwrap_or_default());
-            (other, "log.dirs has to name another directory".to_owned())
+            (other, "set log.dirs to another directory".to_owned())
         }
         None if meta.node != settings.node_id => (
             format!("node {}", settings.node_id),
-            format!("log.dirs has to name this node's own, or node.id to be {}", meta.node),
+            format!("set log.dirs to this node's directory, or node.id to {}", meta.node),
         ),
         None => return Ok(()),
     };
     Err(StartError::Identity(format!(
-        "it belongs to node {} of cluster {}, and not to {other}, for which the settings are: {remedy}",
+        "it belongs to node {} of cluster {}, not to {other} as configured: {remedy}",
         meta.node, meta.cluster
     )))
 }
@@ -169,8 +173,8 @@ async fn reject_foreign_data<D: Disk>(disk: &D) -> Result<(), StartError> {
             }
         }
         return Err(StartError::Identity(format!(
-            "it holds {}, and no meta.properties says whose that is: bring the file back, or name an empty \
-             directory in log.dirs",
+            "it contains {} but no meta.properties: restore that file, or set log.dirs to an empty \
+             directory",
             dir.display()
         )));
     }

@@ -15,7 +15,7 @@ pub fn report_recovery<R: Runtime>(
 ) {
     let (start, end) = (log.start(), log.end());
     if recovered.truncated_bytes > 0 {
-        info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery cut off a torn tail");
+        info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery truncated a torn write at the end of the log");
     }
     open_transactions::warn_if_open(log);
     rt.observe(Event::Recovered {

@@ -68,15 +68,14 @@ impl FdBudget {
         // Kafka's default means no limit, so reducing it needs no warning.
         if *connections_max < connections_wanted && connections_wanted < i32::MAX as u32 {
             return Some(format!(
-                "max.connections is {connections_wanted}, but the process may have {limit} files open: \
-                 {connections_max} are accepted"
+                "max.connections is {connections_wanted}, but the open file limit of {limit} allows \
+                 only {connections_max} connections"
             ));
         }
         (*limit < LOW_LIMIT_THRESHOLD).then(|| {
             format!(
-                "the process may have {limit} files open, which leaves room for {connections_max} \
-                 connections and {partitions_max} partitions: raise the limit (ulimit -n, LimitNOFILE=) if \
-                 that is too few"
+                "the open file limit of {limit} allows {connections_max} connections and \
+                 {partitions_max} partitions: raise it (ulimit -n, LimitNOFILE=) if that is too few"
             )
         })
     }
@@ -85,8 +84,8 @@ impl FdBudget {
     pub fn limit_error_message(&self, held: usize) -> String {
         let FdBudget { limit, partitions_max, .. } = self;
         format!(
-            "The broker may have {limit} files open, which leaves room for {partitions_max} partitions, and has {held}: \
-             raise the limit (ulimit -n, LimitNOFILE=) or lower max.connections."
+            "The broker's open file limit of {limit} allows {partitions_max} partitions, and it \
+             already has {held}: raise the limit (ulimit -n, LimitNOFILE=) or lower max.connections."
         )
     }
 }

@@ -15,10 +15,10 @@ fn now(taken: impl Future<Output = Reservation>) -> Option<Reservation> {
 }
 
 #[test]
-fn a_change_that_waits_for_the_quorum_keeps_nobody_else_from_being_worked_on() {
+fn pending_metadata_change_does_not_block_other_request_kinds() {
     let memory = RequestMemory::new(REQUEST_BYTES_MAX);
     let change = now(memory.take(RequestKind::MetadataChange, 1000 * MIB));
-    assert!(change.is_some(), "larger than all there is, it is worked on alone");
+    assert!(change.is_some(), "a request larger than its pool is processed alone");
     assert!(now(memory.take(RequestKind::MetadataChange, 1)).is_none());
     for kind in [RequestKind::Quorum, RequestKind::Data] {
         assert!(now(memory.take(kind, MIB)).is_some(), "{kind:?}");

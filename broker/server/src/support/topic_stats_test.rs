@@ -16,7 +16,7 @@ fn batch(base: i64, records: usize) -> AppendBatch {
 }
 
 #[test]
-fn what_comes_and_goes_is_counted_by_who_sends_or_gets_it() {
+fn client_and_replication_traffic_are_counted_separately() {
     let traffic = TopicStats::default();
     let batches = [batch(7, 2), batch(9, 3)];
     let len = batches.iter().map(|batch| (batch.head.len() + batch.rest.len()) as u64).sum::<u64>();
@@ -31,7 +31,7 @@ fn what_comes_and_goes_is_counted_by_who_sends_or_gets_it() {
 }
 
 #[test]
-fn counts_of_a_topic_live_as_long_as_somebody_has_a_partition_of_it() {
+fn counters_live_while_a_partition_refers_to_them() {
     let (topic, other) = (TopicId(Uuid([1; 16])), TopicId(Uuid([2; 16])));
     let mut topics = TopicStatsRegistry::default();
     let first = topics.get_or_create(topic);

@@ -121,13 +121,13 @@ fn changed_topic(call: &Call) -> Option<&str> {
 impl AckedDurable {
     fn check_topics(&self, topics: &[(String, i32)], report: &mut Report) {
         for (name, _) in topics.iter().filter(|(name, _)| self.deleted.contains(name)) {
-            report.violation(format!("the topic {name} was deleted; it is listed"));
+            report.violation(format!("topic {name} was deleted but is still listed"));
         }
         for (name, partitions) in &self.created {
             let found = topics.iter().find(|(listed, _)| listed == name).map(|(_, partitions)| *partitions);
             if found != Some(*partitions) {
                 report.violation(format!(
-                    "the topic {name} was given {partitions} partitions; it is listed with {found:?}"
+                    "topic {name} should have {partitions} partitions but is listed with {found:?}"
                 ));
             }
         }
@@ -165,7 +165,7 @@ impl AckedDurable {
                 .collect();
             let Some((value, (offset, _))) = lost.first() else { continue };
             let instead = match offset.and_then(|offset| found.get(&offset)) {
-                Some(other) => format!("{other} is there"),
+                Some(other) => format!("found {other} instead"),
                 None => format!("the log was read up to {}", found.keys().next_back().map_or(0, |o| o + 1)),
             };
             report.violation(format!(

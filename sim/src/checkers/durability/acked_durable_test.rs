@@ -3,7 +3,7 @@
 use crate::checkers::support::history_builder::HistoryBuilder;
 
 #[test]
-fn a_record_lost_to_a_power_cut_is_missed() {
+fn record_lost_in_power_loss_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1, 2], 0)
         .power_lost()
@@ -12,7 +12,7 @@ fn a_record_lost_to_a_power_cut_is_missed() {
 }
 
 #[test]
-fn a_record_that_another_took_the_place_of_is_missed() {
+fn record_missing_at_its_offset_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .acked(1, &[2], 1)
@@ -21,17 +21,17 @@ fn a_record_that_another_took_the_place_of_is_missed() {
 }
 
 #[test]
-fn everything_there_is_fine() {
+fn complete_read_back_passes() {
     HistoryBuilder::topic(true).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1), (1, 2)]).fires(&[]);
 }
 
 #[test]
-fn page_cache_may_lose_to_a_power_cut_what_was_acknowledged_before() {
+fn page_cache_topic_may_lose_records_acked_before_power_loss() {
     HistoryBuilder::topic(false).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1)]).fires(&[]);
 }
 
 #[test]
-fn page_cache_may_not_lose_what_was_acknowledged_since() {
+fn page_cache_topic_must_keep_records_acked_after_power_loss() {
     HistoryBuilder::topic(false)
         .power_lost()
         .acked(1, &[1, 2], 0)
@@ -41,7 +41,7 @@ fn page_cache_may_not_lose_what_was_acknowledged_since() {
 }
 
 #[test]
-fn a_partition_that_was_not_read_at_all_has_lost_everything() {
+fn unread_partition_is_reported_as_lost() {
     use crate::history::Note;
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
@@ -51,7 +51,7 @@ fn a_partition_that_was_not_read_at_all_has_lost_everything() {
 }
 
 #[test]
-fn a_topic_that_is_gone_is_missed() {
+fn missing_topic_or_partition_is_reported() {
     use crate::history::{Call, Note, Reply, Step};
     let listed = |topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
@@ -64,7 +64,7 @@ fn a_topic_that_is_gone_is_missed() {
 }
 
 #[test]
-fn a_topic_that_was_deleted_is_not_expected_and_not_to_be_listed() {
+fn deleted_topic_must_not_be_listed() {
     use crate::history::{Call, Note, Reply, Step};
     let after = |step: Step, topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
@@ -82,7 +82,7 @@ fn a_topic_that_was_deleted_is_not_expected_and_not_to_be_listed() {
 }
 
 #[test]
-fn a_lost_record_is_missed_though_its_offset_was_acknowledged_again() {
+fn lost_record_is_reported_when_its_offset_is_reused() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .power_lost()
@@ -92,7 +92,7 @@ fn a_lost_record_is_missed_though_its_offset_was_acknowledged_again() {
 }
 
 #[test]
-fn a_record_that_was_acknowledged_without_a_place_is_somewhere() {
+fn record_acked_without_offset_must_be_present_at_some_offset() {
     HistoryBuilder::topic(true)
         .acked(1, &[2], 0)
         .acked(1, &[1], -1)
@@ -106,14 +106,14 @@ fn a_record_that_was_acknowledged_without_a_place_is_somewhere() {
 }
 
 #[test]
-fn one_that_comes_again_is_where_it_was_told_to_be_before() {
+fn duplicate_must_be_at_first_acked_offset() {
     let both = || HistoryBuilder::topic(true).acked(1, &[1], 0).acked(1, &[1], -1);
     both().read_all(1, &[(0, 1)]).fires(&[]);
     both().read_all(1, &[(1, 1)]).fires(&["acked_offset", "acked_durable"]);
 }
 
 #[test]
-fn what_any_reader_of_the_round_has_read_is_there_and_what_others_have_is_not() {
+fn only_readers_of_current_read_back_count() {
     use crate::history::Note;
     let read_by = |clients: [&str; 2]| {
         HistoryBuilder::topic(true)
@@ -130,11 +130,11 @@ fn what_any_reader_of_the_round_has_read_is_there_and_what_others_have_is_not() 
 }
 
 #[test]
-fn what_was_deleted_on_request_need_not_be_there() {
+fn records_removed_by_delete_records_may_be_missing() {
     use crate::history::{Call, Step};
     let deleted = |to| {
         let call = Call::DeleteRecords { topic: "t".into(), partition: 0, to };
-        let unknown = Step::Info { error: "nobody knows".into() };
+        let unknown = Step::Info { error: "no response".into() };
         HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0).done("d1", call, unknown)
     };
     deleted(2).read_all(1, &[(2, 3)]).fires(&[]);

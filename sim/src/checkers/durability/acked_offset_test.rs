@@ -3,12 +3,12 @@
 use crate::checkers::support::history_builder::HistoryBuilder;
 
 #[test]
-fn a_record_stored_elsewhere_than_acknowledged_is_noticed() {
+fn record_at_other_than_acked_offset_is_reported() {
     HistoryBuilder::topic(true).acked(1, &[1, 2], 0).read("c1", 3, &[(3, 2)], 4).fires(&["acked_offset"]);
 }
 
 #[test]
-fn a_duplicate_is_noticed() {
+fn duplicate_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], -1)
         .read("c1", 0, &[(0, 1), (1, 1)], 2)
@@ -16,7 +16,7 @@ fn a_duplicate_is_noticed() {
 }
 
 #[test]
-fn the_same_place_twice_is_fine() {
+fn reading_same_offset_twice_passes() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .read("c1", 0, &[(0, 1)], 1)

@@ -61,10 +61,10 @@ impl AckedSynced {
                 return;
             }
             Event::HighWatermark { partition, to } if self.leads.contains(&(broker, *partition)) => {
-                (*partition, *to, "moves the high watermark to")
+                (*partition, *to, "advanced the high watermark to")
             }
             Event::Acknowledged { partition, end, acks: Acks::Leader | Acks::All, .. } => {
-                (*partition, *end, "acknowledges records below")
+                (*partition, *end, "acknowledged records below")
             }
             _ => return,
         };
@@ -73,7 +73,8 @@ impl AckedSynced {
             let text = || {
                 let name = context.name(partition);
                 format!(
-                    "{name}: broker {broker} {what} {end}, and has synced up to {synced} since it started"
+                    "{name}: broker {broker} {what} {end}, but has fsynced only up to {synced} since \
+                     it started"
                 )
             };
             match context.durable_by_id(partition) {

@@ -8,7 +8,7 @@ use model::LeaderEpoch;
 const LEADS: Event = Event::BecameLeader { partition: T0, epoch: LeaderEpoch(0) };
 
 #[test]
-fn acknowledging_what_is_not_synced_is_noticed() {
+fn acknowledging_unsynced_records_is_reported() {
     HistoryBuilder::topic(true).event(synced(3)).event(acknowledged(2, 3)).fires(&[]);
     HistoryBuilder::topic(true).event(synced(3)).event(acknowledged(3, 4)).fires(&["acked_synced"]);
     HistoryBuilder::topic(true)
@@ -19,12 +19,12 @@ fn acknowledging_what_is_not_synced_is_noticed() {
 }
 
 #[test]
-fn a_follower_may_hear_that_more_is_committed() {
+fn follower_high_watermark_may_exceed_synced_offset() {
     HistoryBuilder::topic(true).event(synced(3)).event(high_watermark(4)).fires(&[]);
 }
 
 #[test]
-fn what_an_earlier_incarnation_synced_does_not_count() {
+fn fsyncs_of_earlier_incarnation_do_not_count() {
     HistoryBuilder::topic(true)
         .event(synced(3))
         .note(Note::Killed { broker: 1 })
@@ -34,6 +34,6 @@ fn what_an_earlier_incarnation_synced_does_not_count() {
 }
 
 #[test]
-fn page_cache_promises_nothing() {
+fn page_cache_topic_is_not_checked() {
     HistoryBuilder::topic(false).event(acknowledged(3, 4)).fires(&[]);
 }

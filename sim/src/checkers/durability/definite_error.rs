@@ -62,7 +62,7 @@ impl Checker for DefiniteError {
             Seen::Done(operation, Outcome::Fail(error)) => {
                 for value in operation.values() {
                     if self.read.get(*value).is_some() {
-                        report.violation(format!("{value} was refused ({error}) after it had been read"));
+                        report.violation(format!("{value} was rejected ({error}) after it had been read"));
                     }
                     self.failed.insert(*value, error.to_string());
                 }
@@ -72,7 +72,8 @@ impl Checker for DefiniteError {
                 for (offset, value) in records {
                     if let Some(error) = self.failed.get(*value) {
                         report.violation(format!(
-                            "{topic}-{partition}: {value} was refused ({error}) and is at offset {offset}"
+                            "{topic}-{partition}: {value} was rejected ({error}) but is at offset \
+                             {offset}"
                         ));
                     }
                     self.read.insert(*value, ());

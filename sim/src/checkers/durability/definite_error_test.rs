@@ -5,12 +5,12 @@ use crate::checkers::support::history_builder::{HistoryBuilder, produce, recover
 use crate::history::Step;
 
 #[test]
-fn a_refused_record_that_is_read_is_noticed() {
+fn reading_rejected_record_is_reported() {
     HistoryBuilder::topic(true).rejected(1, &[1]).read("c1", 0, &[(0, 1)], 1).fires(&["definite_error"]);
 }
 
 #[test]
-fn so_it_is_when_the_refusal_comes_later() {
+fn rejecting_record_after_it_was_read_is_reported() {
     let mut builder = HistoryBuilder::topic(true);
     let op = builder.begin("p1", produce(1, &[1]));
     let fail = Step::Fail { error: "INVALID_RECORD".into() };
@@ -18,14 +18,14 @@ fn so_it_is_when_the_refusal_comes_later() {
 }
 
 #[test]
-fn an_unknown_end_allows_both() {
+fn record_with_unknown_outcome_may_be_present_or_absent() {
     let info = || Step::Info { error: "timed out".into() };
     HistoryBuilder::topic(true).done("p1", produce(1, &[1]), info()).read("c1", 0, &[(0, 1)], 1).fires(&[]);
     HistoryBuilder::topic(true).done("p1", produce(1, &[1]), info()).read("c1", 0, &[], 0).fires(&[]);
 }
 
 #[test]
-fn a_batch_that_is_there_and_comes_again_is_not_refused() {
+fn rejecting_retry_of_written_batch_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .rejected(1, &[1])
@@ -34,7 +34,7 @@ fn a_batch_that_is_there_and_comes_again_is_not_refused() {
 }
 
 #[test]
-fn but_by_one_that_was_started_since() {
+fn retry_may_be_rejected_after_log_is_reopened() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .event(recovered(0, 1))

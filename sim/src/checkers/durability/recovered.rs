@@ -65,7 +65,8 @@ impl Checker for Recovered {
                 let Some(expected) = self.expected.remove(&(*broker, *partition)) else { return };
                 if expected != (*start, *end) {
                     report.violation(format!(
-                        "{}: broker {broker} recovered {start}..{end} (clean: {clean}) where the disk holds {}..{}",
+                        "{}: broker {broker} recovered {start}..{end} (clean: {clean}), but the disk \
+                         holds {}..{}",
                         context.name(*partition),
                         expected.0,
                         expected.1

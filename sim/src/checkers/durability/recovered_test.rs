@@ -23,24 +23,24 @@ fn disk(start: i64, end: i64) -> HistoryBuilder {
 }
 
 #[test]
-fn recovering_what_is_there_is_fine() {
+fn recovery_matching_disk_passes() {
     disk(0, 7).event(recovered(0, 7)).fires(&[]);
 }
 
 #[test]
-fn recovering_anything_else_is_noticed() {
+fn recovery_differing_from_disk_is_reported() {
     disk(0, 7).event(recovered(0, 6)).fires(&["recovered"]);
     disk(0, 7).event(recovered(0, 8)).fires(&["recovered"]);
     disk(0, 7).event(recovered(1, 7)).fires(&["recovered"]);
 }
 
 #[test]
-fn a_new_log_owes_nothing() {
+fn new_log_is_not_checked() {
     HistoryBuilder::topic(true).event(recovered(0, 0)).fires(&[]);
 }
 
 #[test]
-fn rubbish_on_disk_is_noticed() {
+fn inconsistent_file_is_reported() {
     let inconsistent =
         [InconsistentFile { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
     HistoryBuilder::topic(true)

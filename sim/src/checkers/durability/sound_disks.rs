@@ -33,8 +33,9 @@ impl Checker for SoundDisks {
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::Fenced(why) } = seen else { return };
         if self.sound && !matches!(why, OfflineReason::MetadataFailed | OfflineReason::Displaced) {
-            report
-                .violation(format!("broker {broker} gave its directory up ({why:?}), and its disk is sound"));
+            report.violation(format!(
+                "the log directory of broker {broker} failed ({why:?}), but its disk is healthy"
+            ));
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::checkers::support::history_builder::HistoryBuilder;
 use ::runtime::{Event, OfflineReason};
 
 #[test]
-fn only_a_failure_ends_a_broker() {
+fn log_dir_failure_on_healthy_disk_is_reported() {
     for (sound, fence, fires) in [
         (true, OfflineReason::SyncFailed, &["sound_disks"][..]),
         (true, OfflineReason::WriteFailed, &["sound_disks"]),

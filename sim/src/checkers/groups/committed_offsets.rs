@@ -154,7 +154,8 @@ impl CommittedOffsets {
             });
             let (topic, partition) = place;
             report.violation(format!(
-                "{}: {who} is told that {topic}-{partition} is read up to {offset}; {latest} was committed",
+                "{}: {who} fetched committed offset {offset} for {topic}-{partition}, but the latest \
+                 commit was {latest}",
                 fetch.group
             ));
         }

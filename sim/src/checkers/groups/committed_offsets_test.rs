@@ -17,7 +17,7 @@ fn builder() -> HistoryBuilder {
 }
 
 #[test]
-fn the_latest_commit_is_told() {
+fn fetch_must_return_latest_commit() {
     let read = || builder().acked(1, &[1, 2, 3], 0).group_reads("m1", 1, -1, &[(0, 1), (1, 2), (2, 3)]);
     let both = || read().done("m1", commit(1, 1), done()).done("m1", commit(1, 2), done());
     both().done_by("m2", committed(2, 2)).fires(&[]);
@@ -28,7 +28,7 @@ fn the_latest_commit_is_told() {
 }
 
 #[test]
-fn one_of_which_nobody_knows_may_count_or_not() {
+fn commit_with_unknown_outcome_may_or_may_not_apply() {
     let read = || builder().acked(1, &[1, 2, 3], 0).group_reads("m1", 1, -1, &[(0, 1), (1, 2), (2, 3)]);
     let both = || read().done("m1", commit(1, 1), done()).done("m1", commit(1, 2), unknown());
     both().done_by("m2", committed(2, 2)).fires(&[]);
@@ -40,14 +40,14 @@ fn one_of_which_nobody_knows_may_count_or_not() {
 }
 
 #[test]
-fn one_that_was_refused_never_counts() {
+fn rejected_commit_must_not_be_returned() {
     let refused = Step::Fail { error: "UNKNOWN_MEMBER_ID".into() };
     let read = builder().acked(1, &[1, 2, 3], 0).group_reads("m1", 1, -1, &[(0, 1), (1, 2), (2, 3)]);
     read.done("m1", commit(1, 2), refused).done_by("m2", committed(2, 2)).fires(&["committed_offsets"]);
 }
 
 #[test]
-fn where_a_coordinator_may_be_cut_off_only_members_are_told_the_latest() {
+fn non_members_may_get_stale_offsets_if_coordinator_can_be_partitioned() {
     let builder = HistoryBuilder::topic_in_scenario(true, false).acked(1, &[1, 2], 0).group_reads(
         "m1",
         1,
@@ -59,7 +59,7 @@ fn where_a_coordinator_may_be_cut_off_only_members_are_told_the_latest() {
 }
 
 #[test]
-fn nobody_is_told_an_offset_of_an_earlier_topic_of_the_same_name() {
+fn offset_of_deleted_topic_must_not_be_returned_for_recreated_topic() {
     let again = || {
         let both = builder().done("k1", commit(-1, 7), done()).done("k1", commit(-1, 8), unknown());
         both.done("k1", Call::DeleteTopic { topic: "t".into() }, done()).created(true, 1)

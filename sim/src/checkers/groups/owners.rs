@@ -52,7 +52,7 @@ impl Checker for Owners {
                 (Call::CommitOffsets { group, generation, .. }, outcome) => {
                     if let (Some(why), Outcome::Ok(_)) = (self.stale_commits.remove(&operation.id), outcome) {
                         report.violation(format!(
-                            "{group}: {} has committed in generation {generation}, though {why}",
+                            "{group}: {} committed in generation {generation}, although {why}",
                             operation.client
                         ));
                     }
@@ -78,7 +78,8 @@ impl Owners {
         let owner = self.assignments.entry(key).or_insert_with(|| to.to_string());
         if owner != to {
             report.violation(format!(
-                "{group}: in generation {generation} {topic}-{partition} is read by {owner} and by {to}"
+                "{group}: in generation {generation}, {topic}-{partition} is assigned to both {owner} \
+                 and {to}"
             ));
         }
         let latest = self.latest.entry((group.to_string(), place.clone())).or_insert((-1, String::new()));
@@ -96,12 +97,13 @@ impl Owners {
         offsets: &[(String, i32, i64)],
     ) -> Option<String> {
         if self.left.contains(&(group.to_string(), member.to_string(), generation)) {
-            return Some("it had left".to_string());
+            return Some("it had left the group".to_string());
         }
         offsets.iter().find_map(|(topic, partition, _)| {
             let (given, to) = self.latest.get(&(group.to_string(), (topic.clone(), *partition)))?;
             let reassigned = *given > generation && to != member;
-            reassigned.then(|| format!("{topic}-{partition} is read by {to} since generation {given}"))
+            reassigned
+                .then(|| format!("{topic}-{partition} has been assigned to {to} since generation {given}"))
         })
     }
 }

@@ -8,7 +8,7 @@ fn done() -> Step {
 }
 
 #[test]
-fn a_partition_may_pass_from_one_member_to_another() {
+fn partition_may_move_between_members() {
     HistoryBuilder::topic(true)
         .done("m1", assignment(1, &[0, 1]), done())
         .done("m1", commit(1, 0), done())
@@ -18,13 +18,13 @@ fn a_partition_may_pass_from_one_member_to_another() {
 }
 
 #[test]
-fn two_owners_in_one_generation_are_noticed() {
+fn two_owners_in_one_generation_are_reported() {
     let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
     builder.done("m2", assignment(1, &[0, 1]), done()).fires(&["owners"]);
 }
 
 #[test]
-fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
+fn commit_by_former_owner_is_reported() {
     let zombie = || {
         let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
         builder.done("m2", assignment(2, &[0]), done())
@@ -36,14 +36,14 @@ fn a_commit_of_what_is_somebody_elses_by_now_is_noticed() {
 }
 
 #[test]
-fn one_that_was_under_way_before_may_count() {
+fn commit_sent_before_reassignment_may_succeed() {
     let mut builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
     let op = builder.begin("m1", commit(1, 0));
     builder.done("m2", assignment(2, &[0]), done()).finish("m1", op, done()).fires(&[]);
 }
 
 #[test]
-fn whoever_has_left_commits_nothing() {
+fn commit_after_leaving_group_is_reported() {
     let leave = Call::LeaveGroup { group: "g".into(), generation: 1 };
     let left = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done()).done("m1", leave, done());
     left.done("m1", commit(1, 0), done()).fires(&["owners"]);

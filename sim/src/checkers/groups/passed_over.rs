@@ -37,7 +37,8 @@ impl Checker for PassedOver {
                     let read = self.read.entry((group.clone(), place.clone())).or_default();
                     if *offset > *read {
                         report.violation(format!(
-                            "{group}: {} goes on at {offset} in {topic}-{partition}, of which the group has read {read}",
+                            "{group}: {} resumed {topic}-{partition} at offset {offset}, but the group \
+                             has read only up to {read}",
                             operation.client
                         ));
                     }

@@ -10,12 +10,12 @@ fn read() -> HistoryBuilder {
 }
 
 #[test]
-fn to_read_something_again_is_fine() {
+fn rereading_records_passes() {
     read().group_reads("m2", 2, 1, &[(1, 2), (2, 3)]).fires(&[]);
 }
 
 #[test]
-fn a_record_that_nobody_has_read_is_noticed() {
+fn skipped_record_is_reported() {
     let further = read().done("m1", commit(1, 3), Step::Ok { reply: Reply::Done });
     further.group_reads("m2", 2, 3, &[]).fires(&["passed_over"]);
 }

@@ -35,10 +35,10 @@ impl Checker for Isolation {
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::Probed(Probed { client, request, took_ms, limit_ms, served }) = seen else { return };
         if !served {
-            report.violation(format!("a {request} of {client} was not served, after {took_ms} ms"));
+            report.violation(format!("{request} from {client} failed after {took_ms} ms"));
         } else if took_ms > limit_ms {
             report
-                .violation(format!("a {request} of {client} took {took_ms} ms; its limit is {limit_ms} ms"));
+                .violation(format!("{request} from {client} took {took_ms} ms; the limit is {limit_ms} ms"));
         }
     }
 }

@@ -63,7 +63,7 @@ impl Checker for InRange {
                             && !self.deleted.contains(topic) =>
                     {
                         report.violation(format!(
-                            "{topic}-{partition}: {} is told that there is nothing at {from}, which is committed",
+                            "{topic}-{partition}: {} got OFFSET_OUT_OF_RANGE for committed offset {from}",
                             operation.client
                         ));
                     }

@@ -12,24 +12,24 @@ fn read() -> HistoryBuilder {
 }
 
 #[test]
-fn whoever_is_sent_away_from_what_is_committed_is_noticed() {
+fn out_of_range_for_committed_offset_is_reported() {
     out_of_range(read(), 3).fires(&["in_range"]);
     out_of_range(read(), 0).fires(&["in_range"]);
 }
 
 #[test]
-fn what_nobody_has_seen_need_not_be_there() {
+fn out_of_range_for_unobserved_offset_passes() {
     out_of_range(read(), 4).fires(&[]);
     out_of_range(HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0), 1).fires(&[]);
 }
 
 #[test]
-fn other_refusals_send_nobody_away() {
+fn other_errors_are_ignored() {
     read().done("c2", fetch(1), Step::Info { error: "NotLeaderOrFollower (6)".into() }).fires(&[]);
 }
 
 #[test]
-fn what_a_power_cut_takes_need_not_be_there() {
+fn out_of_range_after_page_cache_loss_passes() {
     let page_cache =
         || HistoryBuilder::topic(false).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3);
     out_of_range(page_cache(), 2).fires(&["in_range"]);
@@ -37,7 +37,7 @@ fn what_a_power_cut_takes_need_not_be_there() {
 }
 
 #[test]
-fn a_deleted_topic_may_come_again_without_it() {
+fn out_of_range_after_topic_deletion_passes() {
     let deleted =
         read().done("admin", Call::DeleteTopic { topic: "t".into() }, Step::Info { error: "?".into() });
     out_of_range(deleted, 1).fires(&[]);

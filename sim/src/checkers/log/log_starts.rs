@@ -51,7 +51,8 @@ impl Checker for LogStarts {
                 let reported = self.reported.insert((*broker, *partition), *start);
                 if let Some(reported) = reported.filter(|reported| reported > start) {
                     report.violation(format!(
-                        "{}: the log of broker {broker} begins at {start}; it said that it begins at {reported}",
+                        "{}: broker {broker} recovered with log start offset {start}, but had reported \
+                         {reported}",
                         context.name(*partition)
                     ));
                 }
@@ -62,13 +63,15 @@ impl Checker for LogStarts {
                 let committed = self.committed.get(partition).copied().unwrap_or_default();
                 if *start > committed {
                     report.violation(format!(
-                        "{name}: broker {broker} lets go of records up to {start}; {committed} is committed"
+                        "{name}: broker {broker} advanced the log start offset to {start}, beyond the \
+                         high watermark {committed}"
                     ));
                 }
                 let allowed = context.may_begin(*partition);
                 if let Some(allowed) = allowed.filter(|allowed| start > allowed) {
                     report.violation(format!(
-                        "{name}: broker {broker} lets go of records up to {start}; it may do so up to {allowed}"
+                        "{name}: broker {broker} advanced the log start offset to {start}; the highest \
+                         allowed is {allowed}"
                     ));
                 }
             }

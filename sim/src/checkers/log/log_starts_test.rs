@@ -18,14 +18,14 @@ fn advance_log_start(builder: HistoryBuilder, start: i64) -> HistoryBuilder {
 }
 
 #[test]
-fn nothing_goes_that_nobody_may_miss() {
+fn deleting_ineligible_records_is_reported() {
     advance_log_start(deleted(5), 5).fires(&[]);
     advance_log_start(deleted(5), 6).fires(&["log_starts"]);
     advance_log_start(deleted(12), 12).fires(&["log_starts"]);
 }
 
 #[test]
-fn what_was_said_to_be_gone_does_not_come_back() {
+fn log_start_offset_moving_back_is_reported() {
     advance_log_start(deleted(5), 5).event(recovered(5, 9)).fires(&[]);
     advance_log_start(deleted(5), 5).event(recovered(4, 9)).fires(&["log_starts"]);
     let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };

@@ -86,8 +86,8 @@ impl OneLog {
             {
                 if let Some(other) = found.get(&before.0).filter(|other| **other != before.1) {
                     report.violation(format!(
-                        "{topic}-{partition}: {client} got {} at offset {} and went on with {} at {}; what lies \
-                         there before it is {other}",
+                        "{topic}-{partition}: {client} read {} at offset {} and continued with {} at \
+                         offset {}, but the log has {other} at the first offset",
                         before.1, before.0, after.1, after.0
                     ));
                 }

@@ -11,23 +11,23 @@ fn truncated(in_epochs: bool) -> HistoryBuilder {
 const SURVIVING: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
 
 #[test]
-fn to_read_on_behind_what_is_gone_is_noticed() {
+fn continuing_after_truncated_record_is_reported() {
     truncated(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&["one_log"]);
 }
 
 #[test]
-fn to_begin_anew_where_the_log_was_cut_is_fine() {
+fn seeking_to_truncation_point_passes() {
     let read = truncated(true).assigned("e1", 1, true).read("e1", 1, &[(1, 3)], 3);
     read.read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
 }
 
 #[test]
-fn whoever_names_no_epochs_can_not_know() {
+fn consumer_without_epoch_validation_is_not_checked() {
     truncated(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
 }
 
 #[test]
-fn what_was_read_on_is_gone_as_well() {
+fn boundary_is_not_checked_if_later_record_is_also_lost() {
     let read = truncated(true).read("e1", 2, &[(2, 4)], 3);
     read.power_lost().acked(1, &[5], 1).read_all(1, &[(0, 1), (1, 5)]).fires(&[]);
 }

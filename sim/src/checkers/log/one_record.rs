@@ -53,7 +53,8 @@ impl Checker for OneRecord {
                     for (offset, value) in records {
                         if self.sent.get(*value).is_none() {
                             report.violation(format!(
-                                "{topic}-{partition}: offset {offset} holds {value}, which nobody sent"
+                                "{topic}-{partition}: offset {offset} holds {value}, which no producer \
+                                 sent"
                             ));
                         }
                     }

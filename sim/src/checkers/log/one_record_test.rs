@@ -6,12 +6,12 @@ use crate::checkers::support::history_builder::{HistoryBuilder, in_sync};
 use ::runtime::{Event, OfflineReason};
 
 #[test]
-fn an_offset_given_twice_is_noticed() {
+fn offset_acked_for_two_records_is_reported() {
     HistoryBuilder::topic(true).acked(1, &[1], 0).acked(2, &[1], 0).fires(&["one_record"]);
 }
 
 #[test]
-fn a_record_that_differs_from_the_one_read_before_is_noticed() {
+fn record_differing_from_earlier_read_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], -1)
         .acked(1, &[2], -1)
@@ -21,18 +21,18 @@ fn a_record_that_differs_from_the_one_read_before_is_noticed() {
 }
 
 #[test]
-fn a_record_that_nobody_sent_is_noticed() {
+fn record_that_was_never_sent_is_reported() {
     HistoryBuilder::topic(true).read("c1", 0, &[(0, 9)], 1).fires(&["one_record"]);
 }
 
 #[test]
-fn page_cache_may_give_lost_offsets_to_others_after_a_power_cut() {
+fn page_cache_topic_may_reuse_offsets_after_power_loss() {
     HistoryBuilder::topic(false).acked(1, &[1], 0).power_lost().acked(1, &[2], 0).fires(&[]);
     HistoryBuilder::topic(true).acked(1, &[1], 0).power_lost().acked(1, &[2], 0).fires(&["one_record"]);
 }
 
 #[test]
-fn a_deposed_leader_may_tell_of_what_the_others_have_lost() {
+fn deposed_leader_may_serve_lost_records() {
     let read_after_loss = || {
         let builder = HistoryBuilder::with(Checkers::only(OneRecord::default())).created(false, 2);
         let lost = builder.event(in_sync(0, &[1])).acked(1, &[1], 0).power_lost();
@@ -45,7 +45,7 @@ fn a_deposed_leader_may_tell_of_what_the_others_have_lost() {
 }
 
 #[test]
-fn a_deposed_leader_may_be_the_first_to_tell_of_what_the_others_have_lost() {
+fn lost_record_may_first_be_seen_on_deposed_leader() {
     let stale_read = || {
         let builder = HistoryBuilder::with(Checkers::only(OneRecord::default())).created(false, 2);
         let lost = builder.event(in_sync(0, &[1])).acked(1, &[1], -1).power_lost();
@@ -56,7 +56,7 @@ fn a_deposed_leader_may_be_the_first_to_tell_of_what_the_others_have_lost() {
 }
 
 #[test]
-fn page_cache_may_lose_with_a_failing_disk_what_it_may_with_the_power() {
+fn disk_failure_may_lose_page_cache_like_power_loss() {
     let dir_failed = |durable, why| {
         let builder = HistoryBuilder::with(Checkers::only(OneRecord::default())).created(durable, 2);
         builder.event(in_sync(0, &[1])).acked(1, &[1], 0).event(Event::Fenced(why)).acked(2, &[1], 0)

@@ -52,7 +52,8 @@ impl Checker for Order {
         {
             if (sent.base > *base) != later {
                 report.violation(format!(
-                    "{topic}-{partition}: producer {} sent {counter} at offset {} and {} at offset {base}",
+                    "{topic}-{partition}: records of producer {} are out of order: {counter} is at \
+                     offset {} and {} is at offset {base}",
                     first.client, sent.base, first.counter
                 ));
             }

@@ -35,7 +35,8 @@ impl Checker for Polls {
                         self.next.get(&key).filter(|next| is_discontinuous(topic, **next, *from))
                     {
                         report.violation(format!(
-                            "{topic}-{partition}: {} asks for {from} though it got everything below {next}",
+                            "{topic}-{partition}: {} fetched from offset {from}, but its position is \
+                             {next}",
                             operation.client
                         ));
                     }
@@ -50,8 +51,8 @@ impl Checker for Polls {
                         for (offset, value) in records {
                             if is_discontinuous(topic, next, *offset) {
                                 report.violation(format!(
-                                    "{topic}-{partition}: {} asked for {from} and got {value} at offset {offset} \
-                                     where {next} was due",
+                                    "{topic}-{partition}: {} fetched from offset {from} and got \
+                                     {value} at offset {offset}; expected offset {next}",
                                     operation.client
                                 ));
                             }
@@ -60,7 +61,8 @@ impl Checker for Polls {
                         self.next.insert((operation.client.clone(), (topic.clone(), *partition)), next);
                     }
                     Reply::Corrupt { from, why } => report.violation(format!(
-                        "{topic}-{partition}: {} asked for {from} and got bytes that are not records: {why}",
+                        "{topic}-{partition}: {} fetched from offset {from} and got corrupt records: \
+                         {why}",
                         operation.client
                     )),
                     _ => {}

@@ -8,29 +8,29 @@ fn three() -> HistoryBuilder {
 }
 
 #[test]
-fn contiguous_polls_are_fine() {
+fn contiguous_polls_pass() {
     three().read("c1", 0, &[(0, 1), (1, 2)], 3).read("c1", 2, &[(2, 3)], 3).fires(&[]);
 }
 
 #[test]
-fn a_gap_is_noticed() {
+fn gap_is_reported() {
     three().read("c1", 0, &[(0, 1), (2, 3)], 3).fires(&["polls"]);
     three().read("c1", 0, &[(1, 2)], 3).fires(&["polls"]);
 }
 
 #[test]
-fn a_step_back_is_noticed() {
+fn rewind_is_reported() {
     three().read("c1", 0, &[(0, 1), (1, 2)], 3).read("c1", 1, &[(1, 2)], 3).fires(&["polls"]);
 }
 
 #[test]
-fn a_new_assignment_may_begin_anywhere() {
+fn new_assignment_may_start_at_any_offset() {
     let read = three().read("c1", 0, &[(0, 1), (1, 2)], 3);
     read.assigned("c1", 1, false).read("c1", 1, &[(1, 2)], 3).fires(&[]);
 }
 
 #[test]
-fn corrupt_bytes_are_noticed() {
+fn corrupt_records_are_reported() {
     let reply = Reply::Corrupt { from: 0, why: "CRC".into() };
     three().done("c1", fetch(0), Step::Ok { reply }).fires(&["polls"]);
 }

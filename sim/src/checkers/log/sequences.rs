@@ -45,7 +45,7 @@ impl Checker for Sequences {
                 let before = latest.insert(batch.producer, *batch);
                 if before.is_some_and(|before| !follows(&before, batch)) {
                     report.violation(format!(
-                        "{}: broker {broker} has {batch:?} behind {before:?}",
+                        "{}: broker {broker} has {batch:?} after {before:?}",
                         context.name(*key)
                     ));
                     break;

@@ -25,19 +25,19 @@ fn log(batches: &[(i64, i16, i32, i32)], fires: &[&str]) {
 }
 
 #[test]
-fn sequences_that_ascend_are_fine() {
+fn ascending_sequences_pass() {
     log(&[(1, 0, 0, 3), (2, 0, 0, 0), (1, 0, 4, 4), (1, 1, 0, 5), (2, 0, 1, 1)], &[]);
     log(&[(1, 0, i32::MAX - 1, i32::MAX), (1, 0, 0, 3)], &[]);
 }
 
 #[test]
-fn a_batch_that_is_there_twice_is_noticed() {
+fn duplicate_batch_is_reported() {
     log(&[(1, 0, 0, 3), (1, 0, 0, 3)], &["sequences"]);
     log(&[(1, 0, 0, 3), (1, 0, 4, 6), (2, 0, 0, 0), (1, 0, 0, 3)], &["sequences"]);
     log(&[(1, 0, 0, 3), (1, 0, 3, 6)], &["sequences"]);
 }
 
 #[test]
-fn an_epoch_that_is_over_is_noticed() {
+fn stale_producer_epoch_is_reported() {
     log(&[(1, 1, 0, 3), (1, 0, 4, 4)], &["sequences"]);
 }

@@ -112,19 +112,19 @@ impl Tombstones {
             let may_have_expired = key.sent_at.is_some_and(has_expired);
             let wrong = match (key.written, key.deleted) {
                 (_, Some(at)) if !may_have_expired && is_kept(at) => {
-                    format!("its tombstone at {at:?} is gone before its time")
+                    format!("its tombstone at {at:?} was removed before delete.retention.ms had passed")
                 }
                 // A read-back that takes longer than `delete.retention.ms` may see the value and miss the
                 // tombstone.
                 (Some((value, Some(at))), Some(Some(deleted)))
                     if found.contains(&(place, value)) && at < deleted && !has_expired(began) =>
                 {
-                    format!("it is back at offset {at}, and its tombstone at {deleted} is gone")
+                    format!("its value is still at offset {at}, but its tombstone at {deleted} was removed")
                 }
                 (Some((value, at)), _)
                     if !found.contains(&(place, value)) && !may_have_expired && is_kept(at) =>
                 {
-                    format!("its value at {at:?} is gone, and nothing has deleted it")
+                    format!("its value at {at:?} was removed without a tombstone")
                 }
                 _ => continue,
             };

@@ -33,7 +33,7 @@ fn history(acked: &[(i64, Value)], seconds: u64, present: &[(i64, Value)]) -> Hi
 }
 
 #[test]
-fn a_tombstone_stays_for_its_time() {
+fn tombstone_must_be_kept_for_delete_retention() {
     history(&[WRITTEN, DELETED], 9, &[WRITTEN, DELETED]).fires(&[]);
     history(&[WRITTEN, DELETED], 9, &[DELETED]).fires(&[]);
     history(&[WRITTEN, DELETED], 9, &[]).fires(&["tombstones"]);
@@ -41,12 +41,12 @@ fn a_tombstone_stays_for_its_time() {
 }
 
 #[test]
-fn what_is_deleted_does_not_outlive_its_tombstone() {
+fn deleted_value_must_not_outlive_tombstone() {
     history(&[WRITTEN, DELETED], 11, &[WRITTEN]).fires(&["tombstones"]);
 }
 
 #[test]
-fn what_nobody_has_deleted_stays() {
+fn key_without_tombstone_must_be_kept() {
     history(&[WRITTEN], 11, &[WRITTEN]).fires(&[]);
     history(&[WRITTEN], 11, &[]).fires(&["tombstones"]);
 }

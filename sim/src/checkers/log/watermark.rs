@@ -70,7 +70,7 @@ impl Checker for Watermark {
                 let received = self.received.entry(key).or_insert((*high_watermark, era));
                 if received.0 > *high_watermark && received.1 == era {
                     report.violation(format!(
-                        "{topic}-{partition}: {} was told high watermark {} and then {high_watermark}",
+                        "{topic}-{partition}: {} got high watermark {} and then {high_watermark}",
                         operation.client, received.0
                     ));
                 }
@@ -115,8 +115,8 @@ impl Watermark {
                 let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
                 if to > high_watermark || *high_watermark > own {
                     report.violation(format!(
-                        "{}: broker {broker} serves {from} up to {to} and tells high watermark {high_watermark}; it \
-                         is {own}",
+                        "{}: broker {broker} served offsets {from} to {to} with high watermark \
+                         {high_watermark}; its last reported high watermark is {own}",
                         context.name(*partition)
                     ));
                 }

@@ -9,12 +9,12 @@ use ::runtime::Event;
 use model::Offset;
 
 #[test]
-fn a_record_beyond_the_watermark_is_noticed() {
+fn record_beyond_high_watermark_is_reported() {
     HistoryBuilder::topic(true).acked(1, &[1], 0).read("c1", 0, &[(0, 1)], 0).fires(&["watermark"]);
 }
 
 #[test]
-fn a_watermark_that_goes_back_is_noticed() {
+fn decreasing_high_watermark_is_reported() {
     HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c1", 0, &[], 4).fires(&["watermark"]);
     HistoryBuilder::topic(true)
         .read("c1", 0, &[], 5)
@@ -24,13 +24,13 @@ fn a_watermark_that_goes_back_is_noticed() {
 }
 
 #[test]
-fn other_clients_and_other_eras_have_their_own() {
+fn clients_and_eras_are_tracked_separately() {
     HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c2", 0, &[], 4).fires(&[]);
     HistoryBuilder::topic(false).read("c1", 0, &[], 5).power_lost().read("c1", 0, &[], 4).fires(&[]);
 }
 
 #[test]
-fn a_broker_that_serves_beyond_its_own_watermark_is_noticed() {
+fn serving_beyond_own_high_watermark_is_reported() {
     let served =
         |to, hw| Event::Served { partition: T0, from: Offset(0), to: Offset(to), high_watermark: Offset(hw) };
     let base = || HistoryBuilder::topic(true).event(synced(9)).event(high_watermark(5));
@@ -41,7 +41,7 @@ fn a_broker_that_serves_beyond_its_own_watermark_is_noticed() {
 }
 
 #[test]
-fn whoever_follows_one_that_lost_its_records_starts_anew() {
+fn follower_high_watermark_may_decrease_after_leader_loses_page_cache() {
     let goes_back = |durable, power_lost| {
         let mut builder = HistoryBuilder::with(Checkers::only(Watermark::default())).created(durable, 2);
         builder = builder.event(in_sync(0, &[1])).seen(&Seen::Event { broker: 2, event: &high_watermark(5) });
@@ -56,7 +56,7 @@ fn whoever_follows_one_that_lost_its_records_starts_anew() {
 }
 
 #[test]
-fn whoever_comes_back_to_a_partition_may_know_less_of_it() {
+fn high_watermark_may_decrease_after_reassignment() {
     let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers: None };
     let moved =
         HistoryBuilder::topic(true).read("c1", 0, &[], 5).done("v1", call, Step::Ok { reply: Reply::Done });

@@ -106,7 +106,8 @@ impl Log {
     ) {
         self.first_mismatch(committed);
         if let Some(last) = self.batches[..self.matched].last().filter(|last| last.end > end) {
-            report.violation(format!("broker {broker} {how} at {end}, and has {last:?}, which is committed"));
+            report
+                .violation(format!("broker {broker} {how} at {end}, which removes committed batch {last:?}"));
         }
     }
 
@@ -154,7 +155,8 @@ impl Checker for Committed {
                 let safe: Vec<Batch> = safe.map_or(Vec::new(), |last| log.batches[..=last].to_vec());
                 let below = below(&self.committed, *start).unwrap_or_else(|| {
                     report.violation(format!(
-                        "broker {broker}: the metadata log begins at {start}, where no committed batch ends"
+                        "broker {broker}: the metadata log starts at {start}, which is not the end of \
+                         a committed batch"
                     ));
                     &[]
                 });
@@ -164,7 +166,8 @@ impl Checker for Committed {
                     safe.iter().zip(0..).find(|(had, at)| log.batches.get(*at) != Some(had))
                 {
                     report.violation(format!(
-                        "broker {broker} recovers {start}..{end} without {had:?}, which was committed and durable there"
+                        "broker {broker} recovered {start}..{end} without {had:?}, which was committed \
+                         and durable on that broker"
                     ));
                 }
             }
@@ -173,12 +176,12 @@ impl Checker for Committed {
             }
             Event::SnapshotInstalled { partition: METADATA, end, epoch } => {
                 if let Some(below) = self.check_snapshot(*broker, *end, *epoch, report) {
-                    let log = self.logs.get_mut(broker).expect("it has just been seen");
+                    let log = self.logs.get_mut(broker).expect("the log was inserted above");
                     log.check_truncation(
                         *broker,
                         *end,
                         &self.committed,
-                        "installs a snapshot that ends",
+                        "installed a snapshot that ends",
                         report,
                     );
                     log.truncate(*end);
@@ -189,11 +192,12 @@ impl Checker for Committed {
             }
             Event::Trimmed { partition: METADATA, start } if below(&self.committed, *start).is_none() => {
                 report.violation(format!(
-                    "broker {broker}: the metadata log is trimmed to {start}, where no committed batch ends"
+                    "broker {broker}: the metadata log start offset advanced to {start}, which is not \
+                     the end of a committed batch"
                 ));
             }
             Event::Truncated { partition: METADATA, end } => {
-                log.check_truncation(*broker, end.0, &self.committed, "cuts its log", report);
+                log.check_truncation(*broker, end.0, &self.committed, "truncated its log", report);
                 log.truncate(end.0);
             }
             Event::Appended { partition: METADATA, epoch, base, end, crc } => {
@@ -220,23 +224,26 @@ impl Committed {
         let below = below(&self.committed, end);
         let below = below.filter(|below| below.last().is_some_and(|last| last.epoch == epoch));
         if below.is_none() {
-            report.violation(format!("broker {broker}: snapshot {end}-{epoch} is not of what was committed"));
+            report.violation(format!(
+                "broker {broker}: snapshot {end}-{epoch} does not match the committed log"
+            ));
         }
         below.map(<[Batch]>::to_vec)
     }
 
     fn advance(&mut self, broker: i32, to: Offset, report: &mut Report) {
-        let log = self.logs.get_mut(&broker).expect("it has just been seen");
+        let log = self.logs.get_mut(&broker).expect("the caller inserted the log");
         let differs = log.first_mismatch(&self.committed);
         let Some(own) = below(&log.batches, to) else {
             report.violation(format!(
-                "broker {broker} holds {to} for committed, where no batch of its log ends"
+                "broker {broker} has high watermark {to}, which is not the end of a batch in its log"
             ));
             return;
         };
         if let Some((other, known)) = differs.filter(|(other, _)| other.end <= to) {
             report.violation(format!(
-                "broker {broker} holds {other:?} for committed, where {known:?} was committed"
+                "broker {broker} treats {other:?} as committed, but {known:?} was committed at that \
+                 offset"
             ));
             return;
         }
@@ -256,7 +263,8 @@ impl Committed {
         if durable_on.len() < self.majority {
             let (majority, durable) = (self.majority, durable_on.len());
             report.violation(format!(
-                "broker {broker} holds {to} for committed, and {durable} have it durable where {majority} are a majority"
+                "broker {broker} has high watermark {to}, but it is durable on only {durable} brokers \
+                 and a majority is {majority}"
             ));
         }
     }

@@ -82,13 +82,13 @@ impl Quorum {
 }
 
 #[test]
-fn what_a_majority_has_durable_may_be_committed() {
+fn commit_durable_on_majority_passes() {
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1).synced(2, 1);
     quorum.committed(1, 1).committed(2, 1).fires(&[]);
 }
 
 #[test]
-fn a_minority_that_commits_is_noticed() {
+fn commit_durable_on_minority_is_reported() {
     Quorum::new().appended(1, 0, 1).synced(1, 1).committed(1, 1).fires(&["committed"]);
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1);
     quorum.committed(1, 1).fires(&["committed"]);
@@ -98,14 +98,14 @@ fn a_minority_that_commits_is_noticed() {
 }
 
 #[test]
-fn another_record_in_the_place_of_a_committed_one_is_noticed() {
+fn overwritten_committed_record_is_reported() {
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1).synced(2, 1).committed(1, 1);
     let quorum = quorum.appended(3, 0, 2).synced(3, 1).truncate(2, 0).appended(2, 0, 2).synced(2, 1);
     quorum.committed(3, 1).fires(&["committed"]);
 }
 
 #[test]
-fn a_process_that_starts_has_what_it_recovered() {
+fn restarted_process_has_only_its_recovered_log() {
     let quorum = Quorum::new().appended(1, 0, 1).appended(1, 1, 1).recovered(1, 0, &[1]);
     let quorum = quorum.appended(2, 0, 1).synced(2, 1).committed(2, 1).appended(1, 1, 2).synced(1, 2);
     let quorum = quorum.appended(2, 1, 2).synced(2, 2);
@@ -113,7 +113,7 @@ fn a_process_that_starts_has_what_it_recovered() {
 }
 
 #[test]
-fn a_snapshot_stands_for_what_was_committed_below() {
+fn snapshot_replaces_committed_prefix() {
     let quorum = Quorum::new().agreed(&[1, 1, 2]).taken(1, 2, 1).installed(3, 3, 2).committed(3, 3);
     let trimmed = |start| Event::Trimmed { partition: METADATA, start: Offset(start) };
     let quorum = quorum.seen(1, trimmed(2)).recovered(1, 2, &[2]).committed(1, 3);
@@ -127,7 +127,7 @@ fn a_snapshot_stands_for_what_was_committed_below() {
 }
 
 #[test]
-fn a_snapshot_of_what_was_not_committed_is_noticed() {
+fn snapshot_of_uncommitted_records_is_reported() {
     Quorum::new().agreed(&[1, 1]).appended(1, 2, 1).taken(1, 3, 1).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).taken(1, 2, 2).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).installed(3, 3, 1).fires(&["committed"]);
@@ -139,7 +139,7 @@ fn a_snapshot_of_what_was_not_committed_is_noticed() {
 }
 
 #[test]
-fn what_was_written_just_before_the_end_of_a_process_was_never_told() {
+fn recovery_includes_writes_without_events() {
     // Broker 3 has two records on disk and emitted no event for either.
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(3, 2, 2).synced(3, 3);
     // First it is the only broker with them; then its records differ from the majority's.
@@ -151,7 +151,7 @@ fn what_was_written_just_before_the_end_of_a_process_was_never_told() {
 }
 
 #[test]
-fn what_is_committed_and_leaves_a_log_is_noticed() {
+fn removal_of_committed_batch_is_reported() {
     Quorum::new().agreed(&[1, 1]).truncate(2, 1).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1]).fires(&["committed"]);
     Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1, 2]).fires(&["committed"]);
@@ -163,7 +163,7 @@ fn what_is_committed_and_leaves_a_log_is_noticed() {
 }
 
 #[test]
-fn an_empty_disk_in_the_place_of_another_has_nothing() {
+fn wiped_broker_has_empty_log() {
     let wiped = |quorum: Quorum| Quorum(quorum.0.note(Note::Wiped { broker: 2 })).recovered(2, 0, &[]);
     wiped(Quorum::new().agreed(&[1, 1])).fires(&[]);
     let quorum = wiped(Quorum::new().agreed(&[1, 1])).appended(1, 2, 1).synced(1, 3);

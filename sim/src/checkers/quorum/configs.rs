@@ -97,9 +97,11 @@ impl Configs {
             let explained = visible.is_empty()
                 || changes.iter().any(|change| change.value.as_ref() == value && !replaced(change));
             if !explained {
-                let value = value.map_or("none of its own".to_owned(), |value| format!("{value:?}"));
+                let value = value.map_or("unset".to_owned(), |value| format!("{value:?}"));
                 let last = visible.last().and_then(|change| change.value.clone());
-                report.violation(format!("{topic}: {name} is told to be {value}; {last:?} was set last"));
+                report.violation(format!(
+                    "{topic}: {name} is described as {value}, but was last set to {last:?}"
+                ));
             }
         }
     }

@@ -27,7 +27,7 @@ fn described(builder: HistoryBuilder, value: Option<&str>) -> HistoryBuilder {
 }
 
 #[test]
-fn the_last_one_is_told() {
+fn describe_must_return_last_value() {
     let both =
         || HistoryBuilder::topic(true).done("t1", set(Some("1")), done()).done("t2", set(Some("2")), done());
     described(both(), Some("2")).fires(&[]);
@@ -39,13 +39,13 @@ fn the_last_one_is_told() {
 }
 
 #[test]
-fn what_it_was_created_with_is_anybodys_guess() {
+fn any_initial_value_passes() {
     described(HistoryBuilder::topic(true), Some("7")).fires(&[]);
     described(HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()), Some("7")).fires(&[]);
 }
 
 #[test]
-fn one_of_which_nobody_knows_may_count_late_or_never() {
+fn change_with_unknown_outcome_may_apply_late_or_never() {
     let both = || {
         HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()).done("t2", set(Some("2")), done())
     };
@@ -55,7 +55,7 @@ fn one_of_which_nobody_knows_may_count_late_or_never() {
 }
 
 #[test]
-fn of_two_at_one_time_either_may_be_the_last() {
+fn concurrent_changes_may_apply_in_either_order() {
     let both = || {
         let mut builder = HistoryBuilder::topic(true);
         let (first, second) = (builder.begin("t1", set(Some("1"))), builder.begin("t2", set(Some("2"))));

@@ -47,7 +47,7 @@ impl Checker for Image {
                 self.first.entry(snapshot.end).or_insert_with(|| (*broker, snapshot.records.clone()));
             if *first != snapshot.records {
                 report.violation(format!(
-                    "broker {broker}: snapshot {} is another than broker {whose}'s: {}",
+                    "broker {broker}: snapshot {} differs from that of broker {whose}: {}",
                     snapshot.end,
                     difference(&snapshot.records, first)
                 ));
@@ -61,11 +61,13 @@ impl Checker for Image {
                         self.confirmed.insert(snapshot.end, ());
                     }
                     Ok(records) => report.violation(format!(
-                        "broker {broker}: snapshot {} is not what the log from {from} on gives: {}",
+                        "broker {broker}: snapshot {} differs from a replay of the log from {from}: {}",
                         snapshot.end,
                         difference(&snapshot.records, &records)
                     )),
-                    Err(why) => report.violation(format!("broker {broker}: the log from {from} on: {why}")),
+                    Err(why) => {
+                        report.violation(format!("broker {broker}: cannot replay the log from {from}: {why}"))
+                    }
                 }
             }
             before = Some((snapshot.end, &snapshot.records));
@@ -105,7 +107,7 @@ fn replay(
 fn difference(found: &[MetadataRecord], expected: &[MetadataRecord]) -> String {
     let at = found.iter().zip(expected).take_while(|(left, right)| left == right).count();
     format!(
-        "{} records instead of {}, from number {at} on: {:?} instead of {:?}",
+        "{} records instead of {}; record {at} is {:?} instead of {:?}",
         found.len(),
         expected.len(),
         found.get(at),

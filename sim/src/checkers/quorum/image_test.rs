@@ -42,7 +42,7 @@ fn fires(disks: &[Metadata], expected: &[&str]) {
 }
 
 #[test]
-fn a_snapshot_is_what_the_log_gives_from_nothing_or_from_the_one_before() {
+fn snapshot_matching_log_replay_passes() {
     fires(&[disk(0, &[1, 2, 3], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
     fires(&[disk(2, &[3, 4], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
     // A snapshot cannot be verified once the log below it is deleted.
@@ -50,7 +50,7 @@ fn a_snapshot_is_what_the_log_gives_from_nothing_or_from_the_one_before() {
 }
 
 #[test]
-fn records_that_are_missing_or_too_many_are_noticed() {
+fn missing_or_extra_records_are_reported() {
     fires(&[disk(0, &[1, 2, 3], &[(3, &[1, 3])])], &["image"]);
     fires(&[disk(0, &[1, 2, 3], &[(2, &[1, 2, 3])])], &["image"]);
     fires(&[disk(2, &[3, 4], &[(2, &[1, 2]), (4, &[1, 2, 4])])], &["image"]);
@@ -58,7 +58,7 @@ fn records_that_are_missing_or_too_many_are_noticed() {
 }
 
 #[test]
-fn snapshots_of_one_end_that_differ_are_noticed() {
+fn different_snapshots_at_same_offset_are_reported() {
     let first = || disk(0, &[1, 2], &[(2, &[1, 2])]);
     fires(&[first(), disk(2, &[], &[(2, &[1, 2])])], &[]);
     fires(&[first(), disk(2, &[], &[(2, &[1])])], &["image"]);
@@ -66,7 +66,7 @@ fn snapshots_of_one_end_that_differ_are_noticed() {
 }
 
 #[test]
-fn a_snapshot_is_judged_when_it_has_been_taken() {
+fn snapshot_is_checked_when_taken() {
     let metadata = disk(0, &[1, 2, 3], &[(3, &[1, 3])]);
     let builder = HistoryBuilder::with(Checkers::only(Image::default()));
     builder.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).fires(&["image"]);

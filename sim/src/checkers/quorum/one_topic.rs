@@ -37,7 +37,7 @@ impl Checker for OneTopic {
             Seen::Topic { id, name } if !self.deleted.contains(*name) => {
                 if let Some(other) = self.ids.insert(name.to_string(), *id) {
                     report.violation(format!(
-                        "the topic {name} was told to be {other} and is now {id}, and nobody has asked to delete it"
+                        "the ID of topic {name} changed from {other} to {id} without a deletion request"
                     ));
                 }
             }

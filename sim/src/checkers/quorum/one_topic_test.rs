@@ -7,17 +7,17 @@ use model::{TopicId, Uuid};
 const OTHER: TopicId = TopicId(Uuid([8; 16]));
 
 #[test]
-fn a_topic_that_came_to_nothing_is_noticed() {
+fn changed_topic_id_is_reported() {
     HistoryBuilder::topic(true).with_topic_id(OTHER).fires(&["one_topic"]);
 }
 
 #[test]
-fn whoever_is_told_the_same_again_notices_nothing() {
+fn same_topic_id_seen_again_passes() {
     HistoryBuilder::topic(true).created(true, 1).fires(&[]);
 }
 
 #[test]
-fn a_topic_that_somebody_wants_to_delete_may_be_followed_by_another() {
+fn topic_id_may_change_after_deletion_request() {
     let delete = || Call::DeleteTopic { topic: "t".into() };
     let unknown = Step::Info { error: "timeout".into() };
     for step in [Step::Ok { reply: Reply::Done }, unknown] {

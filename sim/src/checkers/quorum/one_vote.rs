@@ -28,7 +28,7 @@ impl Checker for OneVote {
         let first = self.votes.entry((*partition, *epoch, *broker)).or_insert(*candidate);
         if first != candidate {
             report.violation(format!(
-                "{}: broker {broker} votes for {candidate} in epoch {epoch}, and has voted for {first}",
+                "{}: broker {broker} voted for {candidate} in epoch {epoch} after voting for {first}",
                 context.name(*partition)
             ));
         }

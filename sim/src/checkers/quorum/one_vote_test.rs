@@ -18,12 +18,12 @@ fn vote(votes: &[(i32, i32)], fires: &[&str]) {
 }
 
 #[test]
-fn a_second_vote_in_an_epoch_is_noticed() {
+fn second_vote_in_epoch_is_reported() {
     vote(&[(1, 2), (1, 3)], &["one_vote"]);
     vote(&[(1, 2), (2, 3), (1, 1)], &["one_vote"]);
 }
 
 #[test]
-fn the_same_vote_again_and_votes_in_other_epochs_are_none() {
+fn repeated_vote_and_votes_in_other_epochs_pass() {
     vote(&[(1, 2), (1, 2), (2, 3), (3, 2)], &[]);
 }

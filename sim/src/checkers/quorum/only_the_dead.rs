@@ -34,7 +34,9 @@ impl OnlyTheDead {
         self.fenced.retain(|broker, (at, sign)| {
             let in_grace_period = now <= *at + SHUTDOWN_GRACE_NANOS;
             if !in_grace_period {
-                report.violation(format!("broker {broker} was fenced ({sign:?}) at {at} ns, and lives"));
+                report.violation(format!(
+                    "broker {broker} was fenced ({sign:?}) at {at} ns but is still running"
+                ));
             }
             in_grace_period
         });

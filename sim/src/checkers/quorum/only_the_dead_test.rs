@@ -26,7 +26,7 @@ fn after_grace_period(builder: HistoryBuilder) -> HistoryBuilder {
 }
 
 #[test]
-fn whoever_lives_is_missed() {
+fn fencing_live_broker_is_reported() {
     for (calm, sign, fires) in [
         (true, FencingReason::Refused, &["only_the_dead"][..]),
         (true, FencingReason::Unanswered, &["only_the_dead"]),
@@ -41,7 +41,7 @@ fn whoever_lives_is_missed() {
 }
 
 #[test]
-fn whoever_is_dead_or_dying_is_not() {
+fn fencing_dead_or_stopping_broker_passes() {
     let serving = || serves(HistoryBuilder::topic(true)).later(5);
     let dead = || serving().note(Note::Killed { broker: 1 });
     after_grace_period(fenced(dead(), FencingReason::Refused)).fires(&[]);

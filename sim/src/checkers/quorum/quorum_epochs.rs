@@ -48,7 +48,8 @@ impl Checker for QuorumEpochs {
                 let found = metadata.epoch.unwrap_or_default();
                 if found < node.persisted {
                     report.violation(format!(
-                        "broker {broker} starts from a quorum-state of epoch {found}, and was in {} before",
+                        "broker {broker} started with epoch {found} in quorum-state, but had persisted \
+                         epoch {}",
                         node.persisted
                     ));
                 }
@@ -82,8 +83,8 @@ impl QuorumEpochs {
                 let before = self.committed.range(..=epoch).next_back();
                 if let Some((known, at)) = before.filter(|(_, at)| *at > to) {
                     report.violation(format!(
-                        "broker {broker} leads epoch {epoch} and holds {to} for committed, where the leader of \
-                         epoch {known} held {at}"
+                        "broker {broker}, leader of epoch {epoch}, has high watermark {to}, but the \
+                         leader of epoch {known} had {at}"
                     ));
                 }
                 self.committed.insert(epoch, *to);
@@ -92,7 +93,7 @@ impl QuorumEpochs {
             _ => return,
         };
         if epoch < node.seen {
-            report.violation(format!("broker {broker} is in epoch {epoch}, and was in {} before", node.seen));
+            report.violation(format!("broker {broker} went back to epoch {epoch} from epoch {}", node.seen));
         }
         node.seen = epoch;
         node.has_state_file |= durable;

@@ -40,7 +40,7 @@ fn committed(builder: HistoryBuilder, broker: i32, to: i64) -> HistoryBuilder {
 }
 
 #[test]
-fn an_epoch_that_a_node_goes_back_to_is_noticed() {
+fn decreasing_epoch_is_reported() {
     let builder = || starts(only_epochs(), 1, Some(3));
     follows(voted(builder(), 3), 3).fires(&[]);
     voted(builder(), 2).fires(&["quorum_epochs"]);
@@ -49,7 +49,7 @@ fn an_epoch_that_a_node_goes_back_to_is_noticed() {
 }
 
 #[test]
-fn an_epoch_that_a_disk_forgets_is_noticed() {
+fn epoch_lost_from_disk_is_reported() {
     let builder = || starts(only_epochs(), 1, Some(3));
     starts(voted(builder(), 5), 1, Some(5)).fires(&[]);
     starts(voted(builder(), 5), 1, Some(4)).fires(&["quorum_epochs"]);
@@ -58,7 +58,7 @@ fn an_epoch_that_a_disk_forgets_is_noticed() {
 }
 
 #[test]
-fn a_node_that_knows_of_no_vote_remembers_no_leader_and_an_empty_disk_nothing() {
+fn node_without_quorum_state_may_lose_epoch() {
     let builder = || starts(only_epochs(), 1, None);
     starts(follows(builder(), 5), 1, None).fires(&[]);
     starts(follows(voted(builder(), 5), 6), 1, Some(5)).fires(&["quorum_epochs"]);
@@ -66,7 +66,7 @@ fn a_node_that_knows_of_no_vote_remembers_no_leader_and_an_empty_disk_nothing() 
 }
 
 #[test]
-fn a_leader_that_takes_less_for_committed_is_noticed() {
+fn decreasing_leader_high_watermark_is_reported() {
     let first = || committed(leads(only_epochs(), 1, 1), 1, 7);
     committed(leads(first(), 2, 2), 2, 8).fires(&[]);
     committed(leads(first(), 2, 2), 2, 6).fires(&["quorum_epochs"]);

@@ -35,7 +35,8 @@ impl Checker for SnapshotBelow {
                 let latest = metadata.snapshots.last().map(|snapshot| snapshot.end);
                 if latest < Some(metadata.start) {
                     report.violation(format!(
-                        "broker {broker}: the metadata log begins at {}, the latest snapshot ends at {latest:?}",
+                        "broker {broker}: the metadata log starts at {}, but the latest snapshot ends \
+                         at {latest:?}",
                         metadata.start
                     ));
                 }
@@ -51,7 +52,8 @@ impl Checker for SnapshotBelow {
                 Event::SnapshotInstalled { partition: METADATA, end, .. } => {
                     if let Some(epoch) = self.leading.get(broker) {
                         report.violation(format!(
-                            "broker {broker} leads epoch {epoch} and installs the snapshot that ends at {end}"
+                            "broker {broker} installed the snapshot ending at {end} while it was \
+                             leader of epoch {epoch}"
                         ));
                     }
                 }

@@ -18,7 +18,7 @@ fn starts(start: i64, snapshots: &[i64]) -> HistoryBuilder {
 }
 
 #[test]
-fn a_log_without_a_beginning_and_a_snapshot_is_noticed() {
+fn log_start_not_covered_by_snapshot_is_reported() {
     starts(0, &[]).fires(&[]);
     starts(5, &[3, 5]).fires(&[]);
     starts(5, &[9]).fires(&[]);
@@ -27,7 +27,7 @@ fn a_log_without_a_beginning_and_a_snapshot_is_noticed() {
 }
 
 #[test]
-fn a_leader_that_installs_a_snapshot_is_noticed() {
+fn leader_installing_snapshot_is_reported() {
     let leads = || only().event(Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(2) });
     let installed =
         || Event::SnapshotInstalled { partition: METADATA, end: Offset(5), epoch: LeaderEpoch(1) };

@@ -35,16 +35,16 @@ impl Checker for StableLeadership {
         };
         let did = match event {
             Event::Voted { partition: METADATA, epoch, candidate } => {
-                format!("votes for {candidate} in epoch {epoch}")
+                format!("voted for {candidate} in epoch {epoch}")
             }
-            Event::BecameLeader { partition: METADATA, epoch } => format!("leads epoch {epoch}"),
-            Event::Resigned { partition: METADATA, epoch } => format!("does not lead epoch {epoch} any more"),
+            Event::BecameLeader { partition: METADATA, epoch } => format!("became leader of epoch {epoch}"),
+            Event::Resigned { partition: METADATA, epoch } => format!("resigned in epoch {epoch}"),
             Event::BecameFollower { partition: METADATA, epoch, leader } => {
-                format!("follows {leader} anew in epoch {epoch}")
+                format!("became a follower of {leader} again in epoch {epoch}")
             }
             _ => return,
         };
-        report.violation(format!("broker {broker} {did}, though nothing is wrong"));
+        report.violation(format!("broker {broker} {did} while the cluster was healthy and idle"));
     }
 }
 

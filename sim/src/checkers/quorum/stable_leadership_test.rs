@@ -17,14 +17,14 @@ fn each() -> [Event; 4] {
 }
 
 #[test]
-fn a_leadership_at_rest_is_left_alone() {
+fn leadership_change_in_idle_phase_is_reported() {
     for event in each() {
         HistoryBuilder::topic(true).note(Note::RestBegins).event(event).fires(&["stable_leadership"]);
     }
 }
 
 #[test]
-fn at_other_times_it_may_change() {
+fn leadership_change_outside_idle_phase_passes() {
     for event in each() {
         HistoryBuilder::topic(true).event(event.clone()).note(Note::RestBegins).fires(&[]);
         HistoryBuilder::topic(true).note(Note::RestBegins).note(Note::RestEnds).event(event).fires(&[]);

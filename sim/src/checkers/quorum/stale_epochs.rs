@@ -83,13 +83,15 @@ impl StaleEpochs {
         match self.written.get(&(epoch, base)) {
             Some(written) if *written == batch => {}
             Some(written) => report.violation(format!(
-                "broker {broker} has {batch:?}, where {written:?} was written in the same epoch"
+                "broker {broker} has {batch:?}, but {written:?} was written at that offset in the same \
+                 epoch"
             )),
             None if own => _ = self.written.insert((epoch, base), batch),
             None => {
                 let leader = self.leaders.get(&epoch);
                 report.violation(format!(
-                    "broker {broker} has {batch:?}, which nobody wrote who led epoch {epoch}; that was {leader:?}"
+                    "broker {broker} has {batch:?}, which the leader of epoch {epoch} ({leader:?}) did \
+                     not write"
                 ));
             }
         }
@@ -134,7 +136,8 @@ fn check_registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
         };
         if registered.get(&id).map(|(epoch, _)| *epoch) != Some(epoch) {
             report.violation(format!(
-                "broker {broker}, offset {offset}: {record:?} is of an incarnation that is over: {:?} is registered",
+                "broker {broker}, offset {offset}: {record:?} has a stale broker epoch; the current \
+                 registration is {:?}",
                 registered.get(&id)
             ));
         }

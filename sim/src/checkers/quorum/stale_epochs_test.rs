@@ -30,7 +30,7 @@ fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> History
 }
 
 #[test]
-fn what_a_leader_has_written_others_may_have() {
+fn followers_may_have_only_batches_written_by_leader() {
     let written = || appended(leads(only(), 1, 3), 1, 3, 7);
     starts(appended(written(), 2, 3, 7), 2, 3, 7).fires(&[]);
     appended(written(), 2, 3, 8).fires(&["stale_epochs"]);
@@ -42,7 +42,7 @@ fn what_a_leader_has_written_others_may_have() {
 }
 
 #[test]
-fn who_does_not_lead_the_epoch_any_more_writes_nothing() {
+fn append_by_former_leader_is_reported() {
     let led = || leads(only(), 1, 3);
     let event = Event::Resigned { partition: METADATA, epoch: LeaderEpoch(3) };
     appended(emit(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
@@ -92,7 +92,7 @@ fn log(snapshot: Option<MetadataRecord>, records: Vec<MetadataRecord>, fires: &[
 }
 
 #[test]
-fn what_is_said_of_an_incarnation_that_is_over_is_noticed() {
+fn record_with_stale_broker_epoch_is_reported() {
     let fence = |epoch| MetadataRecord::from(FenceBrokerRecord { id: 5, epoch });
     let unfence = |epoch| MetadataRecord::from(UnfenceBrokerRecord { id: 5, epoch });
     let ids = |broker_id, broker_epoch| {

@@ -65,7 +65,8 @@ impl CompleteLeader {
                 let before = known.and_then(|(_, epochs)| epochs.range(..epoch).map(|(_, to)| *to).max());
                 if let Some(committed) = before.filter(|committed| *committed > end) {
                     report.violation(format!(
-                        "{}: broker {broker} leads in epoch {epoch} with a log that ends at {end}; {committed} was committed",
+                        "{}: broker {broker} became leader in epoch {epoch} with log end offset {end}, \
+                         but records up to {committed} were committed",
                         context.name(*partition)
                     ));
                 }

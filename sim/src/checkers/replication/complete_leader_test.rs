@@ -37,7 +37,7 @@ impl Fixture {
 }
 
 #[test]
-fn a_leader_that_lacks_what_was_committed_is_noticed() {
+fn leader_missing_committed_records_is_reported() {
     let begun =
         |end| Fixture::new(true).recovers(1, 5).leads(1, 0).commits(1, 5).recovers(2, end).leads(2, 1);
     begun(4).0.fires(&["complete_leader"]);
@@ -46,7 +46,7 @@ fn a_leader_that_lacks_what_was_committed_is_noticed() {
 }
 
 #[test]
-fn one_that_learns_late_that_it_was_elected_need_not_have_what_a_later_leader_has() {
+fn stale_leader_may_lack_records_of_later_epoch() {
     let late =
         |epoch| Fixture::new(true).recovers(1, 5).leads(1, 4).commits(1, 5).recovers(2, 3).leads(2, epoch);
     late(3).0.fires(&[]);
@@ -54,7 +54,7 @@ fn one_that_learns_late_that_it_was_elected_need_not_have_what_a_later_leader_ha
 }
 
 #[test]
-fn a_log_that_was_cut_counts_as_it_is() {
+fn truncation_lowers_tracked_log_end() {
     let begun =
         |end| Fixture::new(true).recovers(1, 5).leads(1, 0).commits(1, 5).recovers(2, 6).truncate(2, end);
     begun(4).leads(2, 1).0.fires(&["complete_leader"]);
@@ -62,12 +62,12 @@ fn a_log_that_was_cut_counts_as_it_is() {
 }
 
 #[test]
-fn what_a_follower_takes_for_committed_binds_nobody() {
+fn follower_high_watermark_is_ignored() {
     Fixture::new(true).recovers(1, 5).commits(1, 5).recovers(2, 4).leads(2, 1).0.fires(&[]);
 }
 
 #[test]
-fn the_last_copy_in_a_page_cache_may_go_with_the_power() {
+fn power_loss_may_discard_last_page_cache_copy() {
     for (member, fires) in [(1, false), (2, true)] {
         let fixture =
             Fixture::new(false).recovers(1, 5).leads(1, 0).event(1, in_sync(0, &[member])).commits(1, 5);

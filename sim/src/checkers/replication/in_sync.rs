@@ -175,7 +175,8 @@ impl InSync {
         let written = self.written.get(&partition).filter(|written| written.epoch >= epoch);
         if end < bound && written.is_some_and(|written| written.members.contains(&broker)) {
             report.violation(format!(
-                "{}: broker {broker}, which is in sync, begins anew with a log that ends at {end}; {bound} was committed",
+                "{}: ISR member {broker} recreated its log with end offset {end}, but records up to \
+                 {bound} were committed",
                 context.name(partition)
             ));
         }
@@ -194,7 +195,8 @@ impl InSync {
         for member in isr.members.difference(&isr.lost_data).filter(is_current) {
             if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
                 report.violation(format!(
-                    "{}: broker {} counts broker {member} as in sync, which has {}up to {has}; {bound} was committed",
+                    "{}: leader {} has broker {member} in the ISR, which has {}up to {has}, but \
+                     records up to {bound} were committed",
                     context.name(partition),
                     isr.leader,
                     if durable { "synced " } else { "" }
@@ -219,7 +221,8 @@ impl InSync {
         let bound = self.committed_offset(partition, context);
         if end < bound && isr.members.contains(&broker) && !isr.lost_data.contains(&broker) {
             report.violation(format!(
-                "{}: broker {broker}, which is in sync, cuts its log at {end}; {bound} was committed",
+                "{}: ISR member {broker} truncated its log to {end}, but records up to {bound} were \
+                 committed",
                 context.name(partition)
             ));
         }
@@ -251,7 +254,7 @@ impl InSync {
                 continue;
             };
             report.violation(format!(
-                "{}: broker {broker} commits up to {to}; broker {member}, which is in sync, has {}up to {has}",
+                "{}: broker {broker} committed up to {to}, but ISR member {member} has {}up to {has}",
                 context.name(partition),
                 if durable { "synced " } else { "" }
             ));
@@ -265,8 +268,8 @@ impl InSync {
                 continue;
             };
             report.violation(format!(
-                "{}: broker {broker} commits up to {to}; broker {member}, which the controller has taken into the ISR, \
-                 has {}up to {has}",
+                "{}: broker {broker} committed up to {to}, but broker {member}, which the controller \
+                 added to the ISR, has {}up to {has}",
                 context.name(partition),
                 if durable { "synced " } else { "" }
             ));

@@ -30,7 +30,7 @@ fn commits(builder: HistoryBuilder, to: i64) -> HistoryBuilder {
 }
 
 #[test]
-fn a_member_that_lacks_something_is_noticed() {
+fn member_missing_committed_records_is_reported() {
     for (durable, ends, fires) in
         [(true, (5, 5), false), (true, (5, 4), true), (false, (5, 4), false), (false, (4, 4), true)]
     {
@@ -40,12 +40,12 @@ fn a_member_that_lacks_something_is_noticed() {
 }
 
 #[test]
-fn who_is_not_in_sync_may_lack_anything() {
+fn replica_outside_isr_may_lack_records() {
     commits(reports_isr(fixture(true, (0, 0)), &[1]), 5).fires(&[]);
 }
 
 #[test]
-fn what_a_log_lost_counts() {
+fn truncation_lowers_tracked_offsets() {
     let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
     let builder =
         reports_isr(fixture(true, (5, 5)), &[1, 2]).seen(&Seen::Event { broker: 2, event: &truncation });
@@ -53,14 +53,14 @@ fn what_a_log_lost_counts() {
 }
 
 #[test]
-fn who_has_no_power_is_not_asked() {
+fn member_that_lost_power_is_exempt() {
     let builder = reports_isr(fixture(false, (4, 4)), &[1, 2]).note(Note::PowerLost { broker: 2 });
     commits(builder, 5).fires(&[]);
 }
 
 /// The leader knows that the follower has fsynced, but not yet that it is down.
 #[test]
-fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
+fn fsynced_records_must_survive_power_loss_unless_disk_ignored_fsync() {
     let back = |lied: bool| {
         let builder = reports_isr(fixture(true, (5, 5)), &[1, 2]).note(Note::PowerLost { broker: 2 });
         let builder = if lied { builder.note(Note::DiskLied { broker: 2 }) } else { builder };
@@ -72,7 +72,7 @@ fn what_was_synced_is_asked_for_after_a_power_cut_unless_the_disk_has_lied() {
 }
 
 #[test]
-fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
+fn member_added_by_controller_must_have_committed_records() {
     // Broker 1 leads in epoch 0 and knows partition epoch 0. The controller, broker 3, writes a different
     // ISR.
     let written = |log, epoch, partition_epoch| {
@@ -92,7 +92,7 @@ fn whom_the_controller_has_taken_in_must_have_what_is_committed() {
 }
 
 #[test]
-fn who_learns_late_that_it_led_changes_nothing() {
+fn isr_from_stale_leader_is_ignored() {
     let report_isr = |builder: HistoryBuilder, broker, epoch, members: &[i32]| {
         builder.seen(&Seen::Event { broker, event: &in_sync(epoch, members) })
     };
@@ -119,7 +119,7 @@ fn after_commit(event: Event, broker: i32, before: Option<Note>) -> HistoryBuild
 }
 
 #[test]
-fn a_member_that_cuts_what_is_committed_is_noticed() {
+fn member_truncating_committed_records_is_reported() {
     let truncation = |to| Event::Truncated { partition: T0, end: LogEnd(Offset(to)) };
     after_commit(truncation(5), 2, None).fires(&[]);
     after_commit(truncation(4), 2, None).fires(&["in_sync"]);
@@ -128,7 +128,7 @@ fn a_member_that_cuts_what_is_committed_is_noticed() {
 }
 
 #[test]
-fn a_member_that_lacks_what_an_earlier_leader_committed_is_noticed() {
+fn member_missing_records_of_earlier_leader_is_reported() {
     let joined = |log, members: &[i32]| {
         let builder = commits(reports_isr(fixture(true, (log, log)), &[1]), 5);
         builder.event(in_sync(1, members))
@@ -156,13 +156,13 @@ fn recreated(members: &[i32]) -> HistoryBuilder {
 }
 
 #[test]
-fn a_member_that_begins_anew_is_noticed() {
+fn member_recreating_its_log_is_reported() {
     recreated(&[1, 2]).fires(&["in_sync"]);
     recreated(&[1]).fires(&[]);
 }
 
 #[test]
-fn what_was_said_before_a_log_began_anew_is_of_the_old_one() {
+fn isr_from_before_recreation_refers_to_old_log() {
     // The leader has not yet learned of the new epoch, whose ISR excludes broker 2.
     commits(recreated(&[1]), 5).fires(&[]);
     // Broker 2 must not be in the new epoch's ISR.

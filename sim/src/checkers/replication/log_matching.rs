@@ -60,9 +60,10 @@ impl Checker for LogMatching {
                 }
                 let same_prefix = first.prefix.zip(prefix).is_none_or(|(first, this)| first == this);
                 if (first.end, first.crc) != (this.end, this.crc) || !same_prefix {
-                    let what = if same_prefix { "another batch" } else { "the same batch behind others" };
+                    let what = if same_prefix { "the batch" } else { "the log before the batch" };
                     report.violation(format!(
-                        "{}: broker {broker} has {what} at offset {} of epoch {} than broker {}",
+                        "{}: on broker {broker}, {what} at offset {} of epoch {} differs from that on \
+                         broker {}",
                         context.name(*key),
                         batch.base,
                         batch.epoch,

@@ -32,7 +32,7 @@ fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str
 }
 
 #[test]
-fn another_batch_in_the_same_epoch_is_noticed() {
+fn different_batch_in_same_epoch_is_reported() {
     let fires = &["log_matching"];
     logs(true, 3, &[&[(0, 0, 1), (1, 0, 2)], &[(0, 0, 1), (1, 0, 3)]], fires);
     logs(true, 1, &[&[(0, 0, 1), (1, 0, 2)], &[(0, 0, 1), (1, 0, 3)]], &[]);
@@ -41,17 +41,17 @@ fn another_batch_in_the_same_epoch_is_noticed() {
 }
 
 #[test]
-fn the_same_batch_behind_others_is_noticed() {
+fn same_batch_with_different_prefix_is_reported() {
     logs(true, 3, &[&[(0, 0, 1), (1, 2, 2)], &[(0, 1, 9), (1, 2, 2)]], &["log_matching"]);
 }
 
 #[test]
-fn a_log_that_begins_later_is_compared_batch_by_batch() {
+fn log_with_later_start_is_compared_batch_by_batch() {
     logs(true, 3, &[&[(0, 0, 1), (1, 0, 2)], &[(1, 0, 2)]], &[]);
     logs(true, 3, &[&[(0, 0, 1), (1, 0, 2)], &[(1, 0, 3)]], &["log_matching"]);
 }
 
 #[test]
-fn a_power_cut_may_take_what_was_left_to_the_page_cache() {
+fn page_cache_topic_may_diverge_after_power_loss() {
     logs(false, 3, &[&[(0, 0, 1)], &[(0, 0, 2)]], &[]);
 }

@@ -36,13 +36,15 @@ impl Checker for OneLeader {
             && (quorum || leader != *broker)
         {
             report.violation(format!(
-                "{name}: broker {broker} leads in epoch {epoch}, which broker {leader} has led in"
+                "{name}: broker {broker} became leader in epoch {epoch}, which broker {leader} has \
+                 already led"
             ));
         }
         let latest = self.latest.entry((*partition, *broker)).or_insert(*epoch);
         if *latest > *epoch {
             report.violation(format!(
-                "{name}: broker {broker} leads in epoch {epoch}, and has led in {latest} before"
+                "{name}: broker {broker} became leader in epoch {epoch} after leading the later epoch \
+                 {latest}"
             ));
         }
         *latest = (*latest).max(*epoch);

@@ -20,25 +20,25 @@ fn lead(partition: PartitionKey, leaders: &[(i32, i32)], fires: &[&str]) {
 }
 
 #[test]
-fn a_second_leader_of_an_epoch_is_noticed() {
+fn second_leader_in_epoch_is_reported() {
     lead(T0, &[(1, 0), (2, 0)], &["one_leader"]);
     lead(QUORUM, &[(1, 3), (2, 3)], &["one_leader"]);
     lead(T0, &[(1, 0), (2, 1), (1, 2)], &[]);
 }
 
 #[test]
-fn an_epoch_that_goes_back_is_noticed() {
+fn decreasing_epoch_is_reported() {
     lead(T0, &[(1, 4), (1, 3)], &["one_leader"]);
     lead(QUORUM, &[(1, 4), (2, 5), (1, 3)], &["one_leader"]);
 }
 
 #[test]
-fn an_election_may_be_won_late() {
+fn broker_may_learn_of_election_late() {
     lead(QUORUM, &[(1, 4), (2, 3), (2, 5)], &[]);
 }
 
 #[test]
-fn only_the_quorum_needs_an_epoch_for_each_start() {
+fn only_quorum_leader_needs_new_epoch_after_restart() {
     lead(T0, &[(1, 4), (1, 4)], &[]);
     lead(QUORUM, &[(1, 4), (1, 4)], &["one_leader"]);
 }

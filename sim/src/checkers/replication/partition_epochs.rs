@@ -49,12 +49,13 @@ impl Checker for PartitionEpochs {
                 match self.leading.get(&(*broker, *partition)) {
                     Some(leads) if leads == epoch => self.wrote(*partition, *epoch, end.0),
                     Some(leads) => report.violation(format!(
-                        "{}: broker {broker} leads in epoch {leads}, and appends in {epoch}",
+                        "{}: broker {broker} is leader in epoch {leads} but appended in epoch {epoch}",
                         name()
                     )),
                     None if self.written.get(&(*partition, *epoch)) >= Some(&end.0) => {}
                     None => report.violation(format!(
-                        "{}: broker {broker} has copied up to {end} in epoch {epoch}, of which {:?} was written by {:?}",
+                        "{}: broker {broker} replicated up to {end} in epoch {epoch}, but the end \
+                         offset written in that epoch is {:?} (leader {:?})",
                         name(),
                         self.written.get(&(*partition, *epoch)),
                         self.leaders.get(&(*partition, *epoch)),

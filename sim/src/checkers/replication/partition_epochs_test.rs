@@ -36,7 +36,7 @@ fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> History
 }
 
 #[test]
-fn what_a_leader_has_written_others_may_have() {
+fn followers_may_have_only_batches_written_by_leader() {
     let written = || appended(leads(only(), 1, 3), 1, 3, 5);
     appended(follows(written(), 2, 3, 1), 2, 3, 5).fires(&[]);
     // The batch is replicated from a later leader, which got it from this one.
@@ -46,13 +46,13 @@ fn what_a_leader_has_written_others_may_have() {
 }
 
 #[test]
-fn nobody_writes_in_another_epoch_than_it_leads_in() {
+fn append_outside_own_leader_epoch_is_reported() {
     appended(leads(leads(only(), 1, 3), 1, 5), 1, 3, 5).fires(&["partition_epochs"]);
     appended(follows(leads(only(), 1, 3), 1, 4, 2), 1, 3, 5).fires(&["partition_epochs"]);
 }
 
 #[test]
-fn a_leader_may_end_before_it_says_what_it_has_written() {
+fn leader_may_die_between_write_and_event() {
     let ended = || leads(only(), 1, 3).note(Note::Killed { broker: 1 });
     appended(follows(starts(ended(), 1, 3, 5), 2, 4, 1), 2, 3, 5).fires(&[]);
     appended(follows(starts(ended(), 2, 3, 5), 2, 4, 1), 2, 3, 5).fires(&["partition_epochs"]);

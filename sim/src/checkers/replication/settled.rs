@@ -46,7 +46,7 @@ impl Checker for Settled {
                 if self.cleaned.insert((*broker, *partition), *to) == Some(*to) =>
             {
                 let name = context.name(*partition);
-                report.violation(format!("{name}: broker {broker} has compacted it up to {to} once more"));
+                report.violation(format!("{name}: broker {broker} compacted the log up to {to} twice"));
             }
             Seen::Event { broker, event } => self.event(*broker, event),
             Seen::Invoked(operation) => {
@@ -94,7 +94,8 @@ impl Settled {
             let is_deleted = context.topic(*partition).is_some_and(|topic| self.deleted.contains(topic));
             if *committed < end && !is_deleted {
                 report.violation(format!(
-                    "{}: broker {broker} leads, has records up to {end}, and has committed up to {committed} only",
+                    "{}: leader {broker} has log end offset {end}, but its high watermark is stuck at \
+                     {committed}",
                     context.name(*partition)
                 ));
             }

@@ -15,19 +15,19 @@ fn commits(to: i64) -> HistoryBuilder {
 }
 
 #[test]
-fn what_is_never_committed_is_noticed() {
+fn uncommitted_records_after_idle_phase_are_reported() {
     commits(5).note(Note::RestEnds).fires(&[]);
     commits(4).note(Note::RestBegins).fires(&[]);
     commits(4).note(Note::RestEnds).fires(&["settled"]);
 }
 
 #[test]
-fn who_follows_may_know_less() {
+fn follower_high_watermark_may_lag() {
     commits(5).seen(&Seen::Event { broker: 2, event: &high_watermark(4) }).note(Note::RestEnds).fires(&[]);
 }
 
 #[test]
-fn nothing_is_expected_of_a_topic_that_is_deleted() {
+fn deleted_topic_is_not_checked() {
     let mut builder = commits(4);
     builder.begin("admin", Call::DeleteTopic { topic: "t".into() });
     builder.note(Note::RestEnds).fires(&[]);

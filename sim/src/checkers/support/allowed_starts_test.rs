@@ -32,25 +32,25 @@ fn may_begin(mut starts: AllowedStarts, start: i64, now_ms: i64) -> i64 {
 }
 
 #[test]
-fn what_there_is_enough_of_may_go_and_no_more() {
+fn size_retention_allows_deleting_only_excess_bytes() {
     assert_eq!(may_begin(starts(Some(300), None), 70, 0), 70);
     assert_eq!(may_begin(starts(Some(301), None), 70, 0), 0);
 }
 
 #[test]
-fn what_is_too_old_may_go_and_no_more() {
+fn time_retention_allows_deleting_only_expired_batches() {
     assert_eq!(may_begin(starts(None, Some(100)), 70, 107), 70);
     assert_eq!(may_begin(starts(None, Some(100)), 70, 106), 0);
 }
 
 #[test]
-fn what_is_not_too_much_may_be_too_old() {
+fn batches_within_size_limit_may_still_expire() {
     assert_eq!(may_begin(starts(Some(500), Some(100)), 70, 107), 70);
     assert_eq!(may_begin(starts(Some(500), Some(100)), 70, 106), 0);
 }
 
 #[test]
-fn without_retention_nothing_may_go_but_on_request() {
+fn without_retention_only_delete_records_raises_bound() {
     let mut starts = starts(None, None);
     starts.on_start_advanced(place(), Offset(10), &stored(), i64::MAX / 2);
     starts.on_recovered(place(), Offset(10));

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn each_number_has_its_own() {
+fn each_key_has_its_own_entry() {
     let mut dense: Dense<u64> = Dense::default();
     let numbers = [0, 1, 63, 64, 1000, u64::MAX];
     for number in numbers {
@@ -20,7 +20,7 @@ fn each_number_has_its_own() {
 }
 
 #[test]
-fn producers_count_for_themselves() {
+fn producers_have_separate_entries() {
     let mut map = ByValue::default();
     map.insert(Value { client: 1, counter: 7 }, "one");
     map.insert(Value { client: 2, counter: 7 }, "two");

@@ -22,7 +22,7 @@ fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
 }
 
 #[test]
-fn the_last_copy_counts() {
+fn losing_last_copy_counts_as_loss() {
     losses(&[Err(1)], 0);
     losses(&[Ok(&[1, 2]), Err(1)], 0);
     losses(&[Ok(&[1, 2]), Err(1), Err(2)], 1);
@@ -32,25 +32,25 @@ fn the_last_copy_counts() {
 }
 
 #[test]
-fn who_was_taken_in_anew_has_a_copy() {
+fn broker_that_rejoined_isr_counts_as_copy() {
     losses(&[Ok(&[1, 2]), Err(1), Ok(&[2]), Ok(&[2, 1]), Err(2)], 0);
     losses(&[Ok(&[1, 2, 3]), Err(1), Ok(&[2, 1, 3]), Err(2)], 1);
 }
 
 #[test]
-fn after_a_loss_what_is_left_counts() {
+fn losses_are_counted_again_after_first_loss() {
     losses(&[Ok(&[1]), Err(1), Ok(&[1, 2]), Err(2), Ok(&[1]), Err(1)], 2);
 }
 
 /// Most replicas lose power, and the rest lose it shortly afterwards.
 #[test]
-fn who_has_lost_something_is_no_copy_after_a_loss_either() {
+fn broker_that_lost_data_is_still_not_a_copy_after_counted_loss() {
     losses(&[Ok(&[3, 1, 4]), Err(1), Err(4), Ok(&[3, 1]), Err(3)], 2);
     losses(&[Ok(&[1, 2, 3]), Err(2), Err(3), Err(1)], 2);
 }
 
 #[test]
-fn who_led_in_an_earlier_epoch_is_not_heard() {
+fn isr_from_earlier_leader_epoch_is_ignored() {
     for (late, expected) in [(LeaderEpoch(0), 1), (LeaderEpoch(1), 0), (LeaderEpoch(2), 0)] {
         let mut exposure = Exposure::default();
         exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());
@@ -61,7 +61,7 @@ fn who_led_in_an_earlier_epoch_is_not_heard() {
 }
 
 #[test]
-fn what_was_decided_before_a_loss_says_nothing_of_what_is_left() {
+fn isr_decided_before_loss_does_not_restore_copy() {
     for (decided, expected) in [(PartitionEpoch(1), 1), (PartitionEpoch(2), 0)] {
         let mut exposure = Exposure::default();
         exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());

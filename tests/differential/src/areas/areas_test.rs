@@ -26,7 +26,7 @@ fn every_api_that_tidemark_offers_to_clients_is_generated() {
 }
 
 #[test]
-fn a_seed_gives_the_same_case_and_the_case_survives_its_file() {
+fn case_is_determined_by_seed_and_round_trips_through_its_file() {
     for (area, strategy) in generators(&catalog(), &[]) {
         let steps = generate(&strategy, 1);
         assert_eq!(steps, generate(&strategy, 1), "{area}");

@@ -16,7 +16,7 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
             let (share, rest) = (*partitions as usize / readers.len(), *partitions as usize % readers.len());
             let count = (share + usize::from(at < rest)) as i32;
             let mine = (next..next + count).map(|partition| (topic.clone(), partition));
-            plan.get_mut(&reader.member).expect("everybody has an entry").extend(mine);
+            plan.get_mut(&reader.member).expect("every member has an entry").extend(mine);
             next += count;
         }
     }

@@ -26,7 +26,7 @@ pub(super) fn assign(members: &[Subscriber], topics: &BTreeMap<String, i32>) -> 
     let mut plan: Plan = members.iter().map(|member| (member.member.clone(), BTreeSet::new())).collect();
     for (key, owner) in shares.owners {
         if !is_in_use(members, &key, owner) {
-            plan.get_mut(&members[owner].member).expect("everybody has an entry").insert(key);
+            plan.get_mut(&members[owner].member).expect("every member has an entry").insert(key);
         }
     }
     plan
@@ -79,7 +79,7 @@ impl<'a> Shares<'a> {
             self.owners.iter().map(|(key, owner)| (key.clone(), *owner)).collect();
         let mut moved = false;
         for (key, owner) in assigned {
-            let subscriber = self.least_loaded(&key.0).expect("its owner wants it");
+            let subscriber = self.least_loaded(&key.0).expect("the owner subscribes to the topic");
             if self.loads[owner] > self.loads[subscriber] + 1 {
                 self.loads[owner] -= 1;
                 self.give(key, subscriber);
@@ -110,7 +110,8 @@ fn owners(members: &[Subscriber]) -> BTreeMap<TopicPartition, MemberIndex> {
     }
     let mut owners = BTreeMap::new();
     for (key, claimants) in claims {
-        let newest = claimants.iter().map(|at| members[*at].generation).max().expect("somebody claims it");
+        let newest =
+            claimants.iter().map(|at| members[*at].generation).max().expect("there is at least one claim");
         let mut latest = claimants.into_iter().filter(|at| members[*at].generation == newest);
         if let (Some(owner), None) = (latest.next(), latest.next()) {
             owners.insert(key.clone(), owner);

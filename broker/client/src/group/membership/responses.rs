@@ -86,10 +86,10 @@ impl Membership {
             self.joining = None;
             self.on_join_or_sync(response, now, random);
         } else if is_heartbeat {
-            let PendingHeartbeat { identity, .. } = self.heartbeat.take().expect("it was looked at");
+            let PendingHeartbeat { identity, .. } = self.heartbeat.take().expect("checked above");
             self.on_heartbeat(response, &identity, now, random);
         } else if committing {
-            let (_, reason, identity) = self.committing.take().expect("it was looked at");
+            let (_, reason, identity) = self.committing.take().expect("checked above");
             self.on_commit(response, reason, &identity, now, random);
         } else if fetching {
             self.fetching = None;
@@ -115,7 +115,7 @@ impl Membership {
                 let identity = self.identity.clone();
                 self.on_error(code, &identity, now, random);
             }
-            (previous, response) => unreachable!("{response:?} where {previous:?}"),
+            (previous, response) => unreachable!("unexpected response {response:?} in state {previous:?}"),
         }
     }
 
@@ -174,7 +174,7 @@ impl Membership {
                 let identity = self.identity.clone();
                 self.on_error(code, &identity, now, random);
             }
-            response => unreachable!("{response:?} where offsets were asked for"),
+            response => unreachable!("unexpected OffsetFetch response: {response:?}"),
         }
     }
 
@@ -192,7 +192,7 @@ impl Membership {
                 self.needs_rejoin |= self.state == State::Stable;
             }
             GroupResponse::Error(code) => self.on_error(code, identity, now, random),
-            response => unreachable!("{response:?} where it lives"),
+            response => unreachable!("unexpected Heartbeat response: {response:?}"),
         }
     }
 
@@ -210,7 +210,7 @@ impl Membership {
                 return self.finish_commit(reason, Ok(()));
             }
             GroupResponse::Error(code) => code,
-            response => unreachable!("{response:?} where offsets were committed"),
+            response => unreachable!("unexpected OffsetCommit response: {response:?}"),
         };
         match code {
             // For example, the commit was appended but not replicated in time.
@@ -300,7 +300,8 @@ pub(super) fn encode(plan: Plan) -> Vec<(String, Bytes)> {
         }
         ConsumerProtocolAssignment { assigned_partitions: topics, user_data: None }
     };
-    let encode = |keys| consumer_protocol::encode(&assignment(keys)).expect("names of topics are short");
+    let encode =
+        |keys| consumer_protocol::encode(&assignment(keys)).expect("topic names are short enough to encode");
     plan.into_iter().map(|(member, keys)| (member, encode(keys))).collect()
 }
 

@@ -35,7 +35,7 @@ fn error_code(me: i32, path: &str, topic: &str, partition: i32) -> ErrorCode {
 }
 
 #[test]
-fn a_replica_is_in_the_only_directory_and_in_no_other() {
+fn only_the_brokers_own_log_dir_is_accepted() {
     assert_eq!(error_code(1, "/data", "a", 0), ErrorCode::None);
     assert_eq!(error_code(1, "/data/", "a", 0), ErrorCode::None);
     assert_eq!(error_code(1, "/other", "a", 0), ErrorCode::LogDirNotFound);
@@ -43,7 +43,7 @@ fn a_replica_is_in_the_only_directory_and_in_no_other() {
 }
 
 #[test]
-fn what_is_not_here_can_not_be_in_a_directory() {
+fn missing_replica_or_overlong_name_is_rejected() {
     assert_eq!(error_code(2, "/data", "a", 0), ErrorCode::ReplicaNotAvailable);
     assert_eq!(error_code(1, "/data", "a", 7), ErrorCode::UnknownTopicOrPartition);
     assert_eq!(error_code(1, "/data", "none", 0), ErrorCode::UnknownTopicOrPartition);
@@ -53,7 +53,7 @@ fn what_is_not_here_can_not_be_in_a_directory() {
 }
 
 #[test]
-fn each_partition_is_answered_once_for_where_it_was_named_last() {
+fn duplicate_partition_gets_one_result_for_its_last_entry() {
     let (found, missing) = (ErrorCode::None as i16, ErrorCode::LogDirNotFound as i16);
     let reported = error_codes(1, &[("/data", &[("b", &[0]), ("a", &[1, 0])]), ("/other", &[("a", &[1])])]);
     let expected = [("a".to_owned(), 0, found), ("a".to_owned(), 1, missing), ("b".to_owned(), 0, found)];

@@ -23,7 +23,10 @@ pub(crate) fn respond(
     body: Bytes,
 ) -> ResponseResult {
     let supported_apis = listener_type.supported_apis();
-    let range = supported_apis.iter().find(|range| range.key == ApiKey::ApiVersions).expect("we offer it");
+    let range = supported_apis
+        .iter()
+        .find(|range| range.key == ApiKey::ApiVersions)
+        .expect("every listener supports ApiVersions");
     if !range.accepts(request_ctx.version) {
         let request_ctx = RequestContext { version: 0, ..request_ctx.clone() };
         return encode(&request_ctx, &ApiVersionsResponse::unsupported(supported_apis), Vec::new());

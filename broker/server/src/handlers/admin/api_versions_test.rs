@@ -12,7 +12,7 @@ fn request(cluster_id: Option<&str>, node_id: i32) -> ApiVersionsRequest {
 }
 
 #[test]
-fn a_client_names_cluster_and_node_or_neither() {
+fn cluster_and_node_id_must_both_match_or_both_be_absent() {
     let validate = |cluster, node| check(&request(cluster, node), 5, "here", 7);
     assert_eq!(validate(None, -1), Ok(()));
     assert_eq!(validate(Some("here"), 7), Ok(()));
@@ -23,7 +23,7 @@ fn a_client_names_cluster_and_node_or_neither() {
 }
 
 #[test]
-fn names_are_asked_of_clients_from_version_3_on() {
+fn client_software_name_is_validated_from_version_3() {
     for (name, good) in
         [("a", true), ("a-b.c", true), ("", false), ("-a", false), ("a.", false), ("a b", false)]
     {

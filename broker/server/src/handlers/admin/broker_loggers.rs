@@ -128,7 +128,7 @@ fn respond(
             let loggers = loggers.ok_or_else(no_loggers_error)?;
             if !validate_only {
                 // Log before the change, because the new levels may suppress this message.
-                warn!(?levels, "loggers are given other levels");
+                warn!(?levels, "changing log levels");
                 loggers.set(&levels.iter().map(|(path, level)| (&path[..], *level)).collect::<Vec<_>>());
             }
             Ok(())

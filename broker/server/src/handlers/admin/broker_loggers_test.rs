@@ -56,12 +56,12 @@ fn alter_levels(
 }
 
 #[test]
-fn levels_are_set_told_and_taken_away() {
+fn levels_can_be_set_described_and_deleted() {
     let loggers = given();
     let done = (0, String::new());
     let requested = [("root", 0, Some("WARN")), ("tidemark_server.shard", 0, Some("TRACE"))];
     assert_eq!(alter_levels(&loggers, "1", &requested, true), done);
-    assert_eq!(described_level(&loggers, "root"), "INFO", "it was only asked for");
+    assert_eq!(described_level(&loggers, "root"), "INFO", "validate_only changes nothing");
     assert_eq!(alter_levels(&loggers, "1", &requested, false), done);
     assert_eq!(
         ["root", "tidemark_server.shard"].map(|name| described_level(&loggers, name)),
@@ -76,7 +76,7 @@ fn levels_are_set_told_and_taken_away() {
 
 /// The messages are Kafka's.
 #[test]
-fn what_cannot_be_is_refused_with_all_that_was_asked_for_besides() {
+fn invalid_change_rejects_the_whole_resource() {
     let loggers = given();
     let of_kafka = "kafka.controller.KafkaController";
     let cases = [

@@ -50,7 +50,7 @@ fn parse_filter(
 }
 
 #[test]
-fn names_defaults_and_kinds_are_told_apart() {
+fn filter_distinguishes_names_defaults_and_entity_types() {
     assert_eq!(matching(&[], false), [0, 1, 2, 3, 4, 5]);
     assert_eq!(matching(&[], true), [] as [i64; 0]);
     assert_eq!(matching(&[("user", 0, Some("u"))], false), [0, 2]);
@@ -62,7 +62,7 @@ fn names_defaults_and_kinds_are_told_apart() {
 }
 
 #[test]
-fn an_address_is_found_however_it_is_written() {
+fn ip_address_matches_in_any_notation() {
     for name in ["2001:DB8:0::1", "2001:db8::1", "2001:db8:0:0:0:0:0:1"] {
         assert_eq!(matching(&[("ip", 0, Some(name))], false), [5], "{name}");
     }
@@ -70,7 +70,7 @@ fn an_address_is_found_however_it_is_written() {
 }
 
 #[test]
-fn filters_that_mean_nothing_are_refused() {
+fn invalid_filters_are_rejected() {
     let code = |components: &[_]| parse_filter(components).unwrap_err().0;
     assert_eq!(code(&[("", ANY, None)]), ErrorCode::InvalidRequest);
     assert_eq!(code(&[("group", ANY, None)]), ErrorCode::UnsupportedVersion);

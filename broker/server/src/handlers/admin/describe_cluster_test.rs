@@ -11,7 +11,7 @@ fn describe_with(change: impl FnOnce(&mut DescribeClusterRequest)) -> DescribeCl
 }
 
 #[test]
-fn brokers_that_are_reached_by_the_listener_are_shown() {
+fn only_brokers_with_the_requests_listener_are_listed() {
     let response = describe_with(|_| {});
     assert_eq!((response.error_code, &*response.cluster_id, response.controller_id), (0, "here", 1));
     let broker = &response.brokers[0];
@@ -23,7 +23,7 @@ fn brokers_that_are_reached_by_the_listener_are_shown() {
 }
 
 #[test]
-fn fenced_brokers_are_shown_to_those_who_ask_for_them() {
+fn fenced_brokers_are_listed_on_request() {
     let response = describe_with(|request| request.include_fenced_brokers = true);
     let brokers: Vec<_> =
         response.brokers.iter().map(|broker| (broker.broker_id, broker.is_fenced)).collect();
@@ -31,7 +31,7 @@ fn fenced_brokers_are_shown_to_those_who_ask_for_them() {
 }
 
 #[test]
-fn the_controller_is_one_of_the_brokers_that_are_not_fenced() {
+fn reported_controller_is_an_unfenced_broker() {
     for include_fenced_brokers in [false, true] {
         let request = DescribeClusterRequest { include_fenced_brokers, ..DescribeClusterRequest::default() };
         // Broker 2 does not have this listener, and broker 3 is fenced.
@@ -43,7 +43,7 @@ fn the_controller_is_one_of_the_brokers_that_are_not_fenced() {
 }
 
 #[test]
-fn a_clients_listener_tells_of_brokers_only() {
+fn broker_listener_rejects_other_endpoint_types() {
     for (endpoint_type, code) in [(2, 114), (0, 115), (3, 115), (-1, 115)] {
         let response = describe_with(|request| request.endpoint_type = endpoint_type);
         assert_eq!((response.error_code, response.brokers.len()), (code, 0), "{endpoint_type}");
@@ -52,7 +52,7 @@ fn a_clients_listener_tells_of_brokers_only() {
 }
 
 #[test]
-fn a_controllers_listener_tells_of_controllers_only() {
+fn controller_listener_describes_only_controllers() {
     let mut image = image();
     for (id, endpoints) in [(11, vec![("C", 9093), ("D", 9094)]), (12, vec![("C", 9095)]), (13, Vec::new())] {
         let end_points = endpoints.into_iter().map(|(name, port)| ControllerEndpoint {

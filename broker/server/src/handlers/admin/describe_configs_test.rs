@@ -42,7 +42,7 @@ fn expected(value: &str, source: i8, synonyms: &[(&str, &str, i8)]) -> ConfigSum
 }
 
 #[test]
-fn a_topics_configs_come_from_the_first_layer_that_says_something() {
+fn topic_config_comes_from_first_layer_that_sets_it() {
     let image = with_config(image(), TOPIC, "a", "max.message.bytes", "7000");
     let image = with_config(image, BROKER, "", "message.max.bytes", "6000");
     let results = describe_resources(&image, &[(TOPIC, "a", None), (TOPIC, "b", None)]);
@@ -54,7 +54,11 @@ fn a_topics_configs_come_from_the_first_layer_that_says_something() {
     let own = [&[("max.message.bytes", "7000", 1)][..], &below[..]].concat();
     assert_eq!(summary(&results[0], "max.message.bytes"), expected("7000", 1, &own));
     assert_eq!(summary(&results[1], "max.message.bytes"), expected("6000", 3, &below));
-    assert_eq!(summary(&results[1], "segment.ms"), expected("86400000", 5, &[]), "of hours");
+    assert_eq!(
+        summary(&results[1], "segment.ms"),
+        expected("86400000", 5, &[]),
+        "derived from log.roll.hours"
+    );
     assert_eq!(summary(&results[1], "remote.log.copy.disable"), expected("false", 5, &[]));
     let config = results[0].configs.iter().find(|config| config.name == "max.message.bytes").unwrap();
     assert_eq!((config.read_only, config.is_sensitive, config.config_type), (false, false, 3));
@@ -65,7 +69,7 @@ fn a_topics_configs_come_from_the_first_layer_that_says_something() {
 }
 
 #[test]
-fn this_brokers_configs_are_told_with_what_only_a_restart_changes() {
+fn broker_configs_report_source_and_read_only_flag() {
     let image = with_config(image(), BROKER, "1", "message.max.bytes", "6000");
     let results = describe_resources(&image, &[(BROKER, "1", None)]);
     let synonyms = [
@@ -82,7 +86,7 @@ fn this_brokers_configs_are_told_with_what_only_a_restart_changes() {
 }
 
 #[test]
-fn the_empty_name_is_what_all_brokers_were_told() {
+fn empty_broker_name_describes_cluster_wide_defaults() {
     let results = describe_resources(&image(), &[(BROKER, "", None)]);
     assert_eq!((results[0].error_code, results[0].configs.len()), (0, 0));
     let image = with_config(image(), BROKER, "", "message.max.bytes", "6000");
@@ -95,7 +99,7 @@ fn the_empty_name_is_what_all_brokers_were_told() {
 }
 
 #[test]
-fn groups_and_subscriptions_have_configs_whether_there_are_any_or_not() {
+fn groups_and_subscriptions_have_configs_even_if_they_do_not_exist() {
     let image = with_config(image(), 32, "g", "consumer.session.timeout.ms", "50000");
     let results = describe_resources(&image, &[(32, "g", None), (32, "h", None), (16, "m", None)]);
     let default = ("group.consumer.session.timeout.ms", "45000", 5);
@@ -108,7 +112,7 @@ fn groups_and_subscriptions_have_configs_whether_there_are_any_or_not() {
 }
 
 #[test]
-fn keys_choose_and_none_choose_all() {
+fn keys_filter_configs_and_empty_keys_select_all() {
     let chosen = |keys: Option<&[&str]>| {
         let results = describe_resources(&image(), &[(TOPIC, "a", keys)]);
         results[0].configs.iter().map(|config| config.name.clone()).collect::<Vec<_>>()
@@ -121,7 +125,7 @@ fn keys_choose_and_none_choose_all() {
 }
 
 #[test]
-fn what_is_not_there_is_refused_and_the_rest_is_told() {
+fn invalid_resources_are_rejected_and_others_are_described() {
     let resources: [(i8, &str, Option<&[&str]>); 11] = [
         (TOPIC, "none", None),
         (TOPIC, "no/name", None),
@@ -137,7 +141,7 @@ fn what_is_not_there_is_refused_and_the_rest_is_told() {
     ];
     let results = describe_resources(&image(), &resources);
     let codes: Vec<i16> = results.iter().map(|result| result.error_code).collect();
-    assert_eq!(codes, [3, 17, 17, 42, 42, 42, 42, 42, 42, 0], "the last is a second mention");
+    assert_eq!(codes, [3, 17, 17, 42, 42, 42, 42, 42, 42, 0], "the last resource is a duplicate");
     for result in &results {
         assert_eq!(result.error_message.is_some(), result.error_code != 0);
         assert_eq!(result.configs.is_empty(), result.error_code != 0);
@@ -147,7 +151,7 @@ fn what_is_not_there_is_refused_and_the_rest_is_told() {
 }
 
 #[test]
-fn synonyms_and_documentation_are_for_those_who_ask() {
+fn synonyms_and_documentation_are_omitted_unless_requested() {
     let resource =
         DescribeConfigsResource { resource_type: TOPIC, resource_name: "a".into(), configuration_keys: None };
     let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };

@@ -26,7 +26,7 @@ fn described(requested: Option<&[(&str, &[i32])]>) -> LogSummaries {
 }
 
 #[test]
-fn logs_are_told_of_by_topic_all_or_those_that_were_asked_for() {
+fn logs_are_filtered_and_grouped_by_topic() {
     let (a, b) = (vec![(1, 5, 0)], vec![(0, 6, 3), (2, 7, 0)]);
     assert_eq!(described(None), [("a".to_owned(), a), ("b".to_owned(), b)]);
     assert_eq!(described(Some(&[("b", &[2, 1]), ("none", &[0])])), [("b".to_owned(), vec![(2, 7, 0)])]);

@@ -30,7 +30,7 @@ fn topic(name: &str, partitions: &[i32]) -> (String, i16, Vec<i32>) {
 }
 
 #[test]
-fn a_partition_is_told_with_its_eligible_leaders() {
+fn partition_includes_eligible_leader_replicas() {
     let response = request_page(&["b"], 2000, None);
     let b = &response.topics[0];
     assert_eq!(
@@ -49,14 +49,14 @@ fn a_partition_is_told_with_its_eligible_leaders() {
 }
 
 #[test]
-fn topics_come_by_name_and_once() {
+fn topics_are_sorted_and_deduplicated() {
     let all = vec![topic("a", &[0, 1]), topic("b", &[0, 1, 2]), topic("c", &[0])];
     assert_eq!(summary(request_page(&[], 2000, None)), (all.clone(), None));
     assert_eq!(summary(request_page(&["c", "b", "a", "b"], 2000, None)), (all, None));
 }
 
 #[test]
-fn a_page_ends_where_it_is_full_and_the_next_goes_on_there() {
+fn next_page_continues_where_full_page_ends() {
     for names in [&[][..], &["a", "b", "c"][..]] {
         let first = summary(request_page(names, 3, None));
         assert_eq!(first, (vec![topic("a", &[0, 1]), topic("b", &[0])], Some(("b".into(), 1))));
@@ -70,7 +70,7 @@ fn a_page_ends_where_it_is_full_and_the_next_goes_on_there() {
 }
 
 #[test]
-fn a_page_holds_no_more_than_the_limit_whatever_is_asked_for() {
+fn page_size_is_capped_at_broker_limit() {
     let image = with_topic(image(), "large", 2003);
     let request = DescribeTopicPartitionsRequest {
         topics: vec![TopicRequest { name: "large".into() }],
@@ -84,11 +84,11 @@ fn a_page_holds_no_more_than_the_limit_whatever_is_asked_for() {
 
 /// For any page size, each partition is on exactly one page.
 #[test]
-fn pages_leave_nothing_out_and_tell_nothing_twice() {
+fn pages_contain_every_partition_exactly_once() {
     for limit in 1..8 {
         let (mut partitions, mut cursor) = (Vec::new(), None);
         for page in 0.. {
-            assert!(page < 8, "pages of {limit} come to no end");
+            assert!(page < 8, "pagination with limit {limit} does not end");
             let at = cursor.as_ref().map(|(name, index): &(String, i32)| (name.as_str(), *index));
             let (topics, next) = summary(request_page(&[], limit, at));
             for (name, _, indexes) in topics {
@@ -105,7 +105,7 @@ fn pages_leave_nothing_out_and_tell_nothing_twice() {
 }
 
 #[test]
-fn a_cursor_lies_among_the_topics_asked_for() {
+fn cursor_must_point_to_a_requested_topic() {
     for cursor in [("a", -1), ("b", 0), ("", 0)] {
         let (topics, next) = summary(request_page(&["c", "a"], 2000, Some(cursor)));
         assert_eq!((topics[0].1, topics[1].1, topics.len(), next), (42, 42, 2, None), "{cursor:?}");
@@ -123,7 +123,7 @@ fn a_cursor_lies_among_the_topics_asked_for() {
 }
 
 #[test]
-fn unknown_topics_take_no_room() {
+fn unknown_topics_do_not_count_towards_page_limit() {
     let (topics, next) = summary(request_page(&["a", "aa", "no/name", "__consumer_offsets", "c"], 3, None));
     let errors: Vec<_> = topics.iter().map(|(name, code, _)| (name.as_str(), *code)).collect();
     let expected = [("__consumer_offsets", 3), ("a", 0), ("aa", 3), ("c", 0), ("no/name", 17)];

@@ -13,7 +13,7 @@ fn list(version: i16, resource_types: &[i8]) -> (i16, Vec<(i8, String)>) {
 }
 
 #[test]
-fn everything_that_can_be_configured_is_listed() {
+fn requested_resource_types_are_listed() {
     let brokers = [(8, "1"), (8, "2"), (8, "3"), (4, "1"), (4, "2"), (4, "3")];
     let all = [&[(32, "g"), (16, "m")][..], &brokers, &[(2, "a"), (2, "b"), (2, "c")]].concat();
     let all: Vec<(i8, String)> = all.into_iter().map(|(kind, name)| (kind, name.to_owned())).collect();
@@ -24,6 +24,6 @@ fn everything_that_can_be_configured_is_listed() {
 }
 
 #[test]
-fn other_kinds_are_not_known() {
+fn unknown_resource_type_is_unsupported_version() {
     assert_eq!(list(1, &[2, 3]), (35, vec![]));
 }

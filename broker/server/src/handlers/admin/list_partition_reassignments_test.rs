@@ -20,7 +20,7 @@ fn list(requested: Option<&[(&str, &[i32])]>) -> Vec<(String, Vec<i32>)> {
 }
 
 #[test]
-fn what_is_being_moved_is_told_and_nothing_else() {
+fn only_requested_ongoing_reassignments_are_listed() {
     let moving = [("b".to_owned(), vec![1])];
     assert_eq!(list(None), moving);
     assert_eq!(list(Some(&[("a", &[0, 1]), ("b", &[0, 1, 2])])), moving);

@@ -17,7 +17,7 @@ fn name(name: &str) -> RequestedTopic {
 }
 
 #[test]
-fn each_topic_is_wanted_once_in_the_order_of_the_request() {
+fn topics_are_deduplicated_in_request_order() {
     let topics = ["b", "a", "b", "c", "a"].map(named);
     assert_eq!(requested_topics(&topics, 8), Ok(vec![name("b"), name("a"), name("c")]));
     let ids = [with_id(2), with_id(1), with_id(2)];
@@ -28,7 +28,7 @@ fn each_topic_is_wanted_once_in_the_order_of_the_request() {
 }
 
 #[test]
-fn ids_and_null_names_are_for_version_12_and_up() {
+fn topic_ids_and_null_names_require_version_12() {
     let null = MetadataRequestTopic { name: None, topic_id: Uuid::ZERO };
     let both = MetadataRequestTopic { name: Some("a".to_owned()), ..with_id(1) };
     for topics in [[named("a"), null], [named("a"), with_id(1)], [named("a"), both]] {
@@ -43,7 +43,7 @@ fn ids_and_null_names_are_for_version_12_and_up() {
 }
 
 #[test]
-fn names_that_could_be_topics_are_missing_and_internal_ones_are_not() {
+fn only_valid_non_internal_names_are_auto_created() {
     let image = ClusterImage::new(ClusterId("here".into()));
     let requested = [name("a"), name("no/name"), name("__consumer_offsets"), name("__own")];
     assert_eq!(missing(&image, &requested), ["a", "__own"]);

@@ -23,7 +23,7 @@ pub enum RequestError {
     #[error("{api:?}: {error}")]
     Body { api: ApiKey, error: BodyError },
     /// The request names this many topics and partitions, which is more than [`ENTRIES_MAX`].
-    #[error("{0} topics and partitions in one request, {ENTRIES_MAX} allowed")]
+    #[error("the request lists {0} topics and partitions, but the limit is {ENTRIES_MAX}")]
     TooManyPartitions(usize),
     /// The message cannot be encoded in the version of the request.
     #[error(transparent)]

@@ -5,7 +5,7 @@ use crate::support::test_image::image;
 use model::PartitionIndex;
 
 #[test]
-fn a_broker_names_itself_as_the_controller_or_one_that_it_shows() {
+fn broker_reports_itself_or_next_online_broker_as_controller() {
     for (me, online, named) in
         [(2, vec![1, 2, 3], 2), (2, vec![1, 3, 4], 3), (4, vec![2, 1], 1), (1, vec![1], 1), (1, vec![], -1)]
     {
@@ -14,7 +14,7 @@ fn a_broker_names_itself_as_the_controller_or_one_that_it_shows() {
 }
 
 #[test]
-fn fenced_and_unknown_brokers_are_not_there() {
+fn fenced_and_unknown_brokers_are_offline() {
     let image = image();
     let online: Vec<i32> = (0..5).filter(|id| is_online(&image, BrokerId(*id))).collect();
     assert_eq!(online, [1, 2]);

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_request_names_so_many_topics_and_partitions_and_no_more() {
+fn request_over_entry_limit_is_rejected() {
     assert_eq!(check_entry_count([].into_iter()), Ok(()));
     assert_eq!(check_entry_count([ENTRIES_MAX - 1].into_iter()), Ok(()));
     assert_eq!(check_entry_count(std::iter::repeat_n(0, ENTRIES_MAX)), Ok(()));

@@ -18,7 +18,7 @@ fn decoded(version: i16, current: i32, ms: u64) -> (Duration, CreateTopicsRespon
 }
 
 #[test]
-fn the_longest_wait_is_told() {
+fn longer_throttle_time_wins() {
     // Without tagged fields and with them.
     for version in [4, 5, 7] {
         for (current, ms, longest) in [(0, 0, 0), (0, 9, 9), (9, 5, 9), (5, 9, 9)] {
@@ -30,7 +30,7 @@ fn the_longest_wait_is_told() {
 }
 
 #[test]
-fn an_answer_too_short_to_say_it_stays_as_it_is() {
+fn truncated_response_is_unchanged() {
     let mut parts = vec![Bytes::from_static(b"\0\0\0\x05\0\0\0\x07\0")];
     let second = Duration::from_secs(1);
     assert_eq!(raise_throttle_time(&mut parts, ApiKey::CreateTopics, 7, second), second);
@@ -44,7 +44,7 @@ fn starts_with_throttle_time<Q: Request>() -> bool {
 }
 
 #[test]
-fn answers_to_changes_begin_with_it() {
+fn metadata_change_responses_start_with_throttle_time() {
     let changes = [
         starts_with_throttle_time::<CreateTopicsRequest>(),
         starts_with_throttle_time::<messages::delete_topics::DeleteTopicsRequest>(),
@@ -61,7 +61,7 @@ fn answers_to_changes_begin_with_it() {
     ];
     assert_eq!(changes, [true; 10]);
     assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
-    assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "its handler tells it");
+    assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "the Produce handler sets it");
     assert_eq!(
         supported()
             .iter()

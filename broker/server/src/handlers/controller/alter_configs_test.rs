@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn what_is_named_is_all_that_there_is_to_be() {
+fn request_replaces_all_configs_of_the_resource() {
     let config = AlterableConfig { name: "retention.ms".to_owned(), value: None };
     let resource =
         AlterConfigsResource { resource_type: 2, resource_name: "a".to_owned(), configs: vec![config] };

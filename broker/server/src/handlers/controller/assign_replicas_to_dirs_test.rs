@@ -11,7 +11,7 @@ fn directory(id: DirectoryId, partitions: &[i32]) -> RequestedDirectoryData {
 }
 
 #[test]
-fn only_what_is_in_no_directory_is_lost() {
+fn only_assignments_to_lost_directory_are_accepted() {
     let key_of = |index| key(Uuid([9; 16]), index);
     let requested =
         vec![directory(DirectoryId::LOST, &[0, 1, 2]), directory(DirectoryId(Uuid([5; 16])), &[1, 3])];

@@ -23,7 +23,7 @@ fn topic_result(reason: Reason, version: i16) -> (i16, Option<String>) {
 }
 
 #[test]
-fn names_are_meant_before_version_6_and_names_or_ids_from_there_on() {
+fn topics_are_identified_by_name_or_from_version_6_by_id() {
     let named = TopicToDelete { name: Some("old".to_owned()), id: TopicId(Uuid::ZERO) };
     assert_eq!(convert(request(), 5), [named]);
     let by_name = TopicToDelete { name: Some("a".to_owned()), id: TopicId(Uuid::ZERO) };
@@ -32,7 +32,7 @@ fn names_are_meant_before_version_6_and_names_or_ids_from_there_on() {
 }
 
 #[test]
-fn versions_without_a_code_for_it_know_disabled_deletion_as_an_invalid_request() {
+fn disabled_deletion_is_invalid_request_before_version_3() {
     assert_eq!(topic_result(Reason::TopicDeletionDisabled, 2).0, ErrorCode::InvalidRequest as i16);
     assert_eq!(topic_result(Reason::TopicDeletionDisabled, 3).0, ErrorCode::TopicDeletionDisabled as i16);
     let unknown = (ErrorCode::UnknownTopicId as i16, Some("no".to_owned()));

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn the_kind_is_told_from_version_1_on() {
+fn election_type_is_read_from_version_1() {
     assert_eq!(kind(1, 0), Some(ElectionKind::Preferred));
     assert_eq!(kind(0, 1), Some(ElectionKind::Preferred));
     assert_eq!(kind(1, 1), Some(ElectionKind::Unclean));
@@ -11,7 +11,7 @@ fn the_kind_is_told_from_version_1_on() {
 }
 
 #[test]
-fn a_refused_request_is_refused_for_each_partition_that_it_names() {
+fn request_level_error_is_reported_for_each_partition() {
     let rejection = ApiError { reason: Reason::NotController, message: "elsewhere".to_owned() };
     let outcomes = fail_all(vec![("a".to_owned(), vec![0, 3]), ("b".to_owned(), vec![])], &rejection);
     let reported: Vec<ReplicaElectionResult> = outcomes.into_iter().map(topic_result).collect();

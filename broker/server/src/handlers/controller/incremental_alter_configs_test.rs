@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn operations_are_passed_on_and_the_rest_stays() {
+fn operations_are_preserved_and_other_configs_are_kept() {
     let config = AlterableConfig {
         name: "cleanup.policy".to_owned(),
         config_operation: 2,

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn versions_say_differently_where_a_level_goes() {
+fn direction_comes_from_allow_downgrade_or_upgrade_type() {
     let reported = |version, allow_downgrade, upgrade_type| {
         let update = FeatureUpdateKey { allow_downgrade, upgrade_type, ..FeatureUpdateKey::default() };
         direction(version, &update)
@@ -14,7 +14,7 @@ fn versions_say_differently_where_a_level_goes() {
 }
 
 #[test]
-fn features_have_lines_of_their_own_up_to_version_1_and_one_error_for_all() {
+fn per_feature_results_exist_up_to_version_1_and_errors_are_top_level() {
     let names = || vec!["a".to_owned(), "b".to_owned()];
     for (version, lines) in [(0, 2), (1, 2), (2, 0)] {
         let done = response(version, names(), Ok(()));

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// The error message for a partition whose producers exceed the response's limit.
-const TOO_MANY_PRODUCERS: &str = "too many producers for one answer: ask for fewer partitions";
+const TOO_MANY_PRODUCERS: &str = "too many producers for one response: request fewer partitions";
 
 pub(crate) fn apply(
     context: &Arc<Context>,

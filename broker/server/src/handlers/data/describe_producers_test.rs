@@ -12,7 +12,7 @@ fn response_for(result: Result<Vec<ActiveProducer>, ErrorCode>) -> PartitionResp
 }
 
 #[test]
-fn a_producer_is_told_with_what_its_log_knows() {
+fn response_contains_producer_state() {
     let idempotent = ActiveProducer {
         id: ProducerId(7),
         epoch: 2,
@@ -39,7 +39,7 @@ fn a_producer_is_told_with_what_its_log_knows() {
 }
 
 #[test]
-fn why_there_is_nothing_to_tell_is_said() {
+fn error_has_a_message_only_for_too_many_producers() {
     let elsewhere = response_for(Err(ErrorCode::NotLeaderOrFollower));
     assert_eq!((elsewhere.error_code, elsewhere.error_message), (6, None));
     let too_many = response_for(Err(ErrorCode::InvalidRequest));

@@ -9,7 +9,7 @@ fn key(topic: u8, index: i32) -> PartitionKey {
 }
 
 #[test]
-fn leaders_are_named_with_their_epochs_and_told_once() {
+fn hints_have_leader_epoch_and_list_each_endpoint_once() {
     let image = image();
     let mut hints = LeaderHints::new(&image, "PLAINTEXT");
     for (topic, index) in [(10, 0), (10, 2), (11, 1)] {
@@ -20,7 +20,7 @@ fn leaders_are_named_with_their_epochs_and_told_once() {
 }
 
 #[test]
-fn nobody_is_named_who_can_not_be_reached_or_does_not_lead() {
+fn no_hint_without_a_reachable_leader() {
     let image = image();
     for (listener, topic, index) in
         [("OTHER", 10, 0), ("PLAINTEXT", 10, 1), ("PLAINTEXT", 10, 9), ("PLAINTEXT", 99, 0)]

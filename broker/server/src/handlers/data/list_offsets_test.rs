@@ -9,7 +9,7 @@ fn topic(name: &str, partitions: &[i32]) -> ListOffsetsTopic {
 }
 
 #[test]
-fn a_partition_named_twice_is_found_wherever_it_stands() {
+fn duplicate_partitions_are_found_across_topic_entries() {
     let topics = [topic("a", &[0, 1, 1, 1]), topic("b", &[0, 1]), topic("a", &[2, 0])];
     let found: Vec<_> = duplicates(&topics).into_iter().collect();
     let (first, again) = (Duplicate::First, Duplicate::Again);
@@ -18,14 +18,14 @@ fn a_partition_named_twice_is_found_wherever_it_stands() {
 }
 
 #[test]
-fn who_asks_is_told_by_the_replicas_id() {
+fn replica_id_determines_requester_kind() {
     let requesters = [-3, -2, -1, 0, 1].map(requester);
     let (consumer, replica) = (OffsetRequester::Consumer, OffsetRequester::Replica);
     assert_eq!(requesters, [consumer, OffsetRequester::Debugger, consumer, replica, replica]);
 }
 
 #[test]
-fn named_timestamps_are_known_from_their_version_on() {
+fn special_timestamps_require_their_minimum_version() {
     for (timestamp, since) in [(-1, 1), (-2, 1), (-3, 7), (-4, 8), (-5, 9), (-6, 11)] {
         for version in 1..=11 {
             assert_eq!(target(timestamp, version).is_ok(), version >= since, "{timestamp} in {version}");

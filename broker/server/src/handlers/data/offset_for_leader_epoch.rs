@@ -121,7 +121,7 @@ fn set_result(response: &mut EpochEndOffset, result: Result<Listing, ErrorCode>)
             }
             ErrorCode::None as i16
         }
-        Ok(Listing::Search(_)) => unreachable!("ends of epochs are known"),
+        Ok(Listing::Search(_)) => unreachable!("an epoch lookup needs no search"),
         Err(code) => code as i16,
     };
 }

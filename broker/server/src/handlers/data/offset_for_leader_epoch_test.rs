@@ -12,7 +12,7 @@ fn response_for(result: Result<Listing, ErrorCode>) -> (i16, i32, i64) {
 }
 
 #[test]
-fn an_end_is_told_and_none_is_no_error() {
+fn end_offset_is_returned_and_unknown_epoch_is_not_an_error() {
     let end = FoundOffset { offset: Offset(7), timestamp: Timestamp::NONE, epoch: LeaderEpoch(2) };
     assert_eq!(response_for(Ok(Listing::Known(Some(end)))), (0, 2, 7));
     assert_eq!(response_for(Ok(Listing::Known(None))), (0, -1, -1));

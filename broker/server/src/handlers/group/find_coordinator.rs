@@ -129,7 +129,7 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
 /// Creates `__consumer_offsets`. If that succeeds within the timeout, the topic is in the image on return.
 pub(crate) async fn create(context: &Arc<Context>) {
     if context.metadata.lacks_controller(context.now()) {
-        return debug!("{OFFSETS_TOPIC} is not created: there is no active controller");
+        return debug!("cannot create {OFFSETS_TOPIC}: there is no active controller");
     }
     let settings = &context.settings.groups;
     let replicas = match settings.topic_replication_factor {
@@ -138,7 +138,8 @@ pub(crate) async fn create(context: &Arc<Context>) {
             Some(replicas) => replicas,
             None => {
                 return info!(
-                    "{OFFSETS_TOPIC} waits for more brokers: offsets.topic.replication.factor says how many replicas it is to have"
+                    "delaying the creation of {OFFSETS_TOPIC} until more brokers register; set \
+                     offsets.topic.replication.factor to choose its replication factor"
                 );
             }
         },
@@ -160,7 +161,7 @@ pub(crate) async fn create(context: &Arc<Context>) {
     let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + CREATE_TIMEOUT;
     if let Err(why) = forward::send(context, None, version, &request, deadline).await {
-        debug!(%why, "{OFFSETS_TOPIC} is not created");
+        debug!(%why, "failed to create {OFFSETS_TOPIC}");
     }
 }
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::support::test_image::{image, with_topic};
 
 #[test]
-fn the_leader_of_a_groups_partition_coordinates_it() {
+fn coordinator_is_leader_of_groups_partition() {
     let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
     let found = find(&with_offsets, "PLAINTEXT", "g");
     assert_eq!((found.node_id, found.host.as_str(), found.port), (1, "host1", 9092));
@@ -12,7 +12,7 @@ fn the_leader_of_a_groups_partition_coordinates_it() {
 }
 
 #[test]
-fn nobody_coordinates_where_no_leader_can_be_reached() {
+fn coordinator_is_unavailable_without_reachable_leader() {
     let unavailable = ErrorCode::CoordinatorNotAvailable as i16;
     let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
     for (image, listener) in [(image(), "PLAINTEXT"), (with_offsets, "OTHER")] {
@@ -23,13 +23,13 @@ fn nobody_coordinates_where_no_leader_can_be_reached() {
 }
 
 #[test]
-fn committed_offsets_have_three_replicas_unless_there_are_fewer_brokers_for_good() {
+fn offsets_topic_has_three_replicas_unless_cluster_is_smaller() {
     let settings = |pairs: &[(&str, &str)]| {
         let pairs = pairs.iter().map(|(key, value)| (key.to_string(), value.to_string()));
         BrokerSettings::from_pairs(pairs).unwrap().0
     };
     let (soon, late) = (Duration::from_secs(1), BROKER_STARTUP_WAIT);
-    assert_eq!(replicas(&settings(&[]), 1, soon), Some(1), "nobody can join it");
+    assert_eq!(replicas(&settings(&[]), 1, soon), Some(1), "no other broker can join");
     let others = [
         ("node.id", "4"),
         ("process.roles", "broker"),

@@ -41,7 +41,7 @@ pub(crate) async fn apply(
         match codes {
             Err(code) => LeaveGroupResponse { error_code: code as i16, ..LeaveGroupResponse::default() },
             Ok(mut codes) if !is_batched => {
-                let error_code = codes.next().expect("one answer for each member");
+                let error_code = codes.next().expect("one result for each member");
                 LeaveGroupResponse { error_code, ..LeaveGroupResponse::default() }
             }
             Ok(codes) => {

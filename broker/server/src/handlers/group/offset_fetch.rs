@@ -76,7 +76,7 @@ pub(crate) async fn apply(
         let response = if version >= BATCHED_FROM {
             OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
         } else {
-            single_group_response(groups.pop().expect("the one that was asked for"))
+            single_group_response(groups.pop().expect("the request has one group"))
         };
         encode(&request_ctx, &response, Vec::new())
     })))
@@ -185,7 +185,7 @@ impl RequestedGroup {
                 .into_iter()
                 .map(|topic| match topic.name {
                     Some(name) => {
-                        let (_, partitions) = found.next().expect("an answer for each topic asked for");
+                        let (_, partitions) = found.next().expect("one result for each requested topic");
                         topics(Some(name), topic.id, partitions)
                     }
                     None => {

@@ -41,7 +41,7 @@ fn summary(group: &OffsetFetchResponseGroup) -> Vec<(String, Uuid, i32, i64, i16
 }
 
 #[test]
-fn each_partition_is_answered_for_once() {
+fn duplicate_partitions_are_removed() {
     let mut topic_list =
         [named("a", Uuid::ZERO, &[1, 0, 1]), named("b", Uuid::ZERO, &[0]), named("a", Uuid::ZERO, &[0, 2])];
     deduplicate_partitions(&mut topic_list);
@@ -49,11 +49,11 @@ fn each_partition_is_answered_for_once() {
 }
 
 #[test]
-fn offsets_are_told_in_the_order_asked_for_and_minus_one_where_there_is_none() {
+fn offsets_are_in_request_order_with_minus_one_if_absent() {
     let topic_list = vec![named("a", Uuid::ZERO, &[1, 0]), named("gone", Uuid::ZERO, &[5])];
     let requested = RequestedGroup::of(&image(), group(Some(topic_list)), 9);
     let queries: Vec<_> = requested.topics.iter().flatten().filter_map(QueriedTopic::to_query).collect();
-    assert_eq!(queries.len(), 2, "offsets of a topic that is gone are still told");
+    assert_eq!(queries.len(), 2, "offsets of a deleted topic are still returned");
     let offsets = vec![found("a", &[(1, Some(4)), (0, None)]), found("gone", &[(5, Some(6))])];
     let response = requested.into_response(&image(), Ok(offsets), 9);
     let a = |partition, offset| ("a".to_owned(), Uuid([11; 16]), partition, offset, 0);
@@ -80,12 +80,12 @@ fn topics_are_named_by_id_from_version_10_on() {
         Ok(vec![found("a", &[(0, Some(9))]), found("gone", &[(0, Some(1))])]),
         10,
     );
-    assert_eq!(summary(&response).len(), 1, "a topic that is gone has no id");
+    assert_eq!(summary(&response).len(), 1, "a deleted topic has no ID");
     assert_eq!(response.topics[0].topic_id, a);
 }
 
 #[test]
-fn nothing_is_told_of_an_earlier_topic_of_the_same_name() {
+fn offsets_of_earlier_topic_with_same_name_are_omitted() {
     let mut offsets = vec![found("a", &[(0, Some(9)), (1, Some(8))]), found("b", &[(0, Some(7))])];
     for ((_, offset), id) in offsets.iter_mut().flat_map(|(_, partitions)| partitions).zip([11, 77, 77]) {
         offset.as_mut().unwrap().topic_id = TopicId(Uuid([id; 16]));
@@ -100,7 +100,7 @@ fn nothing_is_told_of_an_earlier_topic_of_the_same_name() {
 }
 
 #[test]
-fn an_error_is_the_groups_and_in_version_1_each_partitions() {
+fn error_is_per_group_and_in_version_1_also_per_partition() {
     let code = ErrorCode::NotCoordinator;
     for (version, partitions) in [(1, 2), (2, 0), (9, 0)] {
         let requested =

@@ -43,7 +43,7 @@ pub(crate) async fn result(
 
 /// Panics on a response of the wrong type for its request, which a coordinator never sends.
 pub(crate) fn unexpected_response(answer: &GroupResponse) -> ! {
-    unreachable!("a coordinator answers another question: {answer:?}")
+    unreachable!("unexpected response type from the coordinator: {answer:?}")
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn the_assignor_has_to_be_named_from_version_5_on() {
+fn protocol_type_and_name_are_required_from_version_5() {
     let named = |kind: Option<&str>, name: Option<&str>| SyncGroupRequest {
         protocol_type: kind.map(str::to_owned),
         protocol_name: name.map(str::to_owned),

@@ -213,8 +213,9 @@ impl<R: Runtime> FailureDetector<R> {
                 if self.unreachable.insert(id, epoch) != Some(epoch) {
                     warn!(
                         %id,
-                        "a broker's address refuses connections from this node, and has never answered: other nodes \
-                         must be able to reach its advertised.listeners, or its death will be noticed late"
+                        "a broker's address refuses connections from this node and has never \
+                         responded; make its advertised.listeners reachable from the controllers, or \
+                         its failure will be detected late"
                     );
                 }
             }
@@ -447,14 +448,14 @@ impl<R: Runtime> Probe<R> {
         });
         match decided.await {
             Ok(committed) if committed.value => {
-                warn!(%id, ?sign, "a broker is gone and is fenced");
+                warn!(%id, ?sign, "fenced a broker: it failed a liveness probe");
                 self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign });
                 ProbeOutcome::Fenced
             }
             // Another incarnation has registered, another controller is active, or the write failed.
             Ok(_) => ProbeOutcome::Inconclusive,
             Err(rejection) => {
-                debug!(%id, %rejection, "a broker that is gone is not fenced");
+                debug!(%id, %rejection, "cannot fence a dead broker");
                 ProbeOutcome::Inconclusive
             }
         }

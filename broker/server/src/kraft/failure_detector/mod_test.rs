@@ -12,7 +12,7 @@ fn watched(id: i32, endpoints: Vec<NodeEndpoint>) -> (BrokerId, BrokerContact) {
 }
 
 #[test]
-fn brokers_that_are_behind_one_address_are_told_apart_by_nothing_that_answers_there() {
+fn brokers_with_the_same_address_are_detected_as_shared() {
     let all = BTreeMap::from([
         watched(1, vec![at("PLAINTEXT", "localhost", 9092)]),
         watched(2, vec![at("OTHER", "a", 1), at("PLAINTEXT", "localhost", 9092)]),

@@ -64,7 +64,7 @@ pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient<R>) -> 
                 BROKEN_BACKOFF * (1 << broken)
             }
         };
-        debug!(to = ?link.to(), timeouts, broken, "a node does not answer");
+        debug!(to = ?link.to(), timeouts, broken, "liveness probe failed");
         rt.sleep_until(rt.now() + pause).await;
         if timeouts == TIMEOUTS_MAX {
             return ProbeResult::Unresponsive;

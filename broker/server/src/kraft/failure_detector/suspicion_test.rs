@@ -18,7 +18,7 @@ fn watched(heard: Option<u64>, fetched: Option<u64>) -> BrokerContact {
 }
 
 #[test]
-fn silence_is_told_by_the_sign_that_is_missing() {
+fn broker_is_silent_when_fetch_or_heartbeat_is_overdue() {
     let since = at(1000);
     for (now, heard, fetched, silent) in [
         (10_000, Some(9_000), Some(9_500), false),
@@ -36,7 +36,7 @@ fn silence_is_told_by_the_sign_that_is_missing() {
 }
 
 #[test]
-fn nobody_is_silent_for_what_a_controller_before_has_not_heard() {
+fn silence_counts_from_the_controllers_election() {
     for (now, silent) in [(10_000, false), (10_600, false), (10_601, true)] {
         assert_eq!(watched(None, Some(2_000)).is_silent(at(now), at(10_000), EVERY), silent, "{now}");
         assert_eq!(watched(Some(10_000), None).is_silent(at(now), at(10_000), EVERY), silent, "{now}");
@@ -44,7 +44,7 @@ fn nobody_is_silent_for_what_a_controller_before_has_not_heard() {
 }
 
 #[test]
-fn a_broker_is_lost_when_every_sign_is_missing() {
+fn broker_is_lost_when_fetch_and_heartbeat_are_overdue() {
     let since = at(1000);
     for (now, heard, fetched, lost) in [
         (10_000, Some(7_500), Some(8_500), false),
@@ -63,7 +63,7 @@ fn a_broker_is_lost_when_every_sign_is_missing() {
 }
 
 #[test]
-fn a_broker_is_mute_when_nothing_came_while_it_was_asked() {
+fn broker_is_unresponsive_without_contact_during_the_probe() {
     let (since, began) = (at(1000), at(9_500));
     for (now, heard, fetched, unresponsive) in [
         (10_000, Some(9_500), Some(8_900), false),

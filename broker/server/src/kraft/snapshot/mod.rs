@@ -57,7 +57,7 @@ impl<R: Runtime> KraftDriver<R> {
     pub(super) async fn maintain_snapshots(&mut self) -> Result<(), DriverError> {
         if matches!(&self.taking, Some(SnapshotInProgress { outcome: Outcome::Known(_), .. })) {
             let SnapshotInProgress { id, last_contained, outcome } =
-                self.taking.take().expect("just looked at");
+                self.taking.take().expect("checked above");
             let Outcome::Known(Some(outcome)) = outcome else { return Err(DriverError::DirFailed) };
             self.snapshot_finished(id, last_contained, outcome).await?;
         }
@@ -156,7 +156,7 @@ impl<R: Runtime> KraftDriver<R> {
         match self.checkpoints.record_durably(points).await {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "the disk is full: the metadata log can't be trimmed");
+                warn!(%error, "cannot advance the metadata log's start offset: the disk is full");
                 return Ok(false);
             }
             Err(error) => return Err(DriverError::Disk(error)),
@@ -165,7 +165,7 @@ impl<R: Runtime> KraftDriver<R> {
         self.log.advance_start(to.end).await.map_err(DriverError::Disk)?;
         self.snapshots.remove_before(to).await.map_err(DriverError::Disk)?;
         self.snapshot_policy.removed_before(to);
-        info!(snapshot = %to, "trimmed the metadata log");
+        info!(snapshot = %to, "advanced the metadata log's start offset");
         self.rt.observe(Event::Trimmed { partition: METADATA, start: to.end });
         self.process(Input::Trimmed(to)).await?;
         Ok(true)
@@ -231,7 +231,7 @@ impl<R: Runtime> KraftDriver<R> {
                 return Err(DriverError::Disk(error));
             }
             Err(error) => {
-                error!(snapshot = %id, %error, "the leader's snapshot can't be loaded");
+                error!(snapshot = %id, %error, "cannot load the leader's snapshot");
                 self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
             }
@@ -242,7 +242,7 @@ impl<R: Runtime> KraftDriver<R> {
         match replaced {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(snapshot = %id, %error, "the disk is full: the leader's snapshot is not installed");
+                warn!(snapshot = %id, %error, "cannot install the leader's snapshot: the disk is full");
                 self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
             }
@@ -256,7 +256,7 @@ impl<R: Runtime> KraftDriver<R> {
             last_contained.map_err(|error| disk(error).map_or(DriverError::DirFailed, DriverError::Disk))?;
         self.snapshot_policy.replace(RetainedSnapshot { id, bytes, last_contained });
         self.checkpoints.record(self.log_offsets());
-        info!(snapshot = %id, bytes, "the leader's snapshot takes the place of the metadata log");
+        info!(snapshot = %id, bytes, "installed the leader's snapshot in place of the metadata log");
         self.controller.load(image);
         Ok(Input::SnapshotInstalled(id))
     }
@@ -282,7 +282,7 @@ impl<R: Runtime> KraftDriver<R> {
         {
             return Err(DriverError::Disk(error));
         }
-        warn!(snapshot = %id, %error, "a snapshot of the metadata is not written");
+        warn!(snapshot = %id, %error, "cannot write a metadata snapshot");
         self.snapshots.discard(id).await.map_err(DriverError::Disk)
     }
 }

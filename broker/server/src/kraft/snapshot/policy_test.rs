@@ -20,7 +20,7 @@ fn at(ms: u64) -> Instant {
 }
 
 #[test]
-fn bytes_make_a_snapshot_due_once_they_are_committed() {
+fn committed_bytes_trigger_a_snapshot() {
     let mut policy = SnapshotPolicy::new(SETTINGS, Vec::new());
     policy.appended(70);
     policy.appended(70);
@@ -40,7 +40,7 @@ fn bytes_make_a_snapshot_due_once_they_are_committed() {
 }
 
 #[test]
-fn time_makes_a_snapshot_due_if_anything_has_changed() {
+fn interval_triggers_a_snapshot_only_after_a_change() {
     let mut policy = SnapshotPolicy::new(SETTINGS, Vec::new());
     policy.committed(0, at(0));
     assert_eq!(policy.deadline(), None);
@@ -57,7 +57,7 @@ fn time_makes_a_snapshot_due_if_anything_has_changed() {
 }
 
 #[test]
-fn the_oldest_goes_when_there_is_too_much_or_it_is_too_old_and_the_latest_never() {
+fn retention_removes_oldest_snapshot_but_never_the_latest() {
     let surplus = |kept: &[RetainedSnapshot], log_bytes, now| {
         let policy = SnapshotPolicy::new(SETTINGS, kept.to_vec());
         policy.next_log_start(log_bytes, Timestamp(now)).map(|id| id.end.0)

@@ -58,7 +58,7 @@ pub(crate) async fn restore<R: Runtime>(
     }
     ids.retain(|id| latest.is_some_and(|latest| *id <= latest));
     if let Some(latest) = latest.filter(|latest| !log_contains(log, *latest)) {
-        warn!(snapshot = %latest, end = %log.end(), "a snapshot was being installed: it takes the place of the log");
+        warn!(snapshot = %latest, end = %log.end(), "finishing an interrupted snapshot installation, which replaces the metadata log");
         let replaced = replace_log(rt, log, name, checkpoints, latest).await;
         replaced.map_err(|error| failed(&error))?;
     }
@@ -70,7 +70,7 @@ pub(crate) async fn restore<R: Runtime>(
     let mut kept = Vec::new();
     for id in ids.into_iter().filter(|id| base.is_none_or(|base| *id >= base)) {
         let snapshot = snapshots.read(id).await.map_err(|error| failed(&error))?;
-        let snapshot = snapshot.ok_or_else(|| BootError(format!("snapshot {id} has vanished")))?;
+        let snapshot = snapshot.ok_or_else(|| BootError(format!("snapshot {id} no longer exists")))?;
         let last_contained = last_contained(&snapshot).await.map_err(|error| failed(&error))?;
         kept.push(RetainedSnapshot { id, bytes: snapshot.len(), last_contained });
     }
@@ -99,11 +99,13 @@ async fn choose<D: Disk>(
             }
             // Probably written by another Kafka version, which can still use it.
             Err(error @ (LoadError::Read(_) | LoadError::Inconsistent(_))) => {
-                return Err(BootError(format!("snapshot {id} of the metadata can't be understood: {error}")));
+                return Err(BootError(format!(
+                    "snapshot {id} of the metadata has unsupported or invalid records: {error}"
+                )));
             }
             Err(error) => {
-                warn!(snapshot = %id, %error, "a snapshot of the metadata is damaged");
-                corrupt += &format!("; snapshot {id} is damaged: {error}");
+                warn!(snapshot = %id, %error, "skipping a corrupt metadata snapshot");
+                corrupt += &format!("; snapshot {id} is corrupt: {error}");
             }
         }
     }
@@ -111,7 +113,7 @@ async fn choose<D: Disk>(
         return Ok(None);
     }
     Err(BootError(format!(
-        "the metadata log begins at {start}, and no snapshot stands for what came before{corrupt}"
+        "the metadata log begins at {start}, and no snapshot covers the earlier records{corrupt}"
     )))
 }
 

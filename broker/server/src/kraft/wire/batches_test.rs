@@ -17,7 +17,7 @@ fn fetched(bytes: Vec<u8>) -> Result<Option<Batches>, ReplicatedBatchError> {
 }
 
 #[test]
-fn batches_that_follow_each_other_are_taken_together() {
+fn consecutive_batches_are_accepted() {
     let bytes = [batch(10, 2, 3), batch(13, 2, 1), batch(14, 4, 2), batch(16, 4, 1)].concat();
     let accepted = fetched(bytes.clone()).unwrap().unwrap();
     let start = |epoch, start| EpochStart { epoch: LeaderEpoch(epoch), start: Offset(start) };
@@ -32,7 +32,7 @@ fn batches_that_follow_each_other_are_taken_together() {
 }
 
 #[test]
-fn a_last_batch_cut_short_is_left_out_wherever_it_is_cut() {
+fn partial_last_batch_is_dropped() {
     let (first, second) = (batch(10, 3, 2), batch(12, 3, 2));
     for kept in 0..second.len() {
         let bytes = [&first[..], &second[..kept]].concat();
@@ -48,7 +48,7 @@ fn a_last_batch_cut_short_is_left_out_wherever_it_is_cut() {
 /// A leader sends at least one whole batch. Treating less as an empty response would repeat the fetch
 /// forever.
 #[test]
-fn a_first_batch_cut_short_is_not_nothing() {
+fn partial_first_batch_is_an_error() {
     let whole = batch(10, 3, 2);
     for kept in 1..whole.len() {
         assert_eq!(fetched(whole[..kept].to_vec()), Err(ReplicatedBatchError::NoWholeBatch), "{kept} bytes");
@@ -56,7 +56,7 @@ fn a_first_batch_cut_short_is_not_nothing() {
 }
 
 #[test]
-fn a_gap_or_an_overlap_is_refused() {
+fn gap_or_overlap_is_rejected() {
     for base in [0, 9, 11, 1000] {
         let gap = ReplicatedBatchError::Gap { expected: Offset(10), found: Offset(base) };
         assert_eq!(fetched(batch(base, 3, 1)), Err(gap));
@@ -68,7 +68,7 @@ fn a_gap_or_an_overlap_is_refused() {
 }
 
 #[test]
-fn epochs_ascend_from_the_last_record_to_the_leader() {
+fn epochs_must_ascend_within_the_permitted_range() {
     for epoch in [-1, 1, 5, i32::MAX] {
         assert_eq!(fetched(batch(10, epoch, 1)), Err(ReplicatedBatchError::Epoch(LeaderEpoch(epoch))));
     }
@@ -77,7 +77,7 @@ fn epochs_ascend_from_the_last_record_to_the_leader() {
 }
 
 #[test]
-fn any_flipped_bit_under_the_checksum_is_found() {
+fn flipped_bit_fails_the_checksum() {
     let whole = [batch(10, 3, 2), batch(12, 3, 1)].concat();
     let second = batch(10, 3, 2).len();
     for at in second + 17..whole.len() {
@@ -88,7 +88,7 @@ fn any_flipped_bit_under_the_checksum_is_found() {
 }
 
 #[test]
-fn another_format_is_refused() {
+fn wrong_magic_or_length_is_rejected() {
     let mut bytes = batch(10, 3, 1);
     bytes[16] = 1;
     assert_eq!(fetched(bytes), Err(ReplicatedBatchError::Damaged(BatchError::UnsupportedMagic(1))));
@@ -99,7 +99,7 @@ fn another_format_is_refused() {
 
 /// Only compaction produces such batches, and this log is never compacted.
 #[test]
-fn a_batch_with_fewer_records_than_offsets_is_refused() {
+fn batch_with_fewer_records_than_offsets_is_rejected() {
     let whole = batch(10, 3, 2);
     let mut header = BatchHeader::parse(&whole).unwrap();
     header.last_offset_delta = 5;

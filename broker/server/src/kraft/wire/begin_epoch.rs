@@ -71,7 +71,7 @@ pub fn response(
     leader: Option<&NodeEndpoint>,
 ) -> BeginQuorumEpochResponse {
     if let Ok(body) = &response.body {
-        assert_eq!(*body, ResponseBody::Noted, "the beginning of an epoch was answered");
+        assert_eq!(*body, ResponseBody::Noted, "unexpected result for BeginQuorumEpoch");
     }
     let partition = AnsweredPartitionData {
         partition_index: PARTITION,

@@ -14,7 +14,7 @@ fn changed(change: impl FnOnce(&mut BeginQuorumEpochRequest)) -> Result<Request,
 }
 
 #[test]
-fn a_beginning_for_another_cluster_topic_or_voter_is_refused() {
+fn request_for_other_cluster_topic_or_voter_is_rejected() {
     let expected = Request::BeginEpoch { epoch: LeaderEpoch(5), leader: BrokerId(2) };
     assert_eq!(changed(|_| {}), Ok(expected.clone()));
     let cluster = changed(|request| request.cluster_id = Some("that".into()));
@@ -37,7 +37,7 @@ fn a_beginning_for_another_cluster_topic_or_voter_is_refused() {
 }
 
 #[test]
-fn the_leader_tells_where_it_listens() {
+fn request_has_the_leaders_endpoint() {
     let (from, to) = (local(2, Some(2)), local(1, Some(1)));
     let sent = request(&from, to.me, 1, LeaderEpoch(5), BrokerId(2));
     let at = &sent.leader_endpoints[0];
@@ -45,7 +45,7 @@ fn the_leader_tells_where_it_listens() {
 }
 
 #[test]
-fn a_refusal_tells_no_epoch_and_a_rejection_does() {
+fn only_partition_level_errors_carry_the_epoch() {
     let invalid = error_response(ErrorCode::InvalidRequest);
     assert_eq!((invalid.error_code, invalid.topics.len()), (42, 0));
     assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::InvalidRequest)));

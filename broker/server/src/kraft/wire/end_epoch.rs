@@ -78,7 +78,7 @@ pub fn read(local: &LocalReplica, request: EndQuorumEpochRequest) -> Result<Requ
 /// Builds the response from the quorum's result, with the leader's endpoint if known.
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> EndQuorumEpochResponse {
     if let Ok(body) = &response.body {
-        assert_eq!(*body, ResponseBody::Noted, "the end of an epoch was answered");
+        assert_eq!(*body, ResponseBody::Noted, "unexpected result for EndQuorumEpoch");
     }
     let partition = AnsweredPartitionData {
         partition_index: PARTITION,

@@ -13,7 +13,7 @@ fn changed(change: impl FnOnce(&mut EndQuorumEpochRequest)) -> Result<Request, E
 }
 
 #[test]
-fn an_end_for_another_cluster_or_topic_is_refused() {
+fn request_for_other_cluster_or_topic_is_rejected() {
     let expected =
         Request::EndEpoch { epoch: LeaderEpoch(5), leader: BrokerId(2), successors: vec![BrokerId(1)] };
     assert_eq!(changed(|_| {}), Ok(expected));
@@ -33,7 +33,7 @@ fn an_end_for_another_cluster_or_topic_is_refused() {
 }
 
 #[test]
-fn the_leader_tells_where_it_listens() {
+fn request_has_the_leaders_endpoint() {
     let from = local(2, Some(2));
     let sent = request(&from, 1, LeaderEpoch(5), BrokerId(2), &[BrokerId(1)]);
     let at = &sent.leader_endpoints[0];
@@ -41,7 +41,7 @@ fn the_leader_tells_where_it_listens() {
 }
 
 #[test]
-fn a_refusal_tells_no_epoch_and_a_rejection_does() {
+fn only_partition_level_errors_carry_the_epoch() {
     let invalid = error_response(ErrorCode::InvalidRequest);
     assert_eq!((invalid.error_code, invalid.topics.len()), (42, 0));
     assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::InvalidRequest)));

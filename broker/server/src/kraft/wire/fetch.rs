@@ -142,7 +142,7 @@ pub fn response(
         Ok(ResponseBody::Snapshot(SnapshotId { end, epoch })) => {
             partition.snapshot_id = WireSnapshotId { end_offset: end.0, epoch: epoch.0 };
         }
-        Ok(other) => panic!("a fetch was answered with {other:?}"),
+        Ok(other) => panic!("unexpected result for Fetch: {other:?}"),
         Err(_) => {}
     }
     let (topic, topic_id) = named(version);

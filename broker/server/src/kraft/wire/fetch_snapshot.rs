@@ -91,7 +91,7 @@ pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>
             (partition.size, partition.position) = (signed(*size), signed(*position));
             partition.unaligned_records = bytes.clone();
         }
-        Ok(other) => panic!("a fetch of a snapshot was answered with {other:?}"),
+        Ok(other) => panic!("unexpected result for FetchSnapshot: {other:?}"),
         Err(_) => {}
     }
     let topic = AnsweredTopicSnapshot { name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };

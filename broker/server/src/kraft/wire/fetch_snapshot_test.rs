@@ -23,7 +23,7 @@ fn changed(change: impl FnOnce(&mut FetchSnapshotRequest)) -> Result<ParsedFetch
 }
 
 #[test]
-fn a_fetch_of_another_cluster_or_topic_is_refused() {
+fn request_for_other_cluster_or_topic_is_rejected() {
     assert_eq!(
         changed(|_| {}),
         Ok(ParsedFetchSnapshot { fetch: FETCH, bytes_max: PORTIONS.snapshot as usize })
@@ -60,7 +60,7 @@ fn read_changed(
 }
 
 #[test]
-fn a_piece_lies_within_its_snapshot() {
+fn chunk_must_lie_within_its_snapshot() {
     assert!(
         matches!(read_changed(|_| {}), Ok(Ok(ResponseBody::SnapshotPiece(piece))) if piece.bytes == "piece")
     );
@@ -76,7 +76,7 @@ fn a_piece_lies_within_its_snapshot() {
 }
 
 #[test]
-fn a_snapshot_that_is_gone_is_told_in_two_ways() {
+fn missing_snapshot_is_reported_by_error_code_or_negative_id() {
     let not_found = Ok(Err(Rejection::SnapshotNotFound));
     assert_eq!(read_changed(|piece| piece.error_code = 98), not_found);
     assert_eq!(read_changed(|piece| piece.snapshot_id.epoch = -1), not_found);
@@ -86,7 +86,7 @@ fn a_snapshot_that_is_gone_is_told_in_two_ways() {
 /// Kafka returns this error for the partition and omits the leader. The default values must not be read as a
 /// leader and epoch.
 #[test]
-fn an_unknown_topic_tells_nothing_of_epochs() {
+fn unknown_topic_error_carries_no_epoch() {
     let unknown = read_changed(|piece| {
         piece.error_code = 3;
         piece.current_leader = LeaderIdAndEpoch::default();

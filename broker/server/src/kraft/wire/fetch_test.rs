@@ -29,7 +29,7 @@ fn partition(request: &mut FetchRequest) -> &mut FetchPartition {
 }
 
 #[test]
-fn a_fetch_of_another_cluster_or_topic_is_refused() {
+fn request_for_other_cluster_or_topic_is_rejected() {
     let requested = ParsedFetch { fetch: FETCH, bytes_max: PORTIONS.log as usize };
     assert_eq!(changed(18, |_| {}), Ok(requested));
     let cluster = changed(18, |request| request.cluster_id = Some("that".into()));
@@ -54,7 +54,7 @@ fn a_fetch_of_another_cluster_or_topic_is_refused() {
 }
 
 #[test]
-fn version_12_goes_by_name_and_earlier_ones_say_too_little() {
+fn version_12_uses_topic_name_and_older_versions_are_rejected() {
     assert_eq!(request(&local(2, None), 12, &FETCH).topics[0].topic, "__cluster_metadata");
     assert!(changed(12, |_| {}).is_ok());
     let other = changed(12, |request| request.topics[0].topic = "t".into());
@@ -66,7 +66,7 @@ fn version_12_goes_by_name_and_earlier_ones_say_too_little() {
 }
 
 #[test]
-fn who_does_not_tell_its_high_watermark_is_not_told_another() {
+fn high_watermark_is_read_from_the_request() {
     let reported =
         |version, change: fn(&mut FetchRequest)| changed(version, change).unwrap().fetch.high_watermark;
     assert_eq!(reported(18, |_| {}), Some(Offset(90)));
@@ -75,7 +75,7 @@ fn who_does_not_tell_its_high_watermark_is_not_told_another() {
 }
 
 #[test]
-fn no_more_is_read_than_is_asked_for_or_allowed() {
+fn max_bytes_is_clamped() {
     let bytes_max = |requested| changed(18, |request| request.max_bytes = requested).unwrap().bytes_max;
     assert_eq!(bytes_max(i32::MAX), BYTES_MAX);
     assert_eq!(bytes_max(1000), 1000);
@@ -99,7 +99,7 @@ fn batch(base: i64, epoch: i32) -> Bytes {
 }
 
 #[test]
-fn an_error_goes_without_records_and_with_the_leader() {
+fn error_response_has_the_leader_and_no_records() {
     let sent = sent(Err(Rejection::NotLeader), batch(100, 5));
     let reported = &sent.responses[0].partitions[0];
     assert_eq!((sent.error_code, reported.error_code, reported.high_watermark), (0, 6, -1));
@@ -113,7 +113,7 @@ fn an_error_goes_without_records_and_with_the_leader() {
 }
 
 #[test]
-fn a_response_about_something_else_is_senseless() {
+fn response_for_other_partition_is_invalid() {
     let parsed = |change: fn(&mut FetchResponse)| {
         let mut sent = sent(records(), Bytes::new());
         change(&mut sent);
@@ -132,7 +132,7 @@ fn a_response_about_something_else_is_senseless() {
 }
 
 #[test]
-fn half_an_epoch_or_snapshot_is_senseless() {
+fn partial_diverging_epoch_or_snapshot_id_is_invalid() {
     let parsed = |diverging: (i32, i64), snapshot: (i32, i64)| {
         let mut sent = sent(records(), Bytes::new());
         let reported = &mut sent.responses[0].partitions[0];
@@ -152,7 +152,7 @@ fn half_an_epoch_or_snapshot_is_senseless() {
 }
 
 #[test]
-fn records_are_checked_against_what_was_asked() {
+fn records_are_validated_against_the_request() {
     let parsed = |records_sent| {
         let response = read_response(18, &FETCH, sent(records(), records_sent))?;
         let Ok(ResponseBody::Records(Records { batches, .. })) = response.body else { panic!("{response}") };

@@ -181,10 +181,12 @@ fn epoch_and_leader(
 impl fmt::Display for InvalidResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            InvalidResponse::Rejected(code) => write!(f, "the question was refused: {code}"),
-            InvalidResponse::Partition => f.write_str("the answer is not about the metadata log"),
-            InvalidResponse::Number(name) => write!(f, "the answer's {name} can't be"),
-            InvalidResponse::Records(unfit) => write!(f, "the answer's records: {unfit}"),
+            InvalidResponse::Rejected(code) => write!(f, "the quorum request was rejected: {code}"),
+            InvalidResponse::Partition => {
+                f.write_str("the quorum response is not for the metadata partition")
+            }
+            InvalidResponse::Number(name) => write!(f, "invalid {name} in quorum response"),
+            InvalidResponse::Records(unfit) => write!(f, "invalid records in quorum response: {unfit}"),
         }
     }
 }

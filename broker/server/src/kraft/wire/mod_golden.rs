@@ -62,7 +62,7 @@ fn fetch(from: i64, last_epoch: i32) -> Fetch {
 /// Decodes a recorded Fetch response, and checks that Tidemark encodes the same bytes.
 fn fetched(version: i16, frame_of_kafka: &Bytes, sent: &Fetch) -> Response {
     let theirs = decoded::<fetch_wire::FetchRequest>(version, frame_of_kafka);
-    let parsed = fetch::read_response(version, sent, theirs.clone()).expect("an answer that makes sense");
+    let parsed = fetch::read_response(version, sent, theirs.clone()).expect("a valid response");
     let theirs = &theirs.responses[0].partitions[0];
     let read = fetch::LogData { records: theirs.records.clone(), log_start: Offset(theirs.log_start_offset) };
     let mut ours = fetch::response(version, &parsed, read, Some(&endpoint()));
@@ -75,7 +75,7 @@ fn fetched(version: i16, frame_of_kafka: &Bytes, sent: &Fetch) -> Response {
 }
 
 #[test]
-fn a_leaders_records_are_taken() {
+fn kafka_fetch_response_with_records_matches() {
     let sent = fetch(345, 4);
     for (version, bytes) in recorded("fetch-records") {
         let parsed = fetched(version, &bytes, &sent);
@@ -94,7 +94,7 @@ fn a_leaders_records_are_taken() {
 }
 
 #[test]
-fn a_leaders_other_answers_to_a_fetch_are_understood() {
+fn kafka_fetch_responses_without_records_match() {
     let diverging =
         response(Ok(ResponseBody::Diverging(EpochEnd { epoch: LeaderEpoch(4), end: HIGH_WATERMARK })));
     for (version, bytes) in recorded("fetch-diverging") {
@@ -115,10 +115,10 @@ fn a_leaders_other_answers_to_a_fetch_are_understood() {
 }
 
 #[test]
-fn a_leaders_snapshot_is_taken_piece_by_piece() {
+fn kafka_fetch_snapshot_responses_match() {
     for (version, bytes) in recorded("snapshot-piece") {
         let theirs = decoded::<snapshot_wire::FetchSnapshotRequest>(version, &bytes);
-        let parsed = fetch_snapshot::read_response(theirs).expect("an answer that makes sense");
+        let parsed = fetch_snapshot::read_response(theirs).expect("a valid response");
         let Ok(ResponseBody::SnapshotPiece(SnapshotPiece { id, size, position, bytes: piece })) =
             &parsed.body
         else {
@@ -136,7 +136,7 @@ fn a_leaders_snapshot_is_taken_piece_by_piece() {
 }
 
 #[test]
-fn a_voters_answers_are_understood() {
+fn kafka_vote_and_epoch_responses_match() {
     let (granted, fenced) =
         (response(Ok(ResponseBody::Vote { granted: false })), response(Err(Rejection::FencedEpoch)));
     for (version, bytes) in recorded("vote") {

@@ -123,9 +123,11 @@ fn batches(from: Offset, first: LeaderEpoch, shape: &[(i32, usize)]) -> Option<B
 
 fn through_bytes<M: Message>(message: &M, version: i16) -> M {
     let mut writer = records::codec::Writer::new();
-    message.encode(&mut writer, version).expect("a version can carry what is made for it");
+    message
+        .encode(&mut writer, version)
+        .expect("a message is encodable in the version that it was built for");
     let mut reader = records::codec::Reader::new(writer.into_bytes());
-    let message = M::decode(&mut reader, version).expect("what was written can be read");
+    let message = M::decode(&mut reader, version).expect("an encoded message decodes");
     assert_eq!(reader.remaining(), 0);
     message
 }
@@ -145,7 +147,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn a_vote_survives(here in local(), there in local(), vote in vote(), (reply, known) in response_of(
+    fn vote_round_trips(here in local(), there in local(), vote in vote(), (reply, known) in response_of(
         any::<bool>().prop_map(|granted| ResponseBody::Vote { granted })
     )) {
         for version in vote::VERSIONS {
@@ -164,7 +166,7 @@ proptest! {
     }
 
     #[test]
-    fn the_beginning_and_the_end_of_an_epoch_survive(
+    fn begin_and_end_epoch_round_trip(
         here in local(),
         there in local(),
         epoch in epoch(),
@@ -193,7 +195,7 @@ proptest! {
     }
 
     #[test]
-    fn a_fetch_survives(here in local(), there in local(), fetch in fetch()) {
+    fn fetch_request_round_trips(here in local(), there in local(), fetch in fetch()) {
         for version in fetch::VERSIONS {
             let request = through_bytes(&fetch::request(&here, version, &fetch), version);
             let carried = if version >= 18 { fetch.high_watermark } else { Some(Offset(i64::MAX)) };
@@ -205,7 +207,7 @@ proptest! {
     }
 
     #[test]
-    fn the_answer_to_a_fetch_survives(
+    fn fetch_response_round_trips(
         sent in fetch(),
         which in 0..4,
         from in 0..100i64,
@@ -242,7 +244,7 @@ proptest! {
     }
 
     #[test]
-    fn a_fetch_of_a_snapshot_survives(
+    fn fetch_snapshot_round_trips(
         here in local(),
         there in local(),
         replica in replica(),
@@ -318,7 +320,7 @@ proptest! {
     }
 
     #[test]
-    fn damaged_requests_never_panic(
+    fn corrupt_requests_never_panic(
         here in local(),
         (vote, fetch) in (vote(), fetch()),
         (epoch, id) in (epoch(), snapshot_id()),
@@ -346,7 +348,7 @@ proptest! {
     }
 
     #[test]
-    fn damaged_responses_never_panic(
+    fn corrupt_responses_never_panic(
         sent in fetch(),
         which in 0..3,
         (mut reply, known) in response_of(Just(ResponseBody::Noted)),

@@ -14,7 +14,7 @@ pub(super) fn local(id: i32, directory: Option<u8>) -> LocalReplica {
 }
 
 #[test]
-fn another_cluster_is_refused_and_none_is_not() {
+fn other_cluster_id_is_rejected_and_missing_one_is_accepted() {
     let here = local(1, None);
     assert_eq!(here.check_cluster(None), Ok(()));
     assert_eq!(here.check_cluster(Some("this")), Ok(()));
@@ -24,7 +24,7 @@ fn another_cluster_is_refused_and_none_is_not() {
 }
 
 #[test]
-fn a_request_for_another_voter_is_refused() {
+fn request_for_other_voter_is_rejected() {
     let error = Err(ErrorCode::InvalidVoterKey);
     let (none, mine, other) = (Uuid::ZERO, Uuid([7; 16]), Uuid([8; 16]));
     let here = local(1, Some(7));
@@ -44,14 +44,14 @@ fn a_request_for_another_voter_is_refused() {
 }
 
 #[test]
-fn nobody_can_ask() {
+fn negative_sender_id_is_rejected() {
     assert_eq!(sender_key(-1, Uuid::ZERO), Err(ErrorCode::InvalidRequest));
     let replica = ReplicaKey { id: BrokerId(0), directory: None };
     assert_eq!(sender_key(0, Uuid::ZERO), Ok(replica));
 }
 
 #[test]
-fn each_rejection_has_the_code_that_its_documentation_names() {
+fn rejections_map_to_their_documented_error_codes() {
     for (rejected, code) in [
         (Rejection::FencedEpoch, 74),
         (Rejection::UnknownEpoch, 75),
@@ -69,7 +69,7 @@ fn each_rejection_has_the_code_that_its_documentation_names() {
 }
 
 #[test]
-fn another_code_is_no_answer_of_a_quorum() {
+fn other_error_codes_make_the_response_invalid() {
     // BROKER_NOT_AVAILABLE, INVALID_VOTER_KEY, INCONSISTENT_CLUSTER_ID, UNKNOWN_TOPIC_OR_PARTITION, and one that is unknown.
     for code in [8, 125, 104, 3, 12_345] {
         let error = InvalidResponse::Rejected(ErrorCode::from_code(code));
@@ -80,7 +80,7 @@ fn another_code_is_no_answer_of_a_quorum() {
 }
 
 #[test]
-fn any_negative_leader_is_none_and_a_negative_epoch_can_not_be() {
+fn negative_leader_is_none_and_negative_epoch_is_invalid() {
     assert_eq!(epoch_and_leader(-1, 0), Ok((LeaderEpoch(0), None)));
     assert_eq!(epoch_and_leader(-2, 3), Ok((LeaderEpoch(3), None)));
     assert_eq!(epoch_and_leader(0, 3), Ok((LeaderEpoch(3), Some(BrokerId(0)))));
@@ -88,7 +88,7 @@ fn any_negative_leader_is_none_and_a_negative_epoch_can_not_be() {
 }
 
 #[test]
-fn one_is_neither_none_nor_several() {
+fn only_requires_exactly_one_element() {
     assert_eq!(only::<u8>(vec![]), None);
     assert_eq!(only(vec![1]), Some(1));
     assert_eq!(only(vec![1, 1]), None);

@@ -71,7 +71,7 @@ pub fn read(local: &LocalReplica, request: VoteRequest) -> Result<Vote, ErrorCod
 pub fn response(version: i16, response: &Response, leader: Option<&NodeEndpoint>) -> VoteResponse {
     let vote_granted = match &response.body {
         Ok(ResponseBody::Vote { granted }) => *granted,
-        Ok(other) => panic!("a vote was answered with {other:?}"),
+        Ok(other) => panic!("unexpected result for Vote: {other:?}"),
         Err(_) => false,
     };
     let partition = AnsweredPartitionData {

@@ -25,7 +25,7 @@ fn partition(request: &mut VoteRequest) -> &mut RequestedPartitionData {
 }
 
 #[test]
-fn a_vote_of_another_cluster_topic_or_voter_is_refused() {
+fn request_for_other_cluster_topic_or_voter_is_rejected() {
     assert_eq!(changed(|_| {}), Ok(VOTE));
     let cluster = changed(|request| request.cluster_id = Some("that".into()));
     assert_eq!(cluster, Err(ErrorCode::InconsistentClusterId));
@@ -51,7 +51,7 @@ fn a_vote_of_another_cluster_topic_or_voter_is_refused() {
 }
 
 #[test]
-fn a_candidate_is_past_its_last_record_and_who_only_asks_need_not_be() {
+fn vote_epoch_must_exceed_last_epoch_except_for_pre_vote() {
     let invalid = Err(ErrorCode::InvalidRequest);
     assert_eq!(changed(|request| partition(request).last_offset = -1), invalid);
     assert_eq!(changed(|request| partition(request).last_offset_epoch = -1), invalid);
@@ -71,19 +71,19 @@ fn a_candidate_is_past_its_last_record_and_who_only_asks_need_not_be() {
 }
 
 #[test]
-fn a_refused_vote_tells_no_epoch() {
+fn top_level_error_carries_no_epoch() {
     let invalid = error_response(ErrorCode::InvalidVoterKey);
     assert_eq!((invalid.error_code, invalid.topics.len()), (125, 0));
     assert_eq!(read_response(invalid), Err(InvalidResponse::Rejected(ErrorCode::InvalidVoterKey)));
 }
 
 #[test]
-fn a_rejected_vote_tells_who_leads_which_epoch() {
+fn partition_level_error_carries_leader_and_epoch() {
     let rejected =
         Response { epoch: LeaderEpoch(9), leader: Some(BrokerId(3)), body: Err(Rejection::FencedEpoch) };
     let at = NodeEndpoint { name: "C".into(), host: "c3".into(), port: 9093, security_protocol: 0 };
     let sent = response(2, &rejected, Some(&at));
-    assert_eq!(sent.error_code, 0, "the request as a whole was taken");
+    assert_eq!(sent.error_code, 0, "there is no top-level error");
     let reported = &sent.topics[0].partitions[0];
     assert_eq!(
         (reported.error_code, reported.leader_id, reported.leader_epoch, reported.vote_granted),
@@ -94,7 +94,7 @@ fn a_rejected_vote_tells_who_leads_which_epoch() {
 }
 
 #[test]
-fn a_response_about_something_else_is_senseless() {
+fn response_for_other_partition_is_invalid() {
     let granted =
         Response { epoch: LeaderEpoch(5), leader: None, body: Ok(ResponseBody::Vote { granted: true }) };
     let sent = || response(2, &granted, None);

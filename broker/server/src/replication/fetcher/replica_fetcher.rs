@@ -172,7 +172,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                     }
                 }
                 reply_future = reply_future => {
-                    let InFlightFetch { number, begins, .. } = self.in_flight.pop_front().expect("just answered");
+                    let InFlightFetch { number, begins, .. } = self.in_flight.pop_front().expect("the response belongs to a fetch in flight");
                     match reply_future {
                         Ok(response) => {
                             self.has_reconnected = false;
@@ -187,7 +187,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 // This branch comes after the response's: a response that arrived while the task was busy is
                 // not overdue.
                 () = std::future::ready(()), if is_overdue => {
-                    debug!(leader = %self.leader, "a fetch is overdue: the leader is dialled anew");
+                    debug!(leader = %self.leader, "fetch response is overdue; reconnecting to the leader");
                     self.has_reconnected = true;
                     self.disconnect();
                 }
@@ -266,7 +266,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 self.in_flight.push_back(InFlightFetch { reply_future, number, begins, due });
             }
             Err(NodeClientError::UnsupportedVersion) => {
-                warn!(leader = %self.leader, "it does not speak the versions of Fetch that followers need");
+                warn!(leader = %self.leader, "cannot fetch: the leader does not support the Fetch versions that followers need");
                 self.failed("versions");
             }
             Err(NodeClientError::Failed(failure)) => self.failed(&format!("{failure:?}")),
@@ -275,7 +275,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
 
     /// Handles a failed request: disconnects and backs off. The next fetch is a full one.
     fn failed(&mut self, why: &str) {
-        debug!(leader = %self.leader, why, "a leader can't be fetched from");
+        debug!(leader = %self.leader, why, "fetch from the leader failed");
         if self.failures == 0 {
             self.lost.publish(Some(self.rt.now()));
         }
@@ -353,7 +353,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 }
             },
             code => {
-                debug!(partition = %key, %code, "a partition can't be fetched now");
+                debug!(partition = %key, %code, "fetch failed for a partition; will retry");
                 self.back_off(key, requested, 0);
                 None
             }

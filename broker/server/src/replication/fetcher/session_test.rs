@@ -15,7 +15,7 @@ fn at(from: i64) -> FetchPosition {
 
 fn next_request(state: &mut FollowerSession) -> (i32, i32, Vec<(i32, i64)>, Vec<i32>) {
     let SessionRequest { session, epoch, assigned: wanted, forgotten, .. } =
-        state.next_fetch().expect("something is wanted");
+        state.next_fetch().expect("a partition is assigned");
     let wanted = wanted.into_iter().map(|(key, position)| (key.index.0, position.from.0)).collect();
     (session, epoch, wanted, forgotten.into_iter().map(|key| key.index.0).collect())
 }
@@ -30,7 +30,7 @@ fn begun() -> FollowerSession {
 }
 
 #[test]
-fn what_has_not_moved_is_not_said_again() {
+fn incremental_fetch_omits_unchanged_partitions() {
     let mut state = begun();
     assert!(!state.has_updates());
     assert_eq!(next_request(&mut state), (9, 1, vec![], vec![]));
@@ -41,7 +41,7 @@ fn what_has_not_moved_is_not_said_again() {
 }
 
 #[test]
-fn what_is_in_hand_is_out_until_it_is_wanted_again() {
+fn partition_leaves_session_while_its_data_is_processed() {
     let mut state = begun();
     state.processing(key(1));
     assert_eq!(next_request(&mut state), (9, 1, vec![], vec![1]));
@@ -52,12 +52,12 @@ fn what_is_in_hand_is_out_until_it_is_wanted_again() {
     assert_eq!(
         next_request(&mut state),
         (9, 3, vec![(1, 8)], vec![]),
-        "wanted again before the next request"
+        "assigned again before the next request"
     );
 }
 
 #[test]
-fn what_could_not_be_taken_rests() {
+fn delayed_partition_leaves_session_until_backoff_ends() {
     let mut state = begun();
     let until = Instant(1000) + Duration::from_millis(20);
     state.delay(key(2), at(7), until);
@@ -71,7 +71,7 @@ fn what_could_not_be_taken_rests() {
 }
 
 #[test]
-fn what_is_refused_again_and_again_is_counted_until_it_moves_on() {
+fn append_failures_are_counted_until_the_position_changes() {
     let mut state = begun();
     let fail_append = |state: &mut FollowerSession, from| state.append_failed(key(1), at(from));
     assert_eq!(
@@ -79,7 +79,7 @@ fn what_is_refused_again_and_again_is_counted_until_it_moves_on() {
         [0, 1, 2]
     );
     state.assign(key(1), at(5));
-    assert_eq!(fail_append(&mut state, 5), 3, "the same is wanted");
+    assert_eq!(fail_append(&mut state, 5), 3, "the position is unchanged");
     state.assign(key(1), at(6));
     assert_eq!([fail_append(&mut state, 6), fail_append(&mut state, 7)], [0, 0]);
     state.remove(key(1));
@@ -87,7 +87,7 @@ fn what_is_refused_again_and_again_is_counted_until_it_moves_on() {
 }
 
 #[test]
-fn a_lost_session_is_begun_anew_with_everything() {
+fn lost_session_restarts_with_a_full_fetch() {
     let mut state = begun();
     state.assign(key(1), at(6));
     state.lost();
@@ -97,22 +97,18 @@ fn a_lost_session_is_begun_anew_with_everything() {
     assert_eq!(
         next_request(&mut state),
         (0, 0, vec![(1, 6), (2, 7)], vec![]),
-        "without a session everything is said"
+        "without a session every fetch is a full one"
     );
 }
 
 #[test]
-fn an_answer_is_about_what_its_request_asked() {
+fn response_applies_only_to_positions_of_its_request() {
     let mut state = begun();
     assert_eq!(state.requested_position(key(1), 1), Some(at(5)));
     state.assign(key(1), at(8));
-    assert_eq!(state.requested_position(key(1), 1), None, "it has gone on");
+    assert_eq!(state.requested_position(key(1), 1), None, "the position has changed");
     let SessionRequest { number, .. } = state.next_fetch().unwrap();
-    assert_eq!(
-        state.requested_position(key(1), 1),
-        None,
-        "an answer that comes late is about what was before"
-    );
+    assert_eq!(state.requested_position(key(1), 1), None, "a late response is for the old position");
     assert_eq!(state.requested_position(key(1), number), Some(at(8)));
     assert_eq!(state.requested_position(key(2), 1), Some(at(7)));
     assert_eq!(state.requested_position(key(2), number), Some(at(7)));
@@ -122,7 +118,7 @@ proptest! {
     /// After each request the leader's session equals the assigned partitions, and `has_updates` is true
     /// exactly when a position is unsent.
     #[test]
-    fn the_session_follows_what_is_wanted(steps in prop::collection::vec((0..9u8, 0..4i32, 0..3i64), 1..60)) {
+    fn session_matches_assigned_partitions(steps in prop::collection::vec((0..9u8, 0..4i32, 0..3i64), 1..60)) {
         let mut state = FollowerSession::default();
         let mut session: BTreeMap<PartitionKey, FetchPosition> = BTreeMap::new();
         for (step, index, from) in steps {

@@ -137,7 +137,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Handles a request from the compaction job.
     pub(crate) fn handle_compaction_request(&mut self, request: CompactionRequest<R::Disk>) {
-        let running = self.cleaning.running.as_mut().expect("what asks is under way");
+        let running = self.cleaning.running.as_mut().expect("a compaction is running");
         let key = running.partition;
         // The partition may have been removed meanwhile.
         let partition = self.partitions.get_mut(&key).filter(|_| !self.dir_failure.has_failed());
@@ -157,7 +157,7 @@ impl<R: Runtime> Shard<R> {
             CompactionRequest::Finished(cleaned) => {
                 self.cleaning.running = None;
                 if let Err(CleanerError::Failed(error)) = &cleaned {
-                    error!(partition = %key, %error, "a log can't be cleaned");
+                    error!(partition = %key, %error, "log compaction failed");
                     return self.fail_dir(OfflineReason::WriteFailed);
                 }
                 if partition.is_some() {
@@ -169,7 +169,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Finishes a compaction. `to` is the offset up to which the log is clean; `None` if the job failed.
     fn finish_compaction(&mut self, key: PartitionKey, to: Option<Offset>) {
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         partition.log.end_cleaning(to);
         if to.is_some() {
             // This is lower than `to` if the log was truncated meanwhile.

@@ -146,13 +146,13 @@ impl<R: Runtime> Cleaner<R> {
         match work.await {
             Ok(Cleaned { to, read, written }) => {
                 let took_ms = self.rt.now().since(begun).as_millis();
-                info!(partition = %key, %to, read, written, took_ms, "a log was compacted");
+                info!(partition = %key, %to, read, written, took_ms, "compacted a log");
                 true
             }
             // The log changed during compaction. The next scan checks it again.
             Err(CleanerError::Over) => true,
             Err(error @ CleanerError::Full(_)) => {
-                warn!(partition = %key, %error, "there is no space to compact a log");
+                warn!(partition = %key, %error, "cannot compact a log: the disk is full");
                 let until = Timestamp(self.rt.wall_ms() + DISK_FULL_BACKOFF_MS);
                 self.waiting.insert(key, (all, when, until));
                 true
@@ -167,7 +167,7 @@ impl<R: Runtime> Cleaner<R> {
     }
 
     fn mark_uncleanable(&mut self, key: PartitionKey, error: &CleanerError) {
-        warn!(partition = %key, %error, "a log can't be read: it is not compacted any more");
+        warn!(partition = %key, %error, "cannot read a log; it will no longer be compacted");
         self.unreadable.insert(key);
         if let CleanerError::Unreadable(error) = error
             && corruption::is_unreadable(error)

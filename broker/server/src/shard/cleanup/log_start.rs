@@ -89,8 +89,8 @@ impl<R: Runtime> LogStartAdvancer<R> {
 
     /// Waits for the job, which must be running. Cancel-safe.
     pub(crate) async fn done(&mut self) -> LogStartOutcome {
-        let job = self.job.as_mut().expect("asked for a round that is not there");
-        let outcome = job.await.expect("nobody aborts a round");
+        let job = self.job.as_mut().expect("no log start job is running");
+        let outcome = job.await.expect("log start jobs are never aborted");
         self.job = None;
         self.covered.clear();
         outcome
@@ -161,7 +161,8 @@ impl<R: Runtime> Shard<R> {
         // A published log start offset never decreases.
         self.log_starts.requested.retain(|key, to| *to > self.partitions[key].log.start());
         for (key, to) in &self.log_starts.requested {
-            let partition = self.partitions.get_mut(key).expect("what is left is forgotten");
+            let partition =
+                self.partitions.get_mut(key).expect("requests of removed partitions are cancelled");
             if partition.log.durable_end().0 < *to {
                 self.group_commit.mark(*key);
                 continue;
@@ -226,7 +227,7 @@ impl<R: Runtime> Shard<R> {
             }
             LogStartOutcome::Checkpointed(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
                 if self.full.record(now) {
-                    warn!(%error, "the disk is full: segments that are over go before that is noted");
+                    warn!(%error, "the disk is full; deleting old segments before checkpointing the log start offsets");
                 }
                 self.make_space(starts);
             }
@@ -241,7 +242,7 @@ impl<R: Runtime> Shard<R> {
                 }
             }
             LogStartOutcome::Checkpointed(_, Err(error)) | LogStartOutcome::Removed(_, Err(error)) => {
-                error!(%error, "the beginnings of logs can't be removed");
+                error!(%error, "cannot advance log start offsets");
                 self.fail_dir(OfflineReason::WriteFailed);
             }
         }
@@ -266,12 +267,12 @@ impl<R: Runtime> Shard<R> {
 
     /// Publishes a log's start offset, if it has changed.
     fn start_moved(&mut self, key: PartitionKey) {
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         if !partition.start_moved() {
             return;
         }
         let start = partition.log.start();
-        debug!(partition = %key, %start, "records before it are gone");
+        debug!(partition = %key, %start, "advanced the log start offset");
         self.tail.remove_below(key, start);
         self.rt.observe(Event::Trimmed { partition: key, start });
         if partition.position().is_some() {

@@ -60,8 +60,8 @@ impl<R: Runtime> RetentionChecker<R> {
 
     /// Waits for the task, which must be running. Cancel-safe.
     pub(crate) async fn done(&mut self) -> Vec<CheckedLog> {
-        let task = self.task.as_mut().expect("asked for a look that is not there");
-        let found = task.await.expect("nobody aborts a look");
+        let task = self.task.as_mut().expect("no retention check is running");
+        let found = task.await.expect("retention checks are never aborted");
         self.task = None;
         found
     }
@@ -74,7 +74,10 @@ impl<R: Runtime> Shard<R> {
         let was_suspect = clock.has_unconfirmed_jump();
         let time = clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()));
         if clock.has_unconfirmed_jump() && !was_suspect {
-            warn!("the wall clock has jumped ahead: nothing goes for its age unless that lasts an hour");
+            warn!(
+                "the wall clock has jumped ahead; time-based retention ignores the jump unless it lasts an \
+             hour"
+            );
         }
         time
     }
@@ -125,7 +128,7 @@ impl<R: Runtime> Shard<R> {
                 // The segment was compacted meanwhile. The next check reads the new one.
                 Err(ReadError::Replaced) => continue,
                 Err(error) => {
-                    warn!(partition = %key, %error, "nobody can tell how old a segment is: it is kept");
+                    warn!(partition = %key, %error, "cannot determine the age of a segment; keeping it");
                     continue;
                 }
             };
@@ -154,7 +157,7 @@ impl<R: Runtime> Shard<R> {
                 // The next check retries.
                 Err(AppendError::NoSpace(_)) => {}
                 Err(error) => {
-                    error!(partition = %key, %error, "a segment can't be closed");
+                    error!(partition = %key, %error, "cannot roll a segment");
                     return self.fail_dir(OfflineReason::WriteFailed);
                 }
             }

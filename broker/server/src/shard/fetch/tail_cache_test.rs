@@ -23,7 +23,7 @@ fn cache(limit: usize, entries: usize) -> (TailCache, Arc<Budget>) {
 }
 
 #[test]
-fn a_batch_that_finds_no_room_takes_its_partitions_tail_with_it() {
+fn batch_that_does_not_fit_drops_the_partitions_tail() {
     let (mut cache, budget) = cache(100, 2);
     cache.push(partition(0), entry(0, 10, 60), NOW);
     cache.push(partition(0), entry(10, 10, 200 + 2 * ENTRY_BYTES), NOW);
@@ -44,13 +44,13 @@ fn another_shards_bytes_count_against_the_same_budget() {
 }
 
 #[test]
-fn a_shard_that_nobody_writes_to_leaves_the_budget_to_others() {
+fn idle_shard_releases_its_budget() {
     let (mut one, budget) = cache(100, 1);
     let mut two = TailCache::new(budget.clone());
     one.push(partition(0), entry(0, 1, 80), NOW);
     let due = one.due().unwrap();
     one.expire(NOW + (KEPT_FOR - Duration::from_nanos(1)));
-    assert_eq!(budget.used(), 80 + ENTRY_BYTES as u64, "it is not old yet");
+    assert_eq!(budget.used(), 80 + ENTRY_BYTES as u64, "the entry has not expired");
     one.expire(due);
     assert_eq!((budget.used(), one.due()), (0, None));
     two.push(partition(1), entry(0, 1, 80), due);
@@ -58,7 +58,7 @@ fn a_shard_that_nobody_writes_to_leaves_the_budget_to_others() {
 }
 
 #[test]
-fn the_first_batch_comes_whole_only_when_asked_for() {
+fn oversized_first_batch_is_returned_only_with_at_least_one() {
     let (mut cache, _budget) = cache(1000, 1);
     cache.push(partition(0), entry(0, 10, 60), NOW);
     let len =
@@ -69,7 +69,7 @@ fn the_first_batch_comes_whole_only_when_asked_for() {
 /// With one-byte entries, the overhead stays within the budget while the cache fills, while it evicts, and
 /// after other partitions take over.
 #[test]
-fn what_it_costs_to_remember_an_entry_is_charged() {
+fn entry_overhead_is_charged_to_the_budget() {
     let (mut cache, budget) = cache(1 << 20, 0);
     let mut pushed = 0;
     for (index, entries) in [(0, 10_000), (1, 1000), (2, 4000)] {

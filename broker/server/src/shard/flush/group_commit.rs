@@ -77,10 +77,7 @@ impl<R: Runtime> GroupCommit<R> {
         }
         self.covered = keys.iter().copied().collect();
         self.is_running = self.groups.try_send(SyncGroup { keys, tickets, awaited }).is_ok();
-        assert!(
-            self.is_running,
-            "nobody else sends rounds, and nobody aborts the task that carries them out"
-        );
+        assert!(self.is_running, "the fsync task is idle and is never aborted");
     }
 
     /// Whether the running group commit covers `partition`, so that its files are in use.
@@ -95,8 +92,8 @@ impl<R: Runtime> GroupCommit<R> {
 
     /// Waits for the group commit, which must be running. Cancel-safe.
     pub async fn done(&mut self) -> SyncOutcome {
-        assert!(self.is_running, "asked for a sync round that is not there");
-        let outcome = self.outcomes.recv().await.expect("nobody aborts the task that carries rounds out");
+        assert!(self.is_running, "no group commit is running");
+        let outcome = self.outcomes.recv().await.expect("the fsync task is never aborted");
         self.is_running = false;
         self.covered.clear();
         outcome

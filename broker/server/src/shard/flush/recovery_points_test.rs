@@ -8,7 +8,7 @@ fn key(index: i32) -> PartitionKey {
 }
 
 #[test]
-fn syncs_that_follow_closely_are_told_of_together() {
+fn fsyncs_within_the_interval_are_reported_together() {
     let begin = Instant(5_000_000_000);
     let mut pending = PendingRecoveryPoints::new(begin, u64::MAX);
     assert_eq!(pending.due(), None);
@@ -24,7 +24,7 @@ fn syncs_that_follow_closely_are_told_of_together() {
 }
 
 #[test]
-fn many_bytes_do_not_wait_for_their_turn() {
+fn byte_threshold_forces_an_immediate_report() {
     let begin = Instant(5_000_000_000);
     let mut pending = PendingRecoveryPoints::new(begin, 300);
     pending.add(key(1), 100);

@@ -10,7 +10,7 @@ fn key(index: i32) -> PartitionKey {
 
 proptest! {
     #[test]
-    fn whatever_is_due_is_taken_in_time(steps in prop::collection::vec((0..5i32, 0..50u64, 0..20u64), 1..100)) {
+    fn logs_are_due_at_their_earliest_deadline(steps in prop::collection::vec((0..5i32, 0..50u64, 0..20u64), 1..100)) {
         let (mut flushes, mut model) = (FlushSchedule::default(), BTreeMap::new());
         let mut now = Instant(0);
         for (index, within, passes) in steps {

@@ -132,7 +132,7 @@ impl<R: Runtime> Shard<R> {
             }
             Err(AppendError::NoSpace(error)) => {
                 if self.full.record(self.rt.now()) {
-                    warn!(partition = %key, %error, "the disk is full: appends are refused");
+                    warn!(partition = %key, %error, "rejecting appends: the disk is full");
                 }
                 all(ErrorCode::KafkaStorageError)
             }

@@ -46,7 +46,7 @@ impl<R: Runtime> Shard<R> {
             forgotten += expired;
         }
         if forgotten > 0 {
-            debug!(forgotten, "producers that have been silent for long are not known any more");
+            debug!(forgotten, "expired idle producer IDs");
         }
     }
 }

@@ -46,19 +46,23 @@ fn place_with(
 }
 
 #[test]
-fn whoever_is_behind_what_was_refused_comes_again_with_it() {
+fn batch_after_a_rejected_one_gets_the_same_retriable_error() {
     let (table, mut gate) = (Producers::default(), SequenceGate::default());
     let mut log = table.draft();
     let mut place =
         |gate: &mut SequenceGate, sequence, now| place(gate, &mut log, (sequence, Offset(0)), now);
     let (start, full) = (Instant(0), ErrorCode::KafkaStorageError);
     gate.rejected(&batch(0), full, start);
-    assert_eq!(place(&mut gate, 1, start), Ok(Err(full)), "it would be taken for the first one");
+    assert_eq!(
+        place(&mut gate, 1, start),
+        Ok(Err(full)),
+        "it must not be accepted as the producer's first batch"
+    );
     assert_eq!(place(&mut gate, 0, start), Ok(Ok(Admission::Append)));
-    assert_eq!(place(&mut gate, 2, start), Ok(Err(full)), "1 was early, and comes again too");
+    assert_eq!(place(&mut gate, 2, start), Ok(Err(full)), "batch 1 was rejected and must be retried first");
     assert_eq!(place(&mut gate, 1, start), Ok(Ok(Admission::Append)));
     assert_eq!(place(&mut gate, 2, start), Ok(Ok(Admission::Append)));
-    assert!(gate.rejected.is_empty(), "all have come");
+    assert!(gate.rejected.is_empty(), "all rejected batches have been retried");
     assert_eq!(
         place(&mut gate, 4, start),
         Err(ProducerStateError::OutOfOrder { found: 4, last: 2 }),
@@ -67,7 +71,7 @@ fn whoever_is_behind_what_was_refused_comes_again_with_it() {
 }
 
 #[test]
-fn what_its_client_has_given_up_is_not_waited_for() {
+fn gate_stops_waiting_for_an_abandoned_batch() {
     let (table, mut gate) = (Producers::default(), SequenceGate::default());
     let mut log = table.draft();
     let mut place =
@@ -82,14 +86,14 @@ fn what_its_client_has_given_up_is_not_waited_for() {
         );
     }
     let gap = |found| Err(ProducerStateError::OutOfOrder { found, last: 0 });
-    assert_eq!(place(&mut gate, 2, start), gap(2), "it comes again, and 1 did not before it");
+    assert_eq!(place(&mut gate, 2, start), gap(2), "batch 2 was retried without batch 1");
     gate.rejected(&batch(1), short, start);
     assert_eq!(place(&mut gate, 2, start + CLIENT_TIMEOUT_MAX / 2), Ok(Err(short)));
-    assert_eq!(place(&mut gate, 3, start + CLIENT_TIMEOUT_MAX), gap(3), "nobody waits for so long");
+    assert_eq!(place(&mut gate, 3, start + CLIENT_TIMEOUT_MAX), gap(3), "the rejected range has expired");
 }
 
 #[test]
-fn a_new_leader_takes_no_batch_for_the_first_one_while_those_before_it_may_be_on_their_way() {
+fn new_leader_rejects_nonzero_first_sequence_during_grace_period() {
     let table = Producers::default();
     let now = Instant(5);
     for first in [1, i32::MAX / 2, i32::MAX / 2 + 1, i32::MAX - 1] {
@@ -131,7 +135,7 @@ fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldes
 }
 
 #[test]
-fn no_more_producers_are_remembered_than_there_is_room_for() {
+fn number_of_tracked_producers_is_bounded() {
     let mut gate = SequenceGate::default();
     let of = |id| BatchHeader { producer_id: ProducerId(id), ..batch(0) };
     for id in 0..2 * PRODUCERS_MAX as i64 {
@@ -139,16 +143,16 @@ fn no_more_producers_are_remembered_than_there_is_room_for() {
     }
     assert_eq!(gate.rejected.len(), PRODUCERS_MAX);
     gate.rejected(&of(-1), ErrorCode::NotEnoughReplicas, Instant(0) + CLIENT_TIMEOUT_MAX);
-    assert_eq!(gate.rejected.len(), PRODUCERS_MAX, "one that is not idempotent has no order");
+    assert_eq!(gate.rejected.len(), PRODUCERS_MAX, "a non-idempotent producer is not tracked");
     gate.rejected(&of(i64::MAX), ErrorCode::NotEnoughReplicas, Instant(0) + CLIENT_TIMEOUT_MAX);
-    assert_eq!(gate.rejected.len(), 1, "nobody comes again after so long");
+    assert_eq!(gate.rejected.len(), 1, "expired ranges are removed");
 }
 
 proptest! {
     /// With any pattern of transient errors, the log gets each batch once and in order, and the client never
     /// gets an out-of-order error.
     #[test]
-    fn whoever_sends_all_that_is_refused_again_is_never_out_of_order(
+    fn retrying_producer_is_never_out_of_order(
         from in prop_oneof![Just(0), Just(i32::MAX - 7), 1..1000],
         is_new_leader in any::<bool>(),
         rejections in proptest::collection::vec(any::<bool>(), 0..60),
@@ -177,7 +181,7 @@ proptest! {
                     place_with(history, &mut gate, &mut log, (header.base_sequence, end), now).unwrap()
                 };
                 if response == Ok(Admission::Append) {
-                    prop_assert_eq!(end, Offset(at.into()), "it stands for another one");
+                    prop_assert_eq!(end, Offset(at.into()), "a batch was appended out of order");
                     end = end.plus(1);
                 }
                 responses.push_back((at, response));

@@ -45,13 +45,13 @@ impl<R: Runtime> Shard<R> {
             let Some(Closing { key, name, log_start, task }) = in_progress.pop_front() else {
                 return unclean;
             };
-            match task.await.expect("nobody aborts a closing") {
+            match task.await.expect("closing tasks are never aborted") {
                 Ok(recovery_point) => {
                     self.rt.observe(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
                     self.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
                 Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                    warn!(partition = %key, %error, "the disk is full: a log is left for the next start to recover");
+                    warn!(partition = %key, %error, "cannot close a log: the disk is full; the next start will recover it");
                     unclean += 1;
                 }
                 Err(error) => {

@@ -104,14 +104,14 @@ impl<R: Runtime> Shard<R> {
 
     /// Appends a leader's batches. Returns false if the disk is full or they do not continue the log.
     async fn append_replicated(&mut self, key: PartitionKey, bytes: Bytes) -> Result<bool, OfflineReason> {
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         let from = partition.log.end().0;
         let latest = partition.log.latest_epoch().unwrap_or(model::LeaderEpoch(0));
         let place = ExpectedRange { from, epochs: latest..=partition.epoch(), holes: true };
         let batches = match check_replicated(&bytes, place) {
             Ok(batches) => batches,
             Err(invalid) => {
-                warn!(partition = %key, %invalid, "what the leader sent is not what comes next: it is asked again");
+                warn!(partition = %key, %invalid, "the fetched batches do not continue the log; fetching again");
                 return Ok(false);
             }
         };
@@ -137,7 +137,7 @@ impl<R: Runtime> Shard<R> {
         }
         partition.traffic.replicated(&batches);
         let end = partition.log.end();
-        partition.follower_mut().expect("looked at by the caller").appended(end);
+        partition.follower_mut().expect("checked by the caller").appended(end);
         self.rt.observe(Event::Appended { partition: key, epoch, base: from, end, crc });
         let rolled = partition.log.active_base() != segment;
         if rolled {
@@ -160,16 +160,16 @@ impl<R: Runtime> Shard<R> {
     /// Truncates the records that the leader's log does not have.
     async fn truncate(&mut self, key: PartitionKey, to: Offset) -> Result<bool, OfflineReason> {
         self.log_starts.cancel(key);
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         if to >= partition.log.end().0 {
             // Only an epoch without records is removed, so a crash cannot restore anything.
             partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
             let ends = partition.ends();
-            let _nothing = partition.follower_mut().expect("looked at by the caller").truncated(ends);
+            let _nothing = partition.follower_mut().expect("checked by the caller").truncated(ends);
             self.rt.observe(Event::Truncated { partition: key, end: ends.log });
             return Ok(true);
         }
-        info!(partition = %key, %to, end = %partition.log.end(), "the log is cut where the leader's differs");
+        info!(partition = %key, %to, end = %partition.log.end(), "truncating the log where it diverges from the leader's");
         // Lower the recovery point first, so that recovery validates the records written there later.
         let end = partition.log.end_after_truncation(to).await;
         let mut points = crate::shard::log_offsets(partition);
@@ -180,9 +180,9 @@ impl<R: Runtime> Shard<R> {
         partition.invalidate_reads();
         partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
         let ends = partition.ends();
-        let lost = partition.follower_mut().expect("looked at by the caller").truncated(ends);
+        let lost = partition.follower_mut().expect("checked by the caller").truncated(ends);
         if let Some(committed) = lost {
-            warn!(partition = %key, %committed, "the leader lacks what was committed: it is cut off here too");
+            warn!(partition = %key, %committed, "truncated committed records that the leader does not have");
             self.checkpoint_high_watermarks();
         }
         self.rt.observe(Event::Truncated { partition: key, end: ends.log });
@@ -193,8 +193,8 @@ impl<R: Runtime> Shard<R> {
     /// diverge.
     async fn start_over(&mut self, key: PartitionKey, at: Offset) -> Result<bool, OfflineReason> {
         self.log_starts.cancel(key);
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
-        info!(partition = %key, %at, end = %partition.log.end(), "the log begins anew: nothing of it is in the leader's");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
+        info!(partition = %key, %at, end = %partition.log.end(), "discarding the whole log and replicating it again from the leader");
         // Lower both checkpoints first, so that recovery validates later records and does not treat them as
         // deleted.
         let mut points = crate::shard::log_offsets(partition);
@@ -209,7 +209,7 @@ impl<R: Runtime> Shard<R> {
         }
         self.checkpoints.record(crate::shard::log_offsets(partition));
         let ends = partition.ends();
-        partition.follower_mut().expect("looked at by the caller").started_over(ends);
+        partition.follower_mut().expect("checked by the caller").started_over(ends);
         self.checkpoint_high_watermarks();
         self.rt.observe(Event::Truncated { partition: key, end: ends.log });
         self.rt.observe(Event::Synced { partition: key, end: ends.durable });
@@ -218,13 +218,13 @@ impl<R: Runtime> Shard<R> {
 
     /// Applies the leader's high watermark and log start offset.
     fn adopt_leader_offsets(&mut self, key: PartitionKey, response: &LeaderResponse) {
-        let partition = self.partitions.get_mut(&key).expect("looked at by the caller");
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         if !matches!(response.found, FetchOutcome::Records { .. }) {
             return;
         }
         partition.compare_start(response.start);
         let (advance, start) =
-            partition.follower_mut().expect("looked at by the caller").update_offsets(response);
+            partition.follower_mut().expect("checked by the caller").update_offsets(response);
         if let Some(start) = start {
             self.log_starts.request(key, start);
         }
@@ -244,7 +244,7 @@ impl<R: Runtime> Shard<R> {
 
     fn no_space(&mut self, key: PartitionKey, error: &DiskError) {
         if self.full.record(self.rt.now()) {
-            warn!(partition = %key, %error, "the disk is full: nothing is copied");
+            warn!(partition = %key, %error, "cannot replicate: the disk is full");
         }
     }
 }
@@ -268,12 +268,12 @@ fn first_of(bytes: &Bytes, from: Offset) -> Option<Offset> {
 }
 
 fn failed(key: PartitionKey, error: &DiskError) -> OfflineReason {
-    error!(partition = %key, %error, "a log can't be changed");
+    error!(partition = %key, %error, "cannot modify a log");
     OfflineReason::WriteFailed
 }
 
 fn truncation_failed(key: PartitionKey, error: &TruncateError) -> OfflineReason {
-    error!(partition = %key, %error, "a log can't be cut");
+    error!(partition = %key, %error, "cannot truncate a log");
     match error {
         // The next start recovers the log from that offset and finds the same corruption.
         TruncateError::Corrupt { .. } => OfflineReason::Damaged,

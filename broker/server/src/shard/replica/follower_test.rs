@@ -4,7 +4,7 @@ use super::*;
 use model::LeaderEpoch;
 
 #[test]
-fn a_fetcher_that_comes_from_where_the_log_ended_before_is_told_where_it_ends() {
+fn fetcher_with_stale_position_gets_the_current_one() {
     let at = |from| FetchPosition {
         epoch: LeaderEpoch(1),
         from: Offset(from),

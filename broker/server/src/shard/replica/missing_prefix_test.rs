@@ -13,7 +13,7 @@ fn the_old_start_is_kept_until_the_log_moves_or_leads() {
 }
 
 #[test]
-fn a_log_that_has_begun_anew_where_its_leaders_does_lacks_nothing() {
+fn loss_is_confirmed_only_if_the_leader_starts_earlier() {
     let lost = MissingPrefix::suspect(Offset(0), Offset(10)).unwrap();
     assert!(lost.is_confirmed(Offset(10), Offset(5)));
     assert!(!lost.is_confirmed(Offset(5), Offset(5)));

@@ -94,7 +94,7 @@ pub async fn open<D: Disk>(
         DirOwner::Unknown(CheckpointError::Disk(error)) => return Err(error.into()),
         DirOwner::Unknown(CheckpointError::Malformed { .. }) => {
             return Err(OpenLogError::Corrupt(format!(
-                "nobody can tell whose the directory {} is",
+                "cannot read the topic ID of directory {}: partition.metadata is malformed",
                 name.dir().display()
             )));
         }

@@ -130,7 +130,7 @@ impl<R: Runtime> OpenQueue<R> {
     fn queue(&mut self, partition: PartitionKey) {
         let number = self.next_number;
         self.next_number += 1;
-        self.pending.get_mut(&partition).expect("it is wanted").state = OpenState::Queued(number);
+        self.pending.get_mut(&partition).expect("the partition is pending").state = OpenState::Queued(number);
         self.queued.insert(number, partition);
     }
 
@@ -157,7 +157,7 @@ impl<R: Runtime> OpenQueue<R> {
             Some(OpenState::Queued(number)) => drop(self.queued.remove(&number)),
             Some(OpenState::Backoff(until)) => drop(self.backoffs.remove(&(until, partition))),
         }
-        let mut pending = self.pending.remove(&partition).expect("just seen");
+        let mut pending = self.pending.remove(&partition).expect("checked above");
         pending.reply(Err(ErrorCode::NotLeaderOrFollower));
     }
 
@@ -169,7 +169,7 @@ impl<R: Runtime> OpenQueue<R> {
         }
         while self.in_progress < CONCURRENCY_MAX {
             let Some((_, key)) = self.queued.pop_first() else { return };
-            let pending = self.pending.get_mut(&key).expect("what is queued is wanted");
+            let pending = self.pending.get_mut(&key).expect("a queued partition is pending");
             pending.state = OpenState::InProgress;
             let (topic, config) = (pending.topic.clone(), pending.config.clone());
             let (disk, checkpoints) = (rt.disk().clone(), checkpoints.clone());
@@ -190,10 +190,10 @@ impl<R: Runtime> OpenQueue<R> {
 
     /// Waits for a task to finish. One must be running. Cancel-safe.
     pub async fn done(&mut self) -> OpenOutcome<R> {
-        assert!(self.in_progress > 0, "asked for an opening that is not there");
+        assert!(self.in_progress > 0, "no log is being opened");
         let (key, result) = self.outcomes.recv().await.expect("self has a sender");
         self.in_progress -= 1;
-        let pending = self.pending.remove(&key).expect("what is under way is wanted");
+        let pending = self.pending.remove(&key).expect("a partition being opened is pending");
         OpenOutcome { key, pending, result }
     }
 
@@ -216,7 +216,7 @@ impl<R: Runtime> OpenQueue<R> {
         let backoffs = std::mem::take(&mut self.backoffs).into_iter().map(|(_, key)| key);
         let mut failed = 0;
         for key in queued.chain(backoffs) {
-            let mut pending = self.pending.remove(&key).expect("in exactly one place");
+            let mut pending = self.pending.remove(&key).expect("a partition is either queued or backing off");
             pending.reply(Err(code));
             failed += 1;
         }

@@ -42,7 +42,7 @@ impl<R: Runtime> Shard<R> {
             self.configure(key, assignment.config);
             let _ = assignment.done.send(Ok(()));
         } else {
-            assert!(!self.leaving.contains_key(&key), "{key} is held before it was left");
+            assert!(!self.leaving.contains_key(&key), "{key} is assigned before its removal has completed");
             self.openings.enqueue(assignment);
         }
     }
@@ -50,7 +50,7 @@ impl<R: Runtime> Shard<R> {
     /// Applies a role to a partition whose log is open. A leader's epoch is added to the log now and
     /// checkpointed with its first record.
     fn set_role(&mut self, key: PartitionKey, role: Role) {
-        let partition = self.partitions.get_mut(&key).expect("whose log is open");
+        let partition = self.partitions.get_mut(&key).expect("the log is open");
         let (led, before) = (partition.leader().is_ok(), partition.epoch());
         let step = partition.set_role(role.clone(), self.rt.now());
         if led && partition.leader().is_err() {
@@ -71,7 +71,7 @@ impl<R: Runtime> Shard<R> {
                 self.rt.observe(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.observe_isr(key);
                 crate::storage::open_transactions::warn_if_open(&self.partitions[&key].log);
-                let leader = self.partitions[&key].leader().expect("the role was taken");
+                let leader = self.partitions[&key].leader().expect("the role was applied");
                 self.rt.observe(Event::HighWatermark { partition: key, to: leader.high_watermark() });
             }
             Role::Follower { epoch, leader: Some(leader) } => {
@@ -120,19 +120,19 @@ impl<R: Runtime> Shard<R> {
             Err(OpenLogError::NoSpace(error)) => {
                 // Report it like a failed append: a broker without space for a log should not lead.
                 let _ = self.full.record(self.rt.now());
-                warn!(%topic, partition = %key.index, %error, "no space to open a log: it is tried again");
+                warn!(%topic, partition = %key.index, %error, "cannot open a log: the disk is full; will retry");
                 pending.reply(Ok(()));
                 self.openings.retry_later(key, pending, self.rt.now());
             }
             Err(OpenLogError::Corrupt(error))
                 if pending.has_others && self.others.corruption.report_unopenable(key) =>
             {
-                error!(%topic, partition = %key.index, error, "a log can't be opened; others may have it");
+                error!(%topic, partition = %key.index, error, "cannot open a corrupt log; trying to repair it from other replicas");
                 self.corrupt.insert(key);
                 pending.reply(Ok(()));
             }
             Err(OpenLogError::Unreadable(error)) if pending.has_others && self.report_unreadable(key) => {
-                warn!(%topic, partition = %key.index, error, "a log can't be read; others may have it");
+                warn!(%topic, partition = %key.index, error, "cannot read a log; retrying, then trying to repair it from other replicas");
                 self.corrupt.insert(key);
                 pending.reply(Ok(()));
                 self.openings.retry_later(key, pending, self.rt.now());
@@ -171,7 +171,7 @@ impl<R: Runtime> Shard<R> {
         self.evict(key, ErrorCode::NotLeaderOrFollower);
         self.tail.remove(key);
         let before = self.leaving.insert(key, done);
-        assert!(before.is_none(), "{key} is left twice");
+        assert!(before.is_none(), "{key} is removed twice");
     }
 
     /// Whether a log is known to be corrupt. With `is_new`, first records the corruption if the log is still

@@ -28,7 +28,7 @@ pub(super) async fn apply_replication_throttle(
     let throttle_time = throttle.charge(&context.quotas, 0, context.now()).await;
     for slot in slots.iter_mut().filter(|slot| slot.throttled && !throttle_time.is_zero()) {
         let replica = slot.part.as_mut().ok().and_then(|part| part.replica.as_mut());
-        replica.expect("a follower asks").throttled = true;
+        replica.expect("only a follower's fetch is throttled").throttled = true;
     }
     Some(throttle)
 }

@@ -89,7 +89,7 @@ fn an_unknown_partition_does_not_end_the_wait_and_a_failed_one_does() {
 }
 
 #[test]
-fn cold_reads_count_for_what_they_give() {
+fn cold_reads_count_with_their_actual_size() {
     let slots = [known(0), known(1)];
     assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Ok(20))], 31), (false, 30));
     assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Ok(20))], 30), (true, 30));
@@ -102,7 +102,7 @@ fn cold_reads_count_for_what_they_give() {
 
 /// A sealed segment does not grow, and the records after it are already available.
 #[test]
-fn nobody_waits_at_the_end_of_an_old_segment() {
+fn fetch_does_not_wait_at_end_of_sealed_segment() {
     let older = |bytes| disk(Ok(bytes)).map(|found| PartitionRead { read_limit: Offset(2), ..found });
     assert_eq!(completes(&[known(0), known(1)], vec![older(10), disk(Ok(20))], 100), (true, 10));
     // The records have been compacted away, so the fetch waits for the threshold offset to advance.
@@ -111,7 +111,7 @@ fn nobody_waits_at_the_end_of_an_old_segment() {
 
 /// A query after the counted records would make the leader assume that the follower has them.
 #[test]
-fn a_follower_does_not_wait_with_what_is_read_from_disk() {
+fn follower_fetch_completes_after_a_disk_read() {
     let replica = ReplicaFetch { id: BrokerId(2), broker: None, start: Offset(0), throttled: false };
     let part = known(0).part.map(|part| FetchPart { replica: Some(replica), ..part });
     let follower = FetchSlot { part, ..known(0) };
@@ -120,7 +120,7 @@ fn a_follower_does_not_wait_with_what_is_read_from_disk() {
 }
 
 #[test]
-fn what_was_read_once_is_counted_and_looked_behind() {
+fn disk_reads_are_counted_once_and_then_skipped() {
     let slots = [known(0), known(1)];
     let mut counted = vec![CountedRead::default(); 2];
     let completes = |mut found: Vec<_>, counted: &mut Vec<CountedRead>| {
@@ -133,7 +133,7 @@ fn what_was_read_once_is_counted_and_looked_behind() {
     assert_eq!((part(0).from, part(0).last, part(0).bytes_max), (Offset(1), LeaderEpoch::UNKNOWN, 960));
     assert_eq!((part(1).from, part(1).last, part(1).bytes_max), (Offset(0), LeaderEpoch(0), 1000));
     assert!(!completes(vec![disk(Ok(0)), memory(59)], &mut counted));
-    assert_eq!(counted[0].bytes, 40, "no more came of it");
+    assert_eq!(counted[0].bytes, 40, "the empty read added nothing");
     assert!(!completes(vec![disk(Ok(20)), memory(30)], &mut counted));
     assert!(completes(vec![found(Records::None), memory(40)], &mut counted));
     assert!(completes(vec![memory(10), memory(30)], &mut counted));
@@ -141,7 +141,7 @@ fn what_was_read_once_is_counted_and_looked_behind() {
 
 /// A fetch of 100 bytes from one cold partition, which gets a new batch each time the fetch waits.
 #[test]
-fn however_often_a_fetch_is_woken_it_reads_nothing_more_than_twice() {
+fn delayed_fetch_reads_nothing_more_than_twice() {
     const BATCH: i64 = 7;
     let slot = known(0);
     let (mut counted, mut read, mut queries) = (vec![CountedRead::default()], 0, 0);
@@ -163,11 +163,15 @@ fn however_often_a_fetch_is_woken_it_reads_nothing_more_than_twice() {
             break;
         }
     }
-    assert_eq!((queries, read), (15, 15 * BATCH), "each byte once; the answer reads them again");
+    assert_eq!(
+        (queries, read),
+        (15, 15 * BATCH),
+        "each byte is read once here, and once more for the response"
+    );
 }
 
 #[test]
-fn old_clients_are_not_told_of_storage_errors() {
+fn storage_error_becomes_not_leader_before_version_6() {
     assert_eq!(error_for_version(ErrorCode::KafkaStorageError, 5), ErrorCode::NotLeaderOrFollower);
     assert_eq!(error_for_version(ErrorCode::KafkaStorageError, 6), ErrorCode::KafkaStorageError);
     assert_eq!(error_for_version(ErrorCode::OffsetOutOfRange, 4), ErrorCode::OffsetOutOfRange);

@@ -19,7 +19,7 @@ fn image() -> ClusterImage {
 }
 
 #[test]
-fn a_consumer_is_sent_to_the_replica_in_its_rack_that_is_furthest() {
+fn consumer_is_redirected_to_most_caught_up_replica_in_its_rack() {
     let image = image();
     let all = [(2, 10), (3, 12), (4, 20), (5, 20)].map(|(id, end)| (BrokerId(id), Offset(end)));
     for (leader, rack, followers, expected) in [
@@ -37,13 +37,17 @@ fn a_consumer_is_sent_to_the_replica_in_its_rack_that_is_furthest() {
         assert_eq!(sent, expected.map(BrokerId), "{leader} {rack} {followers:?}");
     }
     let level = [(3, 10), (2, 10)].map(|(id, end)| (BrokerId(id), Offset(end)));
-    assert_eq!(nearest(&image, BrokerId(1), "b", &level), Some(BrokerId(2)), "the same for all that ask");
+    assert_eq!(
+        nearest(&image, BrokerId(1), "b", &level),
+        Some(BrokerId(2)),
+        "a tie always selects the same replica"
+    );
 }
 
 /// Broker 1 leads partition 0 of topic b and is its only ISR member; broker 3 is a replica. Partition 1 has
 /// no leader.
 #[test]
-fn a_follower_that_is_not_in_sync_or_lost_its_leader_is_left_behind() {
+fn follower_is_stale_if_out_of_isr_or_leader_is_lost() {
     let image = usual();
     let topic = image.topic_named("b").unwrap();
     for (me, index, lost, expected) in [

@@ -122,7 +122,7 @@ impl FetchSession {
         let key = (topic.clone(), partition.partition);
         match self.positions.get(&key) {
             Some(position) => {
-                let cached = self.order.get_mut(position).expect("it has a place");
+                let cached = self.order.get_mut(position).expect("an indexed partition is in the session");
                 (cached.partition, cached.last_sent) = (partition, None);
             }
             None => {
@@ -144,7 +144,7 @@ impl FetchSession {
     pub fn record_response(&mut self, topic: &TopicName, data: &PartitionData) -> bool {
         let key = (topic.clone(), data.partition_index);
         let Some(position) = self.positions.get(&key).copied() else { return true };
-        let cached = self.order.get_mut(&position).expect("it has a place");
+        let cached = self.order.get_mut(&position).expect("an indexed partition is in the session");
         let offsets = SentOffsets {
             high_watermark: Offset(data.high_watermark),
             log_start: Offset(data.log_start_offset),

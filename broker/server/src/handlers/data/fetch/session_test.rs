@@ -67,7 +67,7 @@ fn data(partition_index: i32, high_watermark: i64, records: &'static [u8]) -> Pa
 }
 
 #[test]
-fn a_client_says_what_has_changed() {
+fn incremental_request_updates_adds_and_removes_partitions() {
     let session = new_session();
     assert_eq!((session.id(), session.len()), (9, 2));
     let next = resolve(Some(session), &mut request(9, 1, &[("a", 0, 6)]), VERSION, 0).unwrap();
@@ -84,7 +84,7 @@ fn a_client_says_what_has_changed() {
 }
 
 #[test]
-fn what_a_client_knows_of_leaders_epochs_is_kept() {
+fn session_keeps_leader_epochs_of_unlisted_partitions() {
     let epochs = |resolved: &ResolvedFetch| {
         let epochs =
             resolved.partitions.iter().map(|(_, at)| (at.current_leader_epoch, at.last_fetched_epoch));
@@ -113,16 +113,16 @@ fn resolve_with(mut request: FetchRequest, session: FetchSession) -> ResolvedFet
 }
 
 #[test]
-fn what_is_new_is_sent_and_whoever_got_records_is_last_in_line() {
+fn only_changed_partitions_are_sent_and_served_ones_move_to_the_end() {
     let mut session = new_session();
-    assert!(session.record_response(&topic("a"), &data(0, 5, b"")), "nothing was told before");
+    assert!(session.record_response(&topic("a"), &data(0, 5, b"")), "nothing was sent before");
     assert!(!session.record_response(&topic("a"), &data(0, 5, b"")));
     assert!(session.record_response(&topic("a"), &data(0, 6, b"")), "the watermark has moved");
     let moved = PartitionData { log_start_offset: 3, ..data(0, 6, b"") };
     assert!(session.record_response(&topic("a"), &moved), "the log's start has moved");
     assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
     assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
-    assert!(session.record_response(&topic("a"), &moved), "the error is over");
+    assert!(session.record_response(&topic("a"), &moved), "the error has cleared");
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 2 };
     assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..moved.clone() }));
     assert!(!session.record_response(&topic("a"), &moved));
@@ -134,7 +134,7 @@ fn what_is_new_is_sent_and_whoever_got_records_is_last_in_line() {
 /// A follower ignores the log start offset in a response with a diverging epoch. It fetches from another
 /// offset, and must receive the log start offset again.
 #[test]
-fn whoever_asks_from_another_place_is_told_what_it_was_told_before() {
+fn offsets_are_sent_again_after_client_updates_partition() {
     let mut session = new_session();
     let deleted = PartitionData { log_start_offset: 3, ..data(0, 5, b"") };
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 4 };
@@ -145,7 +145,7 @@ fn whoever_asks_from_another_place_is_told_what_it_was_told_before() {
 }
 
 #[test]
-fn a_session_is_continued_where_it_is_and_in_turn() {
+fn wrong_session_id_epoch_or_topic_format_is_rejected() {
     let rejected = |session, id, epoch| {
         let (code, kept) = resolve(session, &mut request(id, epoch, &[]), VERSION, 0).unwrap_err();
         (code, kept.is_some())
@@ -159,12 +159,12 @@ fn a_session_is_continued_where_it_is_and_in_turn() {
     assert_eq!(
         fetch_offsets(&resolve_with(request(9, 1, &[]), continued(last))).len(),
         2,
-        "epochs begin anew"
+        "the epoch wraps around"
     );
 }
 
 #[test]
-fn a_session_ends_when_it_is_given_up_or_nothing_is_left_of_it() {
+fn session_ends_when_closed_replaced_or_empty() {
     let closed = resolve_with(request(9, -1, &[("a", 0, 5)]), new_session());
     assert!(matches!(closed.session_action, SessionAction::Sessionless));
     assert_eq!(fetch_offsets(&closed), [("a", 0, 5)]);
@@ -179,7 +179,7 @@ fn a_session_ends_when_it_is_given_up_or_nothing_is_left_of_it() {
 }
 
 #[test]
-fn a_name_is_kept_once_for_all_its_partitions() {
+fn partitions_share_one_copy_of_topic_name() {
     let mut request = request(0, 0, &[("a", 0, 5)]);
     let one = request.topics[0].partitions[0].clone();
     request.topics[0].partitions = vec![one; 100];
