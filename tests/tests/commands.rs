@@ -98,7 +98,7 @@ fn status_reports_lost_controller_majority() {
     let status = tidemark(&address, &["status"]).stdout(Stdio::null()).status().expect("the binary");
     assert_eq!(status.code(), Some(UNHEALTHY));
     wait_until("the broker logs the missing controller", || {
-        nodes[0].output().contains("there is no active controller")
+        nodes[0].output().contains("no active controller")
     });
 }
 

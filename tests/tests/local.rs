@@ -184,7 +184,7 @@ fn port_in_use_is_reported_before_any_node_starts() {
     let port = taken.local_addr().expect("the listener is bound").port().to_string();
     let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", &port]);
     assert_eq!(local.wait_for_exit().code(), Some(3), "{}", local.output());
-    assert!(local.output().contains("--port chooses others"), "{}", local.output());
+    assert!(local.output().contains("choose other ports with --port"), "{}", local.output());
 }
 
 #[test]
@@ -211,7 +211,11 @@ fn restart_with_different_node_count_is_rejected() {
     let mut single = Command::new(binary());
     single.args(["--set", "log.dirs=tidemark-cluster"]).current_dir(local.directory.path());
     let single = run(&mut single, b"");
-    assert!(!single.success && single.stderr.contains("start it by `tidemark local "), "{}", single.stderr);
+    assert!(
+        !single.success && single.stderr.contains("start that with `tidemark local "),
+        "{}",
+        single.stderr
+    );
     // A node that has lost its data can still start, as long as its directory exists.
     let lost = local.directory.path().join("tidemark-cluster/node-3");
     std::fs::remove_dir_all(&lost).expect("removing the node's directory");

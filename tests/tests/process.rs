@@ -49,7 +49,9 @@ fn invalid_setting_is_reported_with_exit_code() {
 fn tls_or_sasl_client_is_logged_once() {
     // The start of a TLS handshake, and the header of a SaslHandshake (17) version 0 request.
     let sasl = [0, 0, 0, 10, 0, 17, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
-    for (prefix, message) in [(&[0x16, 3, 1, 1][..], "begins as TLS does"), (&sasl[..], "SaslHandshake")] {
+    for (prefix, message) in
+        [(&[0x16, 3, 1, 1][..], "looks like a TLS handshake"), (&sasl[..], "SaslHandshake")]
+    {
         let Some(broker) = Broker::start_own(&[]) else { return };
         for _ in 0..3 {
             let mut stream =

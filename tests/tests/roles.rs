@@ -131,7 +131,7 @@ fn broker_without_controller_logs_it_and_is_not_ready() {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
         let log = std::fs::read_to_string(dir.path().join("broker.log")).unwrap_or_default();
-        if log.contains("a majority of the controllers has to run") {
+        if log.contains("a majority of the controllers must be running") {
             break;
         }
         assert!(Instant::now() < deadline, "the broker did not log the missing controller:\n{log}");

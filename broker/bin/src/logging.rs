@@ -1,6 +1,8 @@
 //! Logging to standard error. The level is `info` unless `TIDEMARK_LOG` overrides it, and can be changed at
 //! run time through the broker's loggers.
 
+mod old_names;
+
 use model::text::escape;
 use runtime::{LogLevel, Loggers};
 use std::collections::BTreeMap;
@@ -73,7 +75,15 @@ fn levels(wanted: &str) -> Targets {
         }
         levels.extend(part);
     }
-    levels
+    let mut named: Vec<(&str, LevelFilter)> = levels.iter().collect();
+    // Where two names lead to one module, the longer name comes last and wins.
+    named.sort_by_key(|(name, _)| name.len());
+    let moved =
+        named.iter().flat_map(|(name, level)| old_names::moved_modules(name).map(|module| (module, *level)));
+    Targets::new()
+        .with_targets(moved)
+        .with_targets(levels.clone())
+        .with_default(levels.default_level().unwrap_or(LevelFilter::INFO))
 }
 
 /// The directives in `wanted` that have no effect, because the level or the target does not exist. A bare
@@ -93,12 +103,15 @@ fn directives(wanted: &str) -> impl Iterator<Item = &str> {
 /// The levels after a change. The filter is rebuilt, because `Targets` cannot remove a directive.
 fn changed(levels: &Targets, wanted: &[(&str, Option<LogLevel>)]) -> Targets {
     let mut root = levels.default_level().unwrap_or(LevelFilter::OFF);
-    let mut named: BTreeMap<&str, LevelFilter> = levels.iter().collect();
+    let mut named: BTreeMap<String, LevelFilter> =
+        levels.iter().map(|(name, level)| (name.to_owned(), level)).collect();
     for (name, level) in wanted {
-        match (*name, level.map(filter)) {
-            ("", level) => root = level.unwrap_or(root),
-            (name, Some(level)) => _ = named.insert(name, level),
-            (name, None) => _ = named.remove(name),
+        for name in old_names::moved_modules(name).chain([(*name).to_owned()]) {
+            match level.map(filter) {
+                level if name.is_empty() => root = level.unwrap_or(root),
+                Some(level) => _ = named.insert(name, level),
+                None => _ = named.remove(&name),
+            }
         }
     }
     named.into_iter().collect::<Targets>().with_default(root)

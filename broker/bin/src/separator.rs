@@ -1,4 +1,5 @@
-//! The `--key-separator` of `produce` and `consume`, with the backslash escapes that a shell passes on unchanged.
+//! The `--key-separator` of `produce` and `consume`, with the backslash escapes that a shell passes on
+//! unchanged.
 
 use std::convert::Infallible;
 

@@ -394,7 +394,8 @@ fn configure(fixture: &mut Fixture, name: Option<usize>, min_isr: u8, unclean: b
         let (settings, image) = (Fixture::settings(), fixture.image());
         let unclean =
             ElectionRulesCache::new(image, &settings).for_topic(image.topic_named(&topic).unwrap()).unclean;
-        // A failover in the middle of a registration can leave the only replica available and without leadership.
+        // A failover in the middle of a registration can leave the only replica available and without
+        // leadership.
         let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
         let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));
         assert!(

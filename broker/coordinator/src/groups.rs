@@ -131,8 +131,8 @@ impl Groups {
         self.memory.used()
     }
 
-    /// Sets the broker's `limit` on [`Groups::metadata_bytes`], of which other coordinators use `elsewhere`. There is no
-    /// limit until this is called.
+    /// Sets the broker's `limit` on [`Groups::metadata_bytes`], of which other coordinators use `elsewhere`.
+    /// There is no limit until this is called.
     pub fn limit_metadata(&mut self, limit: usize, elsewhere: usize) {
         (self.memory.limit, self.memory.elsewhere) = (limit, elsewhere);
     }

@@ -1,4 +1,5 @@
-//! The limit on group metadata: members with their subscriptions, assignments, and ids that wait for their members.
+//! The limit on group metadata: members with their subscriptions, assignments, and ids that wait for their
+//! members.
 //!
 //! ```text
 //! in use, over the broker   a request that adds bytes is accepted if
@@ -7,8 +8,9 @@
 //! more than seven eighths   also, the groups that its client created here hold at most 1/1024 of the limit
 //! ```
 //!
-//! So large members are rejected long before ordinary ones, and a client with very many small members is rejected before
-//! other clients. A request that adds nothing is always accepted: existing groups can always rebalance.
+//! So large members are rejected long before ordinary ones, and a client with very many small members is
+//! rejected before other clients. A request that adds nothing is always accepted: existing groups can always
+//! rebalance.
 
 use crate::Client;
 use crate::classic::group::Group;

@@ -134,7 +134,8 @@ pub enum GroupError {
     OffsetMetadataTooLarge,
     /// INVALID_COMMIT_OFFSET_SIZE: the records of the commit are too large in total.
     InvalidCommitOffsetSize,
-    /// MESSAGE_TOO_LARGE: a member's metadata, or a generation with its assignments, does not fit into a record.
+    /// MESSAGE_TOO_LARGE: a member's metadata, or a generation with its assignments, does not fit into a
+    /// record.
     RecordTooLarge,
     /// UNSTABLE_OFFSET_COMMIT: a transaction's offsets are pending (KIP-447).
     UnstableOffsetCommit,

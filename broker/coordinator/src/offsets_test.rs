@@ -59,7 +59,7 @@ fn member_commits_only_in_its_own_generation() {
     };
     assert_eq!(commits(&mut fixture, &ids[1], 1), Ok(()));
     assert_eq!(commits(&mut fixture, &ids[1], 0), Err(GroupError::IllegalGeneration));
-    assert_eq!(commits(&mut fixture, "stranger", 1), Err(GroupError::UnknownMemberId));
+    assert_eq!(commits(&mut fixture, "unknown", 1), Err(GroupError::UnknownMemberId));
     let elsewhere = commit(member("h", &ids[1], 1), 0, 5);
     assert_eq!(committed(&mut fixture, elsewhere), Err(GroupError::GroupIdNotFound));
     let leader = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));

@@ -1,12 +1,12 @@
 //! Finds the real age of a segment whose batch headers may be wrong.
 //!
-//! Release c6f19e4 stored the max timestamp of a compressed batch as the producer sent it, so a header may hide a newer
-//! record. Retention therefore reads a segment's compressed batches before it deletes the segment for its age. It skips
-//! that read if both of these hold, which is the normal case:
+//! Release c6f19e4 stored the max timestamp of a compressed batch as the producer sent it, so a header may
+//! hide a newer record. Retention therefore reads a segment's compressed batches before it deletes the
+//! segment for its age. It skips that read if both of these hold, which is the normal case:
 //!
 //! * This release wrote the whole segment. See [`validated_from`].
-//! * The segment's file is itself older than `retention.ms`. A follower copies batches without validating them, so a new
-//!   segment may hold old batches.
+//! * The segment's file is itself older than `retention.ms`. A follower copies batches without validating
+//!   them, so a new segment may hold old batches.
 
 use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::checkpoint::{decode_lines, encode_lines, read_text};
@@ -17,16 +17,18 @@ use records::batch::{Compression, TimestampType};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::ops::ControlFlow;
 
-/// The file in a partition's directory that holds the result of [`validated_from`], in Kafka's checkpoint format.
+/// The file in a partition's directory that holds the result of [`validated_from`], in Kafka's checkpoint
+/// format.
 const CHECKPOINT: &str = "validated-offset-checkpoint";
 
 /// A smaller log gets no checkpoint: reading it once more costs little.
 const CHECKPOINT_FROM_BYTES: u64 = 16 << 20;
 
-/// The offset from which this release wrote a log of `size` bytes, which ended at `opened_end` when it was opened.
+/// The offset from which this release wrote a log of `size` bytes, which ended at `opened_end` when it was
+/// opened.
 ///
-/// The checkpoint carries that offset across restarts. It is not fsynced and errors are ignored: without it, retention
-/// only reads more.
+/// The checkpoint carries that offset across restarts. It is not fsynced and errors are ignored: without it,
+/// retention only reads more.
 pub(crate) async fn validated_from<D: Disk>(view: &LogView<D>, opened_end: Offset, size: u64) -> Offset {
     if size < CHECKPOINT_FROM_BYTES {
         return opened_end;
@@ -44,8 +46,8 @@ pub(crate) async fn validated_from<D: Disk>(view: &LogView<D>, opened_end: Offse
     opened_end
 }
 
-/// The latest timestamp of the compressed records in the first `size` bytes of a segment. Records that cannot be read
-/// count as `written`, the time of the file's last write.
+/// The latest timestamp of the compressed records in the first `size` bytes of a segment. Records that cannot
+/// be read count as `written`, the time of the file's last write.
 pub(crate) async fn latest_record<F: File>(
     file: F,
     size: u64,

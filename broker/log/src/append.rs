@@ -176,8 +176,8 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Kafka's `LogSegment.shouldRoll`. A segment ages by the wall clock if its first batch has no timestamp, as in Kafka,
-    /// and also if the new batches have none.
+    /// Kafka's `LogSegment.shouldRoll`. A segment ages by the wall clock if its first batch has no timestamp,
+    /// as in Kafka, and also if the new batches have none.
     fn must_roll(&self, summary: &AppendSummary) -> bool {
         let active = &self.active;
         if active.size == 0 {

@@ -91,7 +91,8 @@ pub struct Recovered {
     pub end: LogEnd,
     /// The durable end. It equals `end`, because recovery fsyncs everything that it keeps.
     pub durable_end: DurableEnd,
-    /// Whether the log needed no recovery: it is new, or the clean-shutdown file exists and the files match it.
+    /// Whether the log needed no recovery: it is new, or the clean-shutdown file exists and the files match
+    /// it.
     pub clean: bool,
     /// Bytes truncated after the last valid batch, including removed segments.
     pub truncated_bytes: u64,

@@ -163,7 +163,8 @@ impl<D: Disk> RetentionCheck<D> {
         Ok(RetentionResult { from, oldest: None })
     }
 
-    /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may hide.
+    /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may
+    /// hide.
     async fn verify(&self, file: D::File, size: u64, is_validated: bool) -> Result<Timestamp, ReadError> {
         let written = Timestamp(file.modified().await?);
         if is_validated && self.retention.is_too_old(written, self.now) {

@@ -36,8 +36,8 @@ pub(crate) struct Indexes {
     pub(crate) highest: Option<TimeEntry>,
     /// The first batch's max timestamp, from which the segment's age is measured.
     pub(crate) first_timestamp: Option<Timestamp>,
-    /// The wall clock at this process's first append to the segment. Its age counts from here where batches have no
-    /// timestamps.
+    /// The wall clock at this process's first append to the segment. Its age counts from here where batches
+    /// have no timestamps.
     pub(crate) first_append: Option<Timestamp>,
 }
 

@@ -28,7 +28,8 @@ const CONCURRENT_LOGS_MAX: usize = 16;
 /// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
     end: DurableEnd,
-    /// Sealed segments that no finished sync has covered, oldest first. Their indexes were synced when sealed.
+    /// Sealed segments that no finished sync has covered, oldest first. Their indexes were synced when
+    /// sealed.
     sealed: Vec<D::File>,
     /// The number of files created. Their directory entries are durable up to `names_synced`.
     names: u64,

@@ -5,7 +5,8 @@
 
 use std::fmt;
 
-/// The position of a record in its partition, counted from 0. Kafka's int64; -1 means "none" on the wire only.
+/// The position of a record in its partition, counted from 0. Kafka's int64; -1 means "none" on the wire
+/// only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Offset(pub i64);
 

@@ -25,8 +25,8 @@ pub trait Request: Message {
     /// The matching response type.
     type Response: Response;
 
-    /// Reads the body of a request, in the memory that [`ApiKey::decoding_bytes_max`] allows. Bytes after the message
-    /// are ignored, as in Kafka.
+    /// Reads the body of a request, in the memory that [`ApiKey::decoding_bytes_max`] allows. Bytes after the
+    /// message are ignored, as in Kafka.
     fn decode_body(body: Bytes, version: i16) -> Result<Self, BodyError> {
         decode(Reader::with_factor(body, Self::KEY.decoded_factor()), version)
     }

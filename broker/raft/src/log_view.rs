@@ -31,7 +31,8 @@ pub struct LogView {
     snapshot: Option<SnapshotId>,
     end: LogEnd,
     durable: DurableEnd,
-    /// The epochs of the records from `base.end` on. Invariant: both fields strictly ascend, all in `[base.end, end)`.
+    /// The epochs of the records from `base.end` on. Invariant: both fields strictly ascend, all in
+    /// `[base.end, end)`.
     epochs: Vec<EpochStart>,
 }
 

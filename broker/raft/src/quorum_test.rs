@@ -182,11 +182,11 @@ impl Player {
             "current" => {
                 let quorum = self.quorum.as_ref().expect("opened");
                 let at = quorum.current_at(self.now).map(|at| self.now.since(at).as_millis());
-                return vec![at.map_or("nobody knows".to_string(), |ms| format!("as of {ms} ms ago"))];
+                return vec![at.map_or("unknown".to_string(), |ms| format!("as of {ms} ms ago"))];
             }
             "led" => {
                 let quorum = self.quorum.as_ref().expect("opened");
-                let named = quorum.leader().map_or("nobody".to_string(), |leader| leader.to_string());
+                let named = quorum.leader().map_or("none".to_string(), |leader| leader.to_string());
                 return vec![format!("names {named}, led: {}", quorum.has_live_leader())];
             }
             "start" => Input::Start,

@@ -260,7 +260,8 @@ fn malformed_uncompressed_record_is_rejected() {
             other => panic!("{other:?}"),
         }
     };
-    // Byte 0 is the first record's length (11), byte 3 its offset delta, 10 its header count; 12 begins the second.
+    // Byte 0 is the first record's length (11), byte 3 its offset delta, 10 its header count; 12 begins the
+    // second.
     assert_eq!(batch[HEADER_LEN], 22);
     assert_eq!(corrupt(0, 0x7f), (0, RecordProblem::Length));
     assert_eq!(corrupt(0, 0x7e), (0, RecordProblem::Length));

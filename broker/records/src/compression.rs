@@ -1,7 +1,8 @@
 //! Kafka's four compression codecs.
 //!
-//! A few bytes may decompress to gigabytes, so every decoder works within [`DecodeLimits`]. It also reports the
-//! [`Framing`] that it found, because the Java client and librdkafka accept different variants of each format.
+//! A few bytes may decompress to gigabytes, so every decoder works within [`DecodeLimits`]. It also reports
+//! the [`Framing`] that it found, because the Java client and librdkafka accept different variants of each
+//! format.
 
 mod decoder;
 mod encoder;
@@ -40,8 +41,8 @@ pub enum Framing {
     Standard,
     /// One gzip member with trailing bytes, which the Java client and librdkafka both ignore.
     Padded,
-    /// Java reads it, so Apache Kafka accepts it, but librdkafka fails or misses records: several gzip members,
-    /// for example.
+    /// Java reads it, so Apache Kafka accepts it, but librdkafka fails or misses records: several gzip
+    /// members, for example.
     JavaOnly,
     /// Java cannot read it, so Apache Kafka rejects it: linked LZ4 blocks, for example.
     NotJava,
@@ -70,7 +71,8 @@ impl fmt::Display for CompressionError {
 
 impl std::error::Error for CompressionError {}
 
-/// Decompresses `input`, to at most `cap_bytes` bytes. Without compression the input itself is returned, uncapped.
+/// Decompresses `input`, to at most `cap_bytes` bytes. Without compression the input itself is returned,
+/// uncapped.
 pub fn decompress(codec: Compression, input: &Bytes, cap_bytes: usize) -> Result<Bytes, CompressionError> {
     decompress_framed(codec, input, cap_bytes).map(|(output, _)| output)
 }

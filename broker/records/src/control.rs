@@ -182,7 +182,8 @@ impl ControlRecord {
         [v0, v1, k0, k1]
     }
 
-    /// The record's value. Fails where a string or list is too long to be written. Panics for an unknown type.
+    /// The record's value. Fails where a string or list is too long to be written. Panics for an unknown
+    /// type.
     pub fn value(&self) -> Result<Bytes, EncodeError> {
         let mut writer = Writer::new();
         match self {

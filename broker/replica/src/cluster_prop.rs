@@ -142,7 +142,7 @@ impl Cluster {
             Event::Hold(at) => self.held = self.build_fetch(at),
             Event::Late => {
                 if let Some(held) = self.held.take() {
-                    let _nobody_listens = self.serve(&held);
+                    let _lost_response = self.serve(&held);
                 }
             }
             Event::Tick(at, ms) => {
@@ -169,7 +169,7 @@ impl Cluster {
             }
             Event::LateProposal => {
                 if let Some((leader, proposal)) = self.held_proposal.take() {
-                    let _nobody_listens = self.decide(leader, &proposal);
+                    let _lost_response = self.decide(leader, &proposal);
                 }
             }
             Event::Min(min) => {

@@ -9,13 +9,13 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-/// Connections that the kernel queues until they are accepted, if `net.core.somaxconn` allows as many. Beyond that it
-/// drops the SYN, and the client waits a second to retransmit.
+/// Connections that the kernel queues until they are accepted, if `net.core.somaxconn` allows as many. Beyond
+/// that it drops the SYN, and the client waits a second to retransmit.
 const BACKLOG: u32 = 4096;
 
-/// Unsent bytes that the kernel buffers for an accepted connection (`TCP_NOTSENT_LOWAT`). Without this limit, a client that
-/// does not read pins up to 4 MiB, and a few hundred of them exhaust `net.ipv4.tcp_mem` for all connections. Bytes in
-/// flight do not count, so it does not limit the throughput of a long link.
+/// Unsent bytes that the kernel buffers for an accepted connection (`TCP_NOTSENT_LOWAT`). Without this limit,
+/// a client that does not read pins up to 4 MiB, and a few hundred of them exhaust `net.ipv4.tcp_mem` for all
+/// connections. Bytes in flight do not count, so it does not limit the throughput of a long link.
 #[cfg(target_os = "linux")]
 const UNSENT_BYTES_MAX: u32 = 256 * 1024;
 

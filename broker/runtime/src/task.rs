@@ -13,8 +13,8 @@ pub trait Task<T>: Future<Output = Result<T, Aborted>> + Send + Unpin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Aborted;
 
-/// Lets other tasks run before the caller continues. Long CPU-bound work calls this regularly, because there are only
-/// as many threads as cores.
+/// Lets other tasks run before the caller continues. Long CPU-bound work calls this regularly, because there
+/// are only as many threads as cores.
 pub async fn yield_now() {
     let mut has_yielded = false;
     poll_fn(|cx| {

@@ -1,18 +1,22 @@
-//! A pool of bytes that connections share, and that takes bytes back from stalled connections when others need them.
+//! A pool of bytes that connections share, and that takes bytes back from stalled connections when others
+//! need them.
 //!
 //! ```text
 //! take ──▶ waiting ──granted──▶ active ◀──resume── stalled ──the pool is under pressure──▶ evicted
 //!                                  └──────stall──────▲
 //! ```
 //!
-//! The pool is *under pressure* while a lease waits or more than its capacity is charged. It then evicts stalled leases,
-//! the longest stalled first, until the bytes that are about to be released cover the shortage. An eviction only signals
-//! the lease's [`Holder`]: the bytes are free when the holder drops the lease.
+//! The pool is *under pressure* while a lease waits or more than its capacity is charged. It then evicts
+//! stalled leases, the longest stalled first, until the bytes that are about to be released cover the
+//! shortage. An eviction only signals the lease's [`Holder`]: the bytes are free when the holder drops the
+//! lease.
 //!
-//! Stalled leases are *protected* from eviction up to a quarter of the capacity, so that slow clients complete some
-//! transfers under any load. A protected lease that stays stalled for [`PROTECTED_FOR`] can be evicted too.
+//! Stalled leases are *protected* from eviction up to a quarter of the capacity, so that slow clients
+//! complete some transfers under any load. A protected lease that stays stalled for [`PROTECTED_FOR`] can be
+//! evicted too.
 //!
-//! Waiters of any class but 0 leave a sixteenth of the capacity free, so that class 0 does not wait for evictions.
+//! Waiters of any class but 0 leave a sixteenth of the capacity free, so that class 0 does not wait for
+//! evictions.
 //!
 //! The pool reads no clock. Times are durations since an origin of the caller's choice.
 
@@ -96,7 +100,8 @@ struct Ledger {
     next_id: u64,
     /// The latest time that a caller has passed.
     now: Duration,
-    /// By id, which is the order of arrival. Invariant: `queue` has the same ids, and `waiting_bytes` is their sum.
+    /// By id, which is the order of arrival. Invariant: `queue` has the same ids, and `waiting_bytes` is
+    /// their sum.
     waiting: BTreeMap<u64, Waiting>,
     queue: BTreeSet<(Duration, u64)>,
     waiting_bytes: usize,
@@ -142,7 +147,8 @@ impl Pool {
         Some(self.lease(&mut ledger, bytes))
     }
 
-    /// Leases `bytes`, and waits for them in the order of the tickets. More than the capacity counts as the whole pool.
+    /// Leases `bytes`, and waits for them in the order of the tickets. More than the capacity counts as the
+    /// whole pool.
     pub async fn take(&self, bytes: usize, ticket: Ticket) -> Lease {
         if let Some(lease) = self.try_take(bytes) {
             return lease;
@@ -167,7 +173,8 @@ impl Pool {
         lease
     }
 
-    /// Leases `bytes` that are allocated already, even beyond the capacity. Stalled leases are evicted to make up for it.
+    /// Leases `bytes` that are allocated already, even beyond the capacity. Stalled leases are evicted to
+    /// make up for it.
     pub fn charge(&self, bytes: usize) -> Lease {
         self.update(|ledger| {
             let bytes = bytes.min(ledger.capacity);
@@ -176,7 +183,8 @@ impl Pool {
         })
     }
 
-    /// As [`Pool::charge`], for a lease that is stalled from the start and so may itself be the one that is evicted.
+    /// As [`Pool::charge`], for a lease that is stalled from the start and so may itself be the one that is
+    /// evicted.
     pub fn charge_stalled(&self, bytes: usize, holder: &Holder, since: Duration) -> Lease {
         let mut lease = {
             let mut ledger = self.lock();
@@ -301,8 +309,8 @@ impl Lease {
         &self.pool
     }
 
-    /// Grows to `bytes` if the difference is free and no lease waits. Returns whether it is that large now, or has the
-    /// whole pool.
+    /// Grows to `bytes` if the difference is free and no lease waits. Returns whether it is that large now,
+    /// or has the whole pool.
     pub fn try_grow(&mut self, bytes: usize) -> bool {
         let pool = self.pool.clone();
         pool.update(|ledger| {
@@ -337,7 +345,8 @@ impl Lease {
         self.bytes = bytes;
     }
 
-    /// Reports that `holder` has made no progress `since` then: the pool may evict the lease until [`Lease::resume`].
+    /// Reports that `holder` has made no progress `since` then: the pool may evict the lease until
+    /// [`Lease::resume`].
     pub fn stall(&mut self, holder: &Holder, since: Duration) {
         let pool = self.pool.clone();
         pool.update(|ledger| {
@@ -380,7 +389,8 @@ impl Drop for Lease {
 }
 
 impl Holder {
-    /// Completes with the pool's name when a pool has evicted one of its leases. Only one task may wait for this.
+    /// Completes with the pool's name when a pool has evicted one of its leases. Only one task may wait for
+    /// this.
     pub async fn evicted(&self) -> &'static str {
         poll_fn(|cx| {
             let mut eviction = self.lock();

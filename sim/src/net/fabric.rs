@@ -1,4 +1,5 @@
-//! The network's state: links, listeners, connections, and what happens to them when a process or machine dies.
+//! The network's state: links, listeners, connections, and what happens to them when a process or machine
+//! dies.
 
 use super::connection::{Connection, End, Handshake, Segment, Side, SocketState};
 use super::connections::Connections;

@@ -427,7 +427,7 @@ fn peer_without_power_is_silent_until_reboot() {
             let (mut near, _far) = pair.connected().await;
             pair.b.power_loss();
             assert_eq!(pair.within(600, read(&mut near)).await, None);
-            write(&mut near, b"anybody?").await.unwrap();
+            write(&mut near, b"is it up").await.unwrap();
             assert_eq!(pair.within(10, read(&mut near)).await, None);
             process(&pair.b);
             // The rebooted kernel does not know the connection and resets it at the next retransmission.
@@ -446,7 +446,7 @@ fn write_to_unreachable_peer_times_out() {
             let (mut near, _far) = pair.connected().await;
             pair.b.power_loss();
             let start = pair.now();
-            write(&mut near, b"anybody?").await.unwrap();
+            write(&mut near, b"is it up").await.unwrap();
             assert_eq!(read(&mut near).await, Err(ErrorKind::TimedOut));
             // Linux's tcp_retries2 of 15: some 15 minutes.
             assert!((800..950).contains(&(pair.ms_since(start) / 1000)), "{}", pair.ms_since(start));

@@ -341,7 +341,8 @@ fn is_stale(rest: &[u8], next: &[u8]) -> bool {
     let was_moved =
         || rest.iter().zip(next).take(HEADER_LEN).all(|(left, moved)| left == moved || *left == 0);
     let epoch = |bytes| BatchHeader::parse(bytes).map(|header| header.leader_epoch).ok();
-    // The batch that replaces a truncated one has another epoch. It is lower if the new leader's batch is the older one.
+    // The batch that replaces a truncated one has another epoch. It is lower if the new leader's batch is the
+    // older one.
     let was_truncated = || epoch(next).is_some() && epoch(next) != epoch(rest);
     next.is_empty() || was_moved() || was_truncated()
 }

@@ -1,4 +1,5 @@
-//! Shrinks a failing scenario: runs the candidates, each in a process of its own, and keeps the smallest as a regression.
+//! Shrinks a failing scenario: runs the candidates, each in a process of its own, and keeps the smallest as a
+//! regression.
 
 use super::one::SeedResult;
 use super::regressions;

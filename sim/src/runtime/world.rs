@@ -312,8 +312,9 @@ impl NodeHandle {
         self.world.shared.lock().machine(self.id).ip
     }
 
-    /// Starts a process: `main` gets its Runtime and the process exits when the future ends. Switches the machine
-    /// on when it was off. Panics when a process is running: kill it first. Returns the incarnation, from 1.
+    /// Starts a process: `main` gets its Runtime and the process exits when the future ends. Switches the
+    /// machine on when it was off. Panics when a process is running: kill it first. Returns the incarnation,
+    /// from 1.
     pub fn boot<F, Fut>(&self, main: F) -> u32
     where
         F: FnOnce(SimRuntime) -> Fut,

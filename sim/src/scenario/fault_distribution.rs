@@ -30,8 +30,8 @@ pub(super) struct FaultDistribution {
     #[serde(default)]
     from_ms: Option<Range>,
     /// For an event trigger: counts the events of all brokers and targets the broker that emits the last one.
-    #[serde(default)]
-    whoever: bool,
+    #[serde(default, alias = "whoever")]
+    any_broker: bool,
     /// Targets all brokers at once. An event trigger counts the events of one of them.
     #[serde(default)]
     everywhere: bool,
@@ -184,7 +184,7 @@ impl FaultDistribution {
 
     /// Rejects combinations of options in which one would be silently ignored.
     pub(super) fn validate(&self) -> Result<(), String> {
-        if self.everywhere && self.whoever {
+        if self.everywhere && self.any_broker {
             return Err("`everywhere` cannot be combined with a trigger on any broker's events".into());
         }
         let mut others = self.then.iter().chain(&self.meanwhile).peekable();
@@ -228,7 +228,7 @@ impl FaultDistribution {
             since: None,
             during: None,
             from_ms,
-            whoever: self.whoever,
+            whoever: self.any_broker,
             teller: None,
             kind: stream.pick(&self.events).copied().unwrap_or(EventKind::Started),
             nth: self.nth.sample_log(stream).max(1) as u32,

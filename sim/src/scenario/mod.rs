@@ -218,10 +218,12 @@ impl Scenario {
         let mut fault = Some(fault);
         // Bound the walk by the number of faults. Faults in a dependency cycle never trigger.
         for _ in 0..self.faults.len() {
-            let Some(Fault { trigger: Trigger::Event { since, during, whoever, .. }, .. }) = fault else {
+            let Some(Fault { trigger: Trigger::Event { since, during, whoever: any_broker, .. }, .. }) =
+                fault
+            else {
                 break;
             };
-            if *whoever {
+            if *any_broker {
                 return true;
             }
             let before = since.as_ref().or(during.as_ref());

@@ -1,5 +1,5 @@
-//! A healthy client that measures its latency. Each round opens a connection, produces one large record and fetches it
-//! back. Both requests are long enough to need memory from the broker's pools.
+//! A healthy client that measures its latency. Each round opens a connection, produces one large record and
+//! fetches it back. Both requests are long enough to need memory from the broker's pools.
 
 use super::{Client, Poll, Session, code};
 use crate::checkers::Probed;
@@ -10,7 +10,8 @@ use model::{PartitionIndex, Timestamp};
 use protocol::messages::produce::ProduceRequest;
 use records::batch::BatchBuilder;
 
-/// How long it waits for a produce response. The harness lets clients finish for longer, so a timeout is reported.
+/// How long it waits for a produce response. The harness lets clients finish for longer, so a timeout is
+/// reported.
 const TIMEOUT_MS: u64 = 3_000;
 
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 1, max_bytes: 50 << 20 };

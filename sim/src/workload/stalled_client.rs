@@ -1,5 +1,5 @@
-//! Clients with many connections that stall: they send part of a request, or do not read their responses. They record
-//! nothing in the history. A probe (`probe.rs`) measures what they cost other clients.
+//! Clients with many connections that stall: they send part of a request, or do not read their responses.
+//! They record nothing in the history. A probe (`probe.rs`) measures what they cost other clients.
 
 use super::Client;
 use crate::runtime::SimRuntime;

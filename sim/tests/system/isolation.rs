@@ -1,4 +1,5 @@
-//! Stalled and slow clients beside healthy ones, with the default pools; fetch limits; limits on group metadata.
+//! Stalled and slow clients beside healthy ones, with the default pools; fetch limits; limits on group
+//! metadata.
 
 use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
@@ -76,7 +77,8 @@ impl Fixture {
 
 #[test]
 fn consumers_that_do_not_read_are_closed_and_delay_no_other_consumer() {
-    // From the tail cache; and from disk with a limit of one byte, where the first batch's length is not known in advance.
+    // From the tail cache; and from disk with a limit of one byte, where the first batch's length is not
+    // known in advance.
     for (max_bytes, wait) in [(50 << 20, 0), (1, 35)] {
         run(124, &[], move |fixture| async move {
             let leader = fixture.leader_with_large_batch().await;

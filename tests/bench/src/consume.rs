@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 /// Maximum time without a message.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N]`; the topic holds at least N messages.
+/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N]`; the topic holds at least N
+/// messages.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let count: u64 = arguments.or("count", 1_000_000)?;
     let partitions: i32 = arguments.or("partitions", 1)?;

@@ -17,8 +17,8 @@ use std::time::Duration;
 /// Timeout for outstanding messages at the end.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks -1]
-/// [--idempotence false] [--linger-ms 5] [--codec none]`
+/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks
+/// -1] [--idempotence false] [--linger-ms 5] [--codec none]`
 ///
 /// With a codec the messages are JSON log events, and `--size` does not apply.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {

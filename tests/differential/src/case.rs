@@ -1,7 +1,7 @@
 //! A test case: a list of requests as JSON, with the field names of Kafka's schemas.
 //!
-//! A case is independent of the broker and of the time of the run. `session/symbols.rs` lists the placeholders
-//! that stand for names, ids and timestamps.
+//! A case is independent of the broker and of the time of the run. `session/symbols.rs` lists the
+//! placeholders that stand for names, ids and timestamps.
 
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! Finds the differences between the responses of the two brokers, and sorts them into listed and unlisted ones.
+//! Finds the differences between the responses of the two brokers, and sorts them into listed and unlisted
+//! ones.
 
 use crate::apis::{self, Effect};
 use crate::case::{Step, find_all};
@@ -45,7 +46,8 @@ impl Difference<'_> {
         }
     }
 
-    /// The kind of the difference: the API, the field, and the values if they are error codes. Shrinking keeps it.
+    /// The kind of the difference: the API, the field, and the values if they are error codes. Shrinking
+    /// keeps it.
     pub fn kind(&self) -> String {
         let fields: Vec<&str> =
             self.path.iter().map(String::as_str).filter(|part| !part.starts_with('[')).collect();

@@ -2,8 +2,8 @@
 //!
 //! [`areas`] generates a case, which is a list of requests as JSON. A [`session`] runs the case on one broker
 //! and returns normalised responses. [`compare`] finds the differences, [`known`] recognises those that
-//! docs/compatibility.md lists, and [`shrink`] reduces every other one to a minimal case. [`search`] is the loop
-//! around them. docs/differential-test.md describes how to run the test and how to add an API.
+//! docs/compatibility.md lists, and [`shrink`] reduces every other one to a minimal case. [`search`] is the
+//! loop around them. docs/differential-test.md describes how to run the test and how to add an API.
 
 // A test of real processes: it uses sockets, files and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -28,7 +28,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use tidemark_tests::{Broker, Peer};
 
-/// Settings of both brokers. With one partition in `__consumer_offsets`, one commit orders all group requests.
+/// Settings of both brokers. With one partition in `__consumer_offsets`, one commit orders all group
+/// requests.
 const SETTINGS: &[&str] = &[
     "process.roles=broker,controller",
     "offsets.topic.replication.factor=1",

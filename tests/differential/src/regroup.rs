@@ -1,6 +1,8 @@
-//! The listed difference `repeated-entries`: how a response groups entries that the request repeats or leaves empty.
+//! The listed difference `repeated-entries`: how a response groups entries that the request repeats or leaves
+//! empty.
 //!
-//! Clients read these responses as maps. Two responses that are equal after regrouping give a client the same map.
+//! Clients read these responses as maps. Two responses that are equal after regrouping give a client the same
+//! map.
 
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -18,7 +20,8 @@ pub const AGAIN: &str = " again";
 /// The fields that hold the partitions of a topic.
 const PARTITIONS: [&str; 2] = ["Partitions", "PartitionResponses"];
 
-/// Merges the entries of one topic, and removes topics without partitions and entries that equal an earlier one.
+/// Merges the entries of one topic, and removes topics without partitions and entries that equal an earlier
+/// one.
 pub fn regroup(value: &Value) -> Value {
     match value {
         Value::Object(entries) if entries.keys().all(|key| key.starts_with('[')) => merge(&[value]),

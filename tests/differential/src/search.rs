@@ -37,7 +37,8 @@ struct Unlisted {
     configs: BTreeSet<String>,
 }
 
-/// Runs the stored regression cases, unless an area is selected, and then generated cases. Returns whether there was no unlisted difference.
+/// Runs the stored regression cases, unless an area is selected, and then generated cases. Returns whether
+/// there was no unlisted difference.
 pub fn run(pair: &mut Pair, options: &Options) -> Result<bool, String> {
     let first_seed = options.seed.unwrap_or_else(|| pair::now() as u64);
     let generators = areas::generators(&pair.catalog, &options.area);

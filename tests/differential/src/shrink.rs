@@ -1,8 +1,8 @@
 //! Reduces a case to the last request and the setup that it needs.
 //!
-//! proptest's own shrinking simplifies one value at a time and needs thousands of runs, and each run here takes
-//! two brokers. This shrinker removes whole requests first, then list elements and fields. A removed field gets
-//! its ordinary value, so what remains in a request is what causes the difference.
+//! proptest's own shrinking simplifies one value at a time and needs thousands of runs, and each run here
+//! takes two brokers. This shrinker removes whole requests first, then list elements and fields. A removed
+//! field gets its ordinary value, so what remains in a request is what causes the difference.
 
 use crate::case::Step;
 use serde_json::Value;

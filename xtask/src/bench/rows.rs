@@ -26,7 +26,8 @@ pub(super) enum Mode {
 pub(super) enum Load {
     /// Produces `count` messages of `size` bytes at maximum rate.
     Produce { size: u64, count: u64 },
-    /// `count` JSON log events, which the producer compresses with `codec`. Bytes are counted before compression.
+    /// `count` JSON log events, which the producer compresses with `codec`. Bytes are counted before
+    /// compression.
     Compressed { codec: &'static str, count: u64 },
     /// Consumes the messages of `Produce`.
     Consume { size: u64, count: u64 },

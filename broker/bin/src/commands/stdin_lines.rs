@@ -19,8 +19,9 @@ const LINE_OVERHEAD: usize = 512;
 /// How standard input is divided into lines.
 #[derive(Clone, Copy, Debug)]
 pub struct Format {
-    /// Only LF ends a line, and every other byte is kept. Otherwise LF, CRLF and CR each end a line, as in Kafka's
-    /// console producer, and the input is text: a UTF-8 byte order mark is dropped and UTF-16 is an error.
+    /// Only LF ends a line, and every other byte is kept. Otherwise LF, CRLF and CR each end a line, as in
+    /// Kafka's console producer, and the input is text: a UTF-8 byte order mark is dropped and UTF-16 is an
+    /// error.
     pub keep_bytes: bool,
     /// The longest line that is kept, in bytes.
     pub bytes_max: usize,

@@ -1,4 +1,5 @@
-//! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map them.
+//! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map
+//! them.
 
 use model::config::properties;
 use std::collections::BTreeMap;

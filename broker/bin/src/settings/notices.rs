@@ -57,7 +57,8 @@ pub fn repeated(pairs: &[(String, String)]) -> Option<String> {
     warning("settings that the file repeats, of which only the last value is used", names)
 }
 
-/// Names the settings whose value contains syntax of a shell or of YAML, which a properties file takes literally.
+/// Names the settings whose value contains syntax of a shell or of YAML, which a properties file takes
+/// literally.
 pub fn literal(settings: &BrokerSettings) -> Option<String> {
     let is_suspect =
         |text: &str| text.starts_with(['"', '\'', '~', '$']) || text.contains("${") || text.contains(" #");

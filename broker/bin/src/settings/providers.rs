@@ -36,8 +36,8 @@ pub struct References {
     values: BTreeMap<String, String>,
 }
 
-/// Resolves the references in `pairs`, and removes the settings that declare the providers. The errors name every
-/// provider and every reference that is at fault.
+/// Resolves the references in `pairs`, and removes the settings that declare the providers. The errors name
+/// every provider and every reference that is at fault.
 pub fn resolve(
     pairs: &mut BTreeMap<String, String>,
     environment: &Environment,
@@ -107,8 +107,8 @@ fn value_of(
     }
 }
 
-/// Takes the declarations of the providers out of `pairs`. Parameters that no provider reads stay, and the caller
-/// reports them as unknown settings.
+/// Takes the declarations of the providers out of `pairs`. Parameters that no provider reads stay, and the
+/// caller reports them as unknown settings.
 fn declared(pairs: &mut BTreeMap<String, String>) -> Result<BTreeMap<String, Provider>, Vec<String>> {
     let names = pairs.remove(PROVIDERS).unwrap_or_default();
     let (mut providers, mut errors) = (BTreeMap::new(), Vec::new());

@@ -168,7 +168,8 @@ impl Group {
         context.effects.records.push(record);
     }
 
-    /// Persists this generation and its assignments. Fails if they exceed the record size or the memory limit.
+    /// Persists this generation and its assignments. Fails if they exceed the record size or the memory
+    /// limit.
     pub(crate) fn persist_generation(
         &mut self,
         since: Timestamp,

@@ -60,8 +60,8 @@ fn invalid_join_is_rejected_with_the_matching_error() {
         assert_eq!(join_error(&mut fixture, with(change)), (error, String::new()));
     }
     assert_eq!(
-        join_error(&mut fixture, join("h", "stranger")),
-        (GroupError::UnknownMemberId, "stranger".into())
+        join_error(&mut fixture, join("h", "unknown")),
+        (GroupError::UnknownMemberId, "unknown".into())
     );
     assert_eq!(fixture.state("h"), ("Dead", 0));
     fixture.stable("g", vec![join("g", "")]);
@@ -71,8 +71,8 @@ fn invalid_join_is_rejected_with_the_matching_error() {
         assert_eq!(join_error(&mut fixture, with(change)).0, GroupError::InconsistentGroupProtocol);
     }
     assert_eq!(
-        join_error(&mut fixture, join("g", "stranger")),
-        (GroupError::UnknownMemberId, "stranger".into())
+        join_error(&mut fixture, join("g", "unknown")),
+        (GroupError::UnknownMemberId, "unknown".into())
     );
 }
 
@@ -117,7 +117,7 @@ fn zero_initial_delay_completes_join_immediately() {
 fn unused_pending_id_delays_rebalance_by_five_seconds() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", "")]);
-    let _nobody = fixture.pending_id("g");
+    let _pending = fixture.pending_id("g");
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));
     fixture.advance(seconds(4));
     assert_eq!(fixture.take_response(token), None);

@@ -7,7 +7,8 @@ use model::LeaderEpoch;
 use records::batch::BatchBuilder;
 use std::path::PathBuf;
 
-/// A log of synced segments, one for each of these timestamps, with a batch of 10 offsets; the last one is active.
+/// A log of synced segments, one for each of these timestamps, with a batch of 10 offsets; the last one is
+/// active.
 fn log(timestamps: &[i64]) -> Log<MemoryDisk> {
     let open =
         Log::open(MemoryDisk::default(), PathBuf::from("t-0"), LogConfig::default(), Recovery::default());

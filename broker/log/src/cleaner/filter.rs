@@ -79,7 +79,8 @@ pub(super) struct Filter {
 pub struct Skipped {
     /// Its base offset.
     pub offset: Offset,
-    /// Why its records cannot be read. `None` if they can, but an earlier cleaner may have failed to read them.
+    /// Why its records cannot be read. `None` if they can, but an earlier cleaner may have failed to read
+    /// them.
     pub error: Option<BatchError>,
 }
 
@@ -146,8 +147,9 @@ impl Filter {
             self.in_transaction.insert(header.producer_id);
         }
         let all = records(batch);
-        // The cleaner of release c6f19e4 could not read such framing, and kept values that later tombstones delete. This
-        // cleaner gives a dirty batch standard framing, so a clean one that lacks it may hold such a value.
+        // The cleaner of release c6f19e4 could not read such framing, and kept values that later tombstones
+        // delete. This cleaner gives a dirty batch standard framing, so a clean one that lacks it may hold
+        // such a value.
         let is_irregular = matches!(all.framing(), Framing::Padded | Framing::JavaOnly);
         if is_irregular && header.base_offset < self.dirty_from {
             return self.skip(header, None);

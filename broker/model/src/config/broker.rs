@@ -468,7 +468,8 @@ impl StaticConfigs {
         }
     }
 
-    /// An error for each listener whose security protocol is not PLAINTEXT, or for a list that does not parse.
+    /// An error for each listener whose security protocol is not PLAINTEXT, or for a list that does not
+    /// parse.
     fn listener_errors(&self) -> Vec<ConfigError> {
         let (brokers, controllers) = match self.split_listeners() {
             Ok(listeners) => listeners,

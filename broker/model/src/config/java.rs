@@ -1,4 +1,5 @@
-//! Numbers and durations as Java reads and prints them, which is how Kafka's `ConfigDef` treats config values.
+//! Numbers and durations as Java reads and prints them, which is how Kafka's `ConfigDef` treats config
+//! values.
 
 /// The zero of each script's decimal digits in Unicode's basic plane. Java accepts all of them in integers.
 const ZEROS: &[u32] = &[
@@ -69,8 +70,8 @@ pub(super) fn double_text(number: f64) -> String {
     format!("{}E{exponent}", with_point(digits))
 }
 
-/// Whether `Duration.parse` accepts `text` (`PnDTnHnMn.nS`, each number with an optional sign) and the result is
-/// not negative.
+/// Whether `Duration.parse` accepts `text` (`PnDTnHnMn.nS`, each number with an optional sign) and the result
+/// is not negative.
 pub(super) fn is_non_negative_duration(text: &str) -> bool {
     duration_nanos(&text.to_ascii_uppercase()).is_some_and(|nanos| nanos >= 0)
 }

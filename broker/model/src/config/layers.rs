@@ -91,7 +91,8 @@ impl<'a> Layers<'a> {
         Layers { own: none, broker: none, cluster: none, fixed }
     }
 
-    /// The text of a topic's or group's config and the layer it comes from; no text when it is unset and has no default.
+    /// The text of a topic's or group's config and the layer it comes from; no text when it is unset and has
+    /// no default.
     pub fn resolve(&self, entry: &Entry) -> (Option<Cow<'a, str>>, Source) {
         assert_ne!(entry.scope, Scope::Broker, "{} is a broker's config", entry.name);
         if let Some(text) = self.own.get(entry.name) {
@@ -190,8 +191,8 @@ impl<'a> Layers<'a> {
         set.map(|(entry, value)| broker_entry(entry, Some(value), Source::Cluster)).collect()
     }
 
-    /// Every topic config by name, as CreateTopics (KIP-525) and DescribeConfigs list them; internal ones only when
-    /// the topic sets them.
+    /// Every topic config by name, as CreateTopics (KIP-525) and DescribeConfigs list them; internal ones
+    /// only when the topic sets them.
     pub fn entries(&self) -> Vec<ConfigEntry> {
         self.own_entries(Scope::Topic)
     }

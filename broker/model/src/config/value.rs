@@ -91,7 +91,8 @@ impl Value {
             Kind::Short => Value::Number(java::integer::<i16>(trimmed).ok_or_else(not_a_number)?.into()),
             Kind::Long => Value::Number(java::integer(trimmed).ok_or_else(not_a_number)?),
             Kind::Double => {
-                // Existing files and metadata logs may spell infinity `inf`. `check_new` rejects it in requests.
+                // Existing files and metadata logs may spell infinity `inf`. `check_new` rejects it in
+                // requests.
                 let infinity = || trimmed.parse().ok().filter(|real: &f64| real.is_infinite());
                 let unbounded = || infinity().filter(|_| entry.check == Check::Any);
                 Value::Real(java::double(trimmed).or_else(unbounded).ok_or_else(not_a_number)?)

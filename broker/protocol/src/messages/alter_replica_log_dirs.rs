@@ -1,4 +1,5 @@
-//! AlterReplicaLogDirs (key 34), versions 1 to 2: moves a broker's replicas between its own directories (KIP-113).
+//! AlterReplicaLogDirs (key 34), versions 1 to 2: moves a broker's replicas between its own directories
+//! (KIP-113).
 //!
 //! Version 2 is the first flexible one.
 

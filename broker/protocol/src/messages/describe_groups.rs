@@ -31,7 +31,8 @@ records::message! {
         error_message: Option<String>, "6+", nullable("6+"), default_null, abridged;
         /// Group id.
         group_id: String, "0+";
-        /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`; empty where it is not known.
+        /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`; empty where it is not
+        /// known.
         group_state: String, "0+";
         /// Protocol type of the group; empty for none.
         protocol_type: String, "0+";

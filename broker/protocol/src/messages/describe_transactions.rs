@@ -23,7 +23,8 @@ records::message! {
         error_code: i16, "0+";
         /// The transactional id.
         transactional_id: String, "0+";
-        /// `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit`, `CompleteAbort` and the like.
+        /// `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit`, `CompleteAbort` and the
+        /// like.
         transaction_state: String, "0+";
         /// Transaction timeout, in milliseconds.
         transaction_timeout_ms: i32, "0+";

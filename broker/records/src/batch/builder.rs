@@ -31,7 +31,8 @@ pub struct BatchBuilder {
 pub type HeaderRef<'a> = (&'a str, Option<&'a [u8]>);
 
 impl BatchBuilder {
-    /// An empty batch that will start at `base_offset`, appended in `leader_epoch` (0 and -1 from a producer).
+    /// An empty batch that will start at `base_offset`, appended in `leader_epoch` (0 and -1 from a
+    /// producer).
     pub fn new(base_offset: Offset, leader_epoch: LeaderEpoch) -> BatchBuilder {
         assert!(base_offset >= Offset::ZERO, "negative base offset {base_offset}");
         BatchBuilder {

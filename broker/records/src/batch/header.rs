@@ -9,8 +9,8 @@ use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 /// The header of a batch.
 ///
-/// Fields may be set freely; what [`BatchHeader::parse`] returns satisfies: `length >= 49`, `base_offset >= 0`,
-/// `last_offset_delta >= 0`, `0 <= record_count <= last_offset_delta + 1`, and no offset overflows.
+/// Fields may be set freely; what [`BatchHeader::parse`] returns satisfies: `length >= 49`, `base_offset >=
+/// 0`, `last_offset_delta >= 0`, `0 <= record_count <= last_offset_delta + 1`, and no offset overflows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     /// The offset of the first record that the producer sent. Compaction may have removed that record.

@@ -111,8 +111,9 @@ pub enum ProduceValidationError {
     },
 }
 
-/// Checks everything of one partition's data in a Produce request except the records: it is exactly one batch, within
-/// the size limit, with the right CRC and a consistent header. The returned header is not corrected yet.
+/// Checks everything of one partition's data in a Produce request except the records: it is exactly one
+/// batch, within the size limit, with the right CRC and a consistent header. The returned header is not
+/// corrected yet.
 ///
 /// The checks run in Kafka's order, which decides the error code for a batch with several faults.
 pub fn check_envelope(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceValidationError> {

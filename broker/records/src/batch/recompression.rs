@@ -1,7 +1,7 @@
 //! Rewrites a batch with another codec, with standard framing, or with correct offset deltas.
 //!
-//! The records stream from the decoder to the encoder, so only the result takes memory. The caller can check its
-//! size between steps.
+//! The records stream from the decoder to the encoder, so only the result takes memory. The caller can check
+//! its size between steps.
 
 use super::scanner::{Prefix, next_bytes};
 use super::{
@@ -44,7 +44,8 @@ struct Renumbering {
 }
 
 impl<'a> Recompression<'a> {
-    /// Changes the codec of the whole `batch`, at the default level. `header` is used in place of the batch's own.
+    /// Changes the codec of the whole `batch`, at the default level. `header` is used in place of the batch's
+    /// own.
     pub fn new(
         header: BatchHeader,
         batch: &'a [u8],
@@ -75,7 +76,8 @@ impl<'a> Recompression<'a> {
         })
     }
 
-    /// Rewrites about `bytes` more decompressed bytes, and returns whether it reached the end. An error ends the rewrite.
+    /// Rewrites about `bytes` more decompressed bytes, and returns whether it reached the end. An error ends
+    /// the rewrite.
     pub fn step(&mut self, bytes: usize) -> Result<bool, BatchError> {
         let pause_at = self.source.consumed().saturating_add(bytes);
         while self.source.consumed() < pause_at {

@@ -42,7 +42,8 @@ pub struct Header {
     pub value: Option<Bytes>,
 }
 
-/// The most headers of one record. Decoding turns two bytes into more than sixty, so a leader rejects a record with more.
+/// The most headers of one record. Decoding turns two bytes into more than sixty, so a leader rejects a
+/// record with more.
 pub(super) const HEADERS_MAX: usize = 1 << 16;
 
 /// Reads the records of one whole batch, decompressing them to at most [`DECOMPRESSED_BYTES_MAX`] bytes.

@@ -1,7 +1,9 @@
-//! Streams over the records of a batch in bounded memory, checks the structure of each, and reports a summary of it.
+//! Streams over the records of a batch in bounded memory, checks the structure of each, and reports a summary
+//! of it.
 //!
-//! A record that lies within one decompressed chunk is parsed as a slice. One that crosses chunks is read field by
-//! field. The scan can pause inside such a record, so that a huge record does not keep a thread from other work.
+//! A record that lies within one decompressed chunk is parsed as a slice. One that crosses chunks is read
+//! field by field. The scan can pause inside such a record, so that a huge record does not keep a thread from
+//! other work.
 
 use super::record::{HEADERS_MAX, RawRecord, STRICT, varint_problem};
 use super::{BatchError, BatchHeader, HEADER_LEN, RecordProblem};
@@ -98,7 +100,8 @@ impl<'a> Scanner<'a> {
         self.decoder.framing()
     }
 
-    /// Calls `visit` for each further record, and pauses after about `bytes` decompressed bytes. An error ends the scan.
+    /// Calls `visit` for each further record, and pauses after about `bytes` decompressed bytes. An error
+    /// ends the scan.
     pub fn scan(
         &mut self,
         bytes: usize,

@@ -1,7 +1,7 @@
 //! An iterator over the offset, timestamp and key presence of each record, in fixed memory.
 //!
-//! It reads only the first fields of a record and skips the rest. [`super::Scanner`] checks whole records and takes
-//! its memory limit from the caller.
+//! It reads only the first fields of a record and skips the rest. [`super::Scanner`] checks whole records and
+//! takes its memory limit from the caller.
 
 use super::record::{RawRecord, varint_problem};
 use super::{BatchError, BatchHeader, Compression, HEADER_LEN, RecordProblem};

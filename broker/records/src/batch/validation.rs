@@ -222,8 +222,8 @@ pub fn check_produced(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, P
     validate(bytes, rules, 0).map_err(|rejection| rejection.why)
 }
 
-/// The first `max` records for which [`check_produced`] rejects a batch: those without a key, and those with a
-/// timestamp out of range.
+/// The first `max` records for which [`check_produced`] rejects a batch: those without a key, and those with
+/// a timestamp out of range.
 pub fn record_faults(batch: &[u8], rules: &ProduceRules, max: usize) -> Vec<ProduceValidationError> {
     validate(&Bytes::copy_from_slice(batch), rules, max)
         .err()

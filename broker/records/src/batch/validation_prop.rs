@@ -1,5 +1,5 @@
-//! Validation does not depend on the codec, on chunk boundaries or on where it pauses, and it accepts only batches
-//! that a consumer can read.
+//! Validation does not depend on the codec, on chunk boundaries or on where it pauses, and it accepts only
+//! batches that a consumer can read.
 
 use super::tests::{ALL, NOW, RULES, batch, read, stored};
 use super::*;

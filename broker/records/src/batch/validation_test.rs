@@ -1,4 +1,5 @@
-//! Batches with a correct CRC and unusual contents: which are stored as sent, corrected, rewritten or rejected.
+//! Batches with a correct CRC and unusual contents: which are stored as sent, corrected, rewritten or
+//! rejected.
 
 use super::*;
 use crate::batch::{BatchBuilder, LENGTH_PREFIX_LEN, Record, check_crc, records};

@@ -36,8 +36,8 @@ impl Reader {
         Reader::with_factor(frame, ALLOCATION_FACTOR)
     }
 
-    /// As [`Reader::new`], but decoding may allocate only `factor` bytes, and not [`ALLOCATION_FACTOR`], for each byte
-    /// of input.
+    /// As [`Reader::new`], but decoding may allocate only `factor` bytes, and not [`ALLOCATION_FACTOR`], for
+    /// each byte of input.
     pub fn with_factor(frame: Bytes, factor: usize) -> Reader {
         let end = frame.len();
         let allowance = ALLOCATION_FREE.saturating_add(end.saturating_mul(factor));

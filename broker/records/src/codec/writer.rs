@@ -184,7 +184,8 @@ impl Writer {
         true
     }
 
-    /// Length of an array, of bytes or of records: int32, or compact. `None` is null. False when it does not fit.
+    /// Length of an array, of bytes or of records: int32, or compact. `None` is null. False when it does not
+    /// fit.
     #[must_use]
     pub fn long_length(&mut self, length: Option<usize>, flexible: bool) -> bool {
         if flexible {

@@ -4,7 +4,8 @@ use super::{CompressionError, DecodeLimits, Framing, gzip, lz4, snappy, zstd};
 use crate::batch::Compression;
 use std::cell::Cell;
 
-/// Bytes of a chunk where the format does not dictate a size. A chunk stays in the CPU cache until it is parsed.
+/// Bytes of a chunk where the format does not dictate a size. A chunk stays in the CPU cache until it is
+/// parsed.
 pub(super) const CHUNK_LEN: usize = 64 << 10;
 
 /// The most memory of a buffer or of a zstd context that a thread keeps for its next batch.
@@ -52,8 +53,8 @@ enum Reader<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    /// Reads the framing, and fails before it allocates if the payload needs more memory than `limits` allows. The
-    /// limits do not apply to an uncompressed payload.
+    /// Reads the framing, and fails before it allocates if the payload needs more memory than `limits`
+    /// allows. The limits do not apply to an uncompressed payload.
     pub(crate) fn new(
         codec: Compression,
         input: &'a [u8],
@@ -93,7 +94,8 @@ impl<'a> Decoder<'a> {
         Ok(Decoder { codec, reader, limit, buffer: SPARE.take(), start: 0, end: 0, decompressed: 0 })
     }
 
-    /// The unconsumed bytes of the current chunk, or the next chunk if there are none. Empty at the end of the payload.
+    /// The unconsumed bytes of the current chunk, or the next chunk if there are none. Empty at the end of
+    /// the payload.
     #[inline]
     pub(crate) fn fill(&mut self) -> Result<&[u8], CompressionError> {
         if self.start == self.end {

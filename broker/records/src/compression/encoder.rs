@@ -16,8 +16,8 @@ pub(crate) enum Encoder {
 }
 
 impl Encoder {
-    /// Appends to `output`. `level` is the value of `compression.<codec>.level`. `input_len` is the approximate
-    /// length of the input, which sizes zstd's tables.
+    /// Appends to `output`. `level` is the value of `compression.<codec>.level`. `input_len` is the
+    /// approximate length of the input, which sizes zstd's tables.
     pub(crate) fn new(codec: Compression, level: Option<i32>, input_len: usize, output: Vec<u8>) -> Encoder {
         match codec {
             Compression::None => Encoder::None(output),

@@ -67,7 +67,8 @@ impl<'a> Reader<'a> {
         if self.members > MEMBERS_MAX { Err(Malformed) } else { Ok(Some(written as usize)) }
     }
 
-    /// Java reads further members and ignores trailing bytes that are not one. librdkafka stops after the first.
+    /// Java reads further members and ignores trailing bytes that are not one. librdkafka stops after the
+    /// first.
     fn next_member(&mut self) {
         self.member = None;
         if self.rest.len() >= HEADER.len() && self.rest.starts_with(&HEADER[..3]) {

@@ -5,8 +5,8 @@
 //! | { length u32 | block | [checksum u32] }* | 0 u32 | [content checksum u32]
 //! ```
 //!
-//! The Java client rejects linked blocks. It ignores the content size, the content checksum and any bytes after the
-//! first frame, and librdkafka checks all three.
+//! The Java client rejects linked blocks. It ignores the content size, the content checksum and any bytes
+//! after the first frame, and librdkafka checks all three.
 
 use super::Framing;
 use super::decoder::{Malformed, reserve};
@@ -17,7 +17,8 @@ use twox_hash::XxHash32;
 
 const MAGIC: u32 = 0x184d_2204;
 
-/// The flag bits that hold the version and the reserved and dictionary bits, and the only value they may have.
+/// The flag bits that hold the version and the reserved and dictionary bits, and the only value they may
+/// have.
 const FIXED_MASK: u8 = 0b1100_0011;
 const FIXED_BITS: u8 = 0b0100_0000;
 const INDEPENDENT_BLOCKS: u8 = 1 << 5;
@@ -34,7 +35,8 @@ const WINDOW_LEN: usize = 64 << 10;
 /// One compressed byte yields at most this many bytes.
 const RATIO_MAX: usize = 255;
 
-/// Kafka's default for `compression.lz4.level`, at which it uses the fast compressor. liblz4 handles the other levels.
+/// Kafka's default for `compression.lz4.level`, at which it uses the fast compressor. liblz4 handles the
+/// other levels.
 const DEFAULT_LEVEL: i32 = 9;
 
 /// Decompresses one block at a time.

@@ -45,7 +45,8 @@ impl<'a> Reader<'a> {
         Ok(Reader { blocks })
     }
 
-    /// Bytes of the longest decompressed block. Reading stops at a malformed block, so later ones do not count.
+    /// Bytes of the longest decompressed block. Reading stops at a malformed block, so later ones do not
+    /// count.
     pub(super) fn memory_bytes(&self) -> usize {
         let mut blocks = self.blocks.clone();
         std::iter::from_fn(|| decompressed_len(blocks.next().ok()??).ok()).max().unwrap_or(0)
@@ -68,7 +69,8 @@ impl<'a> Blocks<'a> {
         if !self.is_xerial {
             return Ok(Some(std::mem::take(&mut self.rest)).filter(|block| !block.is_empty()));
         }
-        // snappy-java reads concatenated streams, and ignores up to three trailing bytes. librdkafka does neither.
+        // snappy-java reads concatenated streams, and ignores up to three trailing bytes. librdkafka does
+        // neither.
         while self.rest.starts_with(&MAGIC) {
             self.framing = self.framing.max(Framing::JavaOnly);
             self.skip_preamble()?;

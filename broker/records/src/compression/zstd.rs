@@ -1,7 +1,8 @@
 //! Zstandard (RFC 8878).
 //!
-//! A frame declares a window of up to 128 MiB however short it is: the Java producer does so at level 22. The reader
-//! therefore walks the block headers first. They bound the output, and with it the part of the window that is used.
+//! A frame declares a window of up to 128 MiB however short it is: the Java producer does so at level 22. The
+//! reader therefore walks the block headers first. They bound the output, and with it the part of the window
+//! that is used.
 
 use super::decoder::{CHUNK_LEN, Malformed, SPARE_BYTES_MAX, reserve};
 use std::cell::Cell;
@@ -25,15 +26,16 @@ const ONE_CALL_MAX: u64 = 2 << 20;
 
 /// Kafka's default for `compression.zstd.level`.
 const DEFAULT_LEVEL: i32 = 3;
-/// Above the default level, the window and the tables are limited to about 30 MiB. Level 22 would take 700 MiB.
+/// Above the default level, the window and the tables are limited to about 30 MiB. Level 22 would take 700
+/// MiB.
 const ENCODER_WINDOW_LOG_MAX: u32 = 22;
 /// From this level on, a full block takes tens of milliseconds to compress, so the writer ends blocks early.
 const SLOW_LEVEL_MIN: i32 = 13;
 const SLOW_BLOCK_LEN: usize = 32 << 10;
 
 thread_local! {
-    /// This thread's last contexts. Creating one costs more than processing a small batch. They keep nothing that
-    /// affects the next result.
+    /// This thread's last contexts. Creating one costs more than processing a small batch. They keep nothing
+    /// that affects the next result.
     static SPARE_DECODER: Cell<Option<DCtx<'static>>> = const { Cell::new(None) };
     static SPARE_ENCODER: Cell<Option<raw::Encoder<'static>>> = const { Cell::new(None) };
 }
@@ -48,8 +50,8 @@ pub(super) struct Reader<'a> {
     output_max: u64,
     /// The most window that one frame uses.
     window_used: u64,
-    /// Whether each frame's output fits its window. If not, only the streaming decoder rejects a match that reaches
-    /// beyond the window, as the Java client's does.
+    /// Whether each frame's output fits its window. If not, only the streaming decoder rejects a match that
+    /// reaches beyond the window, as the Java client's does.
     fits_window: bool,
 }
 

@@ -3,8 +3,8 @@
 use model::Uuid;
 
 crate::message! {
-    /// A broker registers. Version 1 added controlled shutdown (KIP-841), 2 the migration from ZooKeeper (KIP-866),
-    /// 3 directories (KIP-858), 4 cordoned ones (KIP-1066).
+    /// A broker registers. Version 1 added controlled shutdown (KIP-841), 2 the migration from ZooKeeper
+    /// (KIP-866), 3 directories (KIP-858), 4 cordoned ones (KIP-1066).
     pub struct RegisterBrokerRecord("0-4", flexible "0+") {
         /// Its id.
         broker_id: i32, "0+";

@@ -1,7 +1,8 @@
-//! The broker's warnings about dynamic configs that have no effect, and about static settings that they override.
+//! The broker's warnings about dynamic configs that have no effect, and about static settings that they
+//! override.
 //!
-//! The broker checks the metadata image and not the requests. So it reports a config when a client sets it, at
-//! every start, and also when an Apache Kafka controller has accepted it.
+//! The broker checks the metadata image and not the requests. So it reports a config when a client sets it,
+//! at every start, and also when an Apache Kafka controller has accepted it.
 
 use controller::{ClusterImage, ConfigResource, ResourceKind};
 use model::config::{BrokerSettings, Layers, Lookup, Overrides, Scope, is_ignored, lookup};
@@ -78,7 +79,8 @@ fn newly_ignored(
     ignored
 }
 
-/// Whether the config raises `max.connections` above the number for which the broker reserved file descriptors.
+/// Whether the config raises `max.connections` above the number for which the broker reserved file
+/// descriptors.
 fn exceeds_connections_at_start(settings: &BrokerSettings, name: &str, text: &str) -> bool {
     let (Lookup::Known(entry), "max.connections") = (lookup(Scope::Broker, name), name) else { return false };
     entry.parse(text).is_ok_and(|value| value.number() > i64::from(settings.connections_max))

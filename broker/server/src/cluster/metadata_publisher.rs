@@ -46,7 +46,8 @@ pub struct MetadataPublisher<R: Runtime> {
 }
 
 impl<R: Runtime> MetadataPublisher<R> {
-    /// Creates the task. It publishes the channel's first image, which is empty, until the driver commits one.
+    /// Creates the task. It publishes the channel's first image, which is empty, until the driver commits
+    /// one.
     pub fn new(
         me: BrokerId,
         local_replicas: LocalReplicas<R>,

@@ -16,8 +16,8 @@ pub struct Time {
 
 /// The decisions for one partition in one leader epoch. No method performs I/O.
 ///
-/// The runtime drops the `State` and loads a new one whenever an append may have failed. The coordinator itself lives
-/// until the leadership ends.
+/// The runtime drops the `State` and loads a new one whenever an append may have failed. The coordinator
+/// itself lives until the leadership ends.
 pub trait Coordinator: Send + Sync + 'static {
     type Request: Send;
     type Response: Send + Sync;
@@ -32,14 +32,15 @@ pub trait Coordinator: Send + Sync + 'static {
     /// Turns a completed load into the state.
     fn loaded(&mut self, loader: Self::Loader, time: Time) -> (Self::State, Output<Self::Response>);
 
-    /// Offers a request that arrives while the coordinator cannot write. The coordinator keeps a notification that it
-    /// must not lose, and returns any other request.
+    /// Offers a request that arrives while the coordinator cannot write. The coordinator keeps a notification
+    /// that it must not lose, and returns any other request.
     fn defer(&mut self, request: Self::Request) -> Option<Self::Request>;
 
     /// Classifies a request for the runtime's limits.
     fn classify(request: &Self::Request) -> RequestClass;
 
-    /// Applies the deferred notifications. The runtime calls this before each batch of requests, if it can write.
+    /// Applies the deferred notifications. The runtime calls this before each batch of requests, if it can
+    /// write.
     fn apply_deferred(&mut self, state: &mut Self::State, token: Token, time: Time)
     -> Output<Self::Response>;
 
@@ -61,15 +62,15 @@ pub trait Coordinator: Send + Sync + 'static {
     /// Reports that the oldest `records` uncommitted records are now committed.
     fn committed(&mut self, state: &mut Self::State, records: usize);
 
-    /// Whether the response would be wrong if a newer leader had already accepted writes. The runtime checks with the
-    /// shard that it still leads before it sends such a response.
+    /// Whether the response would be wrong if a newer leader had already accepted writes. The runtime checks
+    /// with the shard that it still leads before it sends such a response.
     fn needs_current_leader(response: &Self::Response) -> bool;
 }
 
 /// Replays the batches of a partition in offset order.
 pub trait Loader: Send {
-    /// Replays one batch, and returns the number of records that it applied. If `committed` is false, the runtime
-    /// later passes that number to [`Coordinator::committed`], or loads the log again.
+    /// Replays one batch, and returns the number of records that it applied. If `committed` is false, the
+    /// runtime later passes that number to [`Coordinator::committed`], or loads the log again.
     fn replay(&mut self, header: &BatchHeader, batch: &Bytes, committed: bool) -> Result<usize, BatchError>;
 }
 

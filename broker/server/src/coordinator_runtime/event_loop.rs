@@ -6,14 +6,14 @@
 //!    └─ the leadership ends ─▶ stopped ◀─┘
 //! ```
 //!
-//! The loop drains requests in batches and appends the records of a batch together, in the order of the decisions. It
-//! holds responses until their records are committed, and meanwhile handles further requests on the uncommitted state.
-//! After a failed append that state differs from the log, so the loop drops it and loads the log again. The waiting
-//! clients get NOT_COORDINATOR, and writes pause ([`WriteBackoff`]).
+//! The loop drains requests in batches and appends the records of a batch together, in the order of the
+//! decisions. It holds responses until their records are committed, and meanwhile handles further requests on
+//! the uncommitted state. After a failed append that state differs from the log, so the loop drops it and
+//! loads the log again. The waiting clients get NOT_COORDINATOR, and writes pause ([`WriteBackoff`]).
 //!
-//! While the ISR is too small, the leader appends records but commits none. The loop keeps its state, so group members
-//! stay alive. A response that waits too long becomes an error, although its records may still be committed. Records
-//! above the high watermark at the end of a load count as uncommitted in the same way.
+//! While the ISR is too small, the leader appends records but commits none. The loop keeps its state, so
+//! group members stay alive. A response that waits too long becomes an error, although its records may still
+//! be committed. Records above the high watermark at the end of a load count as uncommitted in the same way.
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
 use super::partition_log::{OffsetsLog, PendingAppend, ReloadNeeded};
@@ -30,9 +30,11 @@ use tracing::debug;
 const DRAIN_MAX: usize = 256;
 /// Maximum requests that wait for other clients. The loop rejects further ones.
 const WAITING_MAX: usize = 100_000;
-/// Maximum uncommitted appends. At this limit the loop serves only requests that wait for no commit, such as heartbeats.
+/// Maximum uncommitted appends. At this limit the loop serves only requests that wait for no commit, such as
+/// heartbeats.
 const UNCOMMITTED_MAX: usize = 10_000;
-/// Time for which requests wait for a load before they get COORDINATOR_LOAD_IN_PROGRESS. Most loads are shorter.
+/// Time for which requests wait for a load before they get COORDINATOR_LOAD_IN_PROGRESS. Most loads are
+/// shorter.
 const LOAD_GRACE: Duration = Duration::from_millis(200);
 /// Backoff after a failed load. It doubles each time, because the log may be long and permanently corrupt.
 const LOAD_BACKOFF: Duration = Duration::from_millis(50);

@@ -1,4 +1,5 @@
-//! Runs a coordinator on each partition of an internal topic that this broker leads. Kafka's `CoordinatorRuntime`.
+//! Runs a coordinator on each partition of an internal topic that this broker leads. Kafka's
+//! `CoordinatorRuntime`.
 //!
 //! ```text
 //! handlers ──request──▶ event loop (1 per partition) ──records──▶ shard ──▶ followers
@@ -7,8 +8,9 @@
 //! metadata publisher ──image──▶ Router::reconcile ──▶ starts and stops event loops
 //! ```
 //!
-//! The runtime loads the partition, appends records in one leader epoch, and holds responses until their records are
-//! committed. A [`Coordinator`] supplies the records and the decisions. `groups` is the one for `__consumer_offsets`.
+//! The runtime loads the partition, appends records in one leader epoch, and holds responses until their
+//! records are committed. A [`Coordinator`] supplies the records and the decisions. `groups` is the one for
+//! `__consumer_offsets`.
 
 mod coordinator;
 mod event_loop;

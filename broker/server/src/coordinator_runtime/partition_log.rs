@@ -1,7 +1,9 @@
-//! Reads and appends a coordinator's records through the shard that owns the partition, in one leader epoch only.
+//! Reads and appends a coordinator's records through the shard that owns the partition, in one leader epoch
+//! only.
 //!
-//! A partition of which too few replicas are in sync takes records and commits none. So what is at the end of the log may be lost, when it
-//! is read as well as when it was just written: in both cases it is waited for, for as long as this broker leads.
+//! A partition of which too few replicas are in sync takes records and commits none. So what is at the end of
+//! the log may be lost, when it is read as well as when it was just written: in both cases it is waited for,
+//! for as long as this broker leads.
 
 use super::coordinator::Loader;
 use crate::shard::fetch::messages::{

@@ -1,7 +1,7 @@
 //! Routes requests to the coordinators on this broker, and starts and stops them as leadership changes.
 //!
-//! A coordinator belongs to one partition in one leader epoch. When the image shows another epoch, the router closes
-//! its inbox. The coordinator then stops, and the clients that wait for it get NOT_COORDINATOR.
+//! A coordinator belongs to one partition in one leader epoch. When the image shows another epoch, the router
+//! closes its inbox. The coordinator then stops, and the clients that wait for it get NOT_COORDINATOR.
 
 use controller::ClusterImage;
 use model::{BrokerId, LeaderEpoch, PartitionIndex, PartitionKey};
@@ -88,8 +88,8 @@ impl<Request, Response> Router<Request, Response> {
         pending
     }
 
-    /// Calls `start` for each new leadership of broker `me` in `image`, and closes the inboxes of those that ended.
-    /// Only one task may call this.
+    /// Calls `start` for each new leadership of broker `me` in `image`, and closes the inboxes of those that
+    /// ended. Only one task may call this.
     pub fn reconcile(
         &self,
         image: &ClusterImage,

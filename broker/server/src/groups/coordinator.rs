@@ -98,7 +98,8 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         }
     }
 
-    /// Removes the offsets of deleted topics, before a client commits offsets for a new topic of the same name.
+    /// Removes the offsets of deleted topics, before a client commits offsets for a new topic of the same
+    /// name.
     fn apply_deferred(&mut self, state: &mut GroupState, token: Token, time: Time) -> Output<GroupResponse> {
         if time.now >= self.next_topic_check {
             self.check_topics(&state.groups, time.now);

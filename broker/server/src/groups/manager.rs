@@ -88,7 +88,8 @@ impl<R: Runtime> Manager<R> {
         let previous = self.previous_image.replace(image.clone());
         let topics = previous.map_or(Topics::new(), |previous| deleted(&previous, &image));
         if !topics.is_empty() {
-            // Coordinators that start with this image find the deleted topics when they load. The responses are unused.
+            // Coordinators that start with this image find the deleted topics when they load. The responses
+            // are unused.
             self.coordinators.broadcast(&GroupRequest::TopicsDeleted(topics)).await;
         }
         self.coordinators.router.reconcile(&image, self.settings.node_id, |partition, epoch, inbox| {

@@ -1,6 +1,7 @@
 //! The group metadata that all coordinators of a broker hold together (`tidemark.group.metadata.max.bytes`).
 //!
-//! Each coordinator's core enforces the limit. It is told before each request how much the other coordinators hold.
+//! Each coordinator's core enforces the limit. It is told before each request how much the other coordinators
+//! hold.
 
 use crate::support::incidents::Incident;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError};
@@ -12,7 +13,8 @@ use tracing::warn;
 /// The limit on group metadata, and the total that all coordinators hold.
 pub struct GroupMemory {
     limit: usize,
-    /// The sum over all coordinators. It has no limit of its own: what a coordinator loads from its log always counts.
+    /// The sum over all coordinators. It has no limit of its own: what a coordinator loads from its log
+    /// always counts.
     used: Budget,
     /// Requests that were rejected because of the limit.
     pub rejections: Incident,

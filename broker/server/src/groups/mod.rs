@@ -1,7 +1,7 @@
 //! The group coordinator: one instance for each partition of `__consumer_offsets` that this broker leads.
 //!
-//! `coordinator::Groups` is the core, and `coordinator_runtime` runs it. An instance knows what its partition's log
-//! contains, and which members have sent requests since it loaded the log.
+//! `coordinator::Groups` is the core, and `coordinator_runtime` runs it. An instance knows what its
+//! partition's log contains, and which members have sent requests since it loaded the log.
 
 mod coordinator;
 mod deleted_topics;

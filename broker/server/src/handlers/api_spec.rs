@@ -10,7 +10,8 @@ use protocol::ApiKey;
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// A running handler. It is boxed, so that an idle connection's task does not reserve memory for the largest one.
+/// A running handler. It is boxed, so that an idle connection's task does not reserve memory for the largest
+/// one.
 pub type HandlerFuture<'a> = Pin<Box<dyn Future<Output = Result<Outcome, RequestError>> + Send + 'a>>;
 
 /// Decodes a request body and applies it.
@@ -60,10 +61,11 @@ pub enum ControllerRoute {
     Dispatcher,
     /// This node's handler responds.
     Local(Handler),
-    /// As `Local`, for a request that the quorum or a broker's session depends on. It has its own memory pool.
+    /// As `Local`, for a request that the quorum or a broker's session depends on. It has its own memory
+    /// pool.
     Quorum(Handler),
-    /// An admin client's change to the metadata. A broker never sends it twice, because a late copy could undo a
-    /// later change.
+    /// An admin client's change to the metadata. A broker never sends it twice, because a late copy could
+    /// undo a later change.
     Write(WriteHandler),
 }
 

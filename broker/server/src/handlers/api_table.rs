@@ -96,7 +96,8 @@ const APIS: &[ApiSpec] = &[
         .on_broker(Local(handler!(sync admin::list_partition_reassignments::apply)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::list_partition_reassignments::apply)))
         .forwarded_by_kafka(),
-    // Placeholders: the responses are those of a Kafka broker with no authorizer, no users and one log directory.
+    // Placeholders: the responses are those of a Kafka broker with no authorizer, no users and one log
+    // directory.
     api(ApiKey::DescribeAcls, Cluster(Describe))
         .on_broker(Local(handler!(sync admin::security_disabled::describe_acls))),
     api(ApiKey::CreateAcls, Cluster(Alter))

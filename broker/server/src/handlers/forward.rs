@@ -111,7 +111,8 @@ async fn route(
                     }
                     ForwardResult::NoResponse => {
                         if let ControllerRoute::Write(handler) = api.controller {
-                            // The handler builds the NOT_CONTROLLER response, because this handle rejects every write.
+                            // The handler builds the NOT_CONTROLLER response, because this handle rejects
+                            // every write.
                             return handler(&context.metadata.rejecting(), request.context, request.body)
                                 .await;
                         }

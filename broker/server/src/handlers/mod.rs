@@ -1,10 +1,11 @@
 //! Request handlers, one file per API, and the dispatcher that calls them.
 //!
-//! `api_table` has one row per API. The dispatcher looks up the row, charges the request quota, and then either calls
-//! the handler or forwards the request to the active controller.
+//! `api_table` has one row per API. The dispatcher looks up the row, charges the request quota, and then
+//! either calls the handler or forwards the request to the active controller.
 //!
-//! A handler has two halves. The first applies the request, and completes before the connection's next request starts.
-//! It returns an [`Outcome`], which may still wait for an fsync or for records. Those waits overlap.
+//! A handler has two halves. The first applies the request, and completes before the connection's next
+//! request starts. It returns an [`Outcome`], which may still wait for an fsync or for records. Those waits
+//! overlap.
 
 mod admin;
 mod api_spec;

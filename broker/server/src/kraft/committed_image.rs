@@ -43,7 +43,8 @@ impl PublisherHandle {
         self.messages.send(PublisherMessage::Wait(end, done)).await.is_ok() && applied.await.is_ok()
     }
 
-    /// This broker is registered in `epoch`. Waits until it holds what it is to hold. False when it never will.
+    /// This broker is registered in `epoch`. Waits until it holds what it is to hold. False when it never
+    /// will.
     pub async fn joined(&self, epoch: BrokerEpoch) -> bool {
         let (done, joined) = oneshot::channel();
         self.messages.send(PublisherMessage::Joined(epoch, done)).await.is_ok() && joined.await.is_ok()

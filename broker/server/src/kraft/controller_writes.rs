@@ -161,7 +161,8 @@ impl<R: Runtime> KraftDriver<R> {
         Ok(())
     }
 
-    /// Appends metadata records as one batch. A full disk leaves the log, the quorum and the controller as they were.
+    /// Appends metadata records as one batch. A full disk leaves the log, the quorum and the controller as
+    /// they were.
     async fn append(&mut self, records: &[MetadataRecord]) -> Result<(), DriverError> {
         let placed = self.quorum.propose(records.len()).map_err(|_| DriverError::NotLeader)?;
         let mut batch = BatchBuilder::new(placed.base, placed.epoch);

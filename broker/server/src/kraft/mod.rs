@@ -5,12 +5,14 @@
 //!                                                                          └▶ committed image ─▶ cluster::metadata_publisher
 //! ```
 //!
-//! - `driver` owns the quorum, the controller and the log. It carries out `raft_effects` and `controller_writes`.
+//! - `driver` owns the quorum, the controller and the log. It carries out `raft_effects` and
+//!   `controller_writes`.
 //! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
 //! - `failure_detector` probes brokers that may be dead, and fences those that are.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
-//! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts the tasks.
+//! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts
+//!   the tasks.
 
 pub(crate) mod committed_image;
 mod controller_writes;

@@ -96,7 +96,8 @@ pub async fn open<R: Runtime>(
 }
 
 impl<R: Runtime> RecoveredQuorum<R> {
-    /// Starts the driver and its connections to the other voters. The driver sends committed images to `applied`.
+    /// Starts the driver and its connections to the other voters. The driver sends committed images to
+    /// `applied`.
     pub fn start(
         self,
         rt: &R,

@@ -142,7 +142,7 @@ fn log_invalid_request<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, 
     info!(%peer, %end, "closing connection: invalid or unsupported request; the client may be using TLS on a plaintext \
      listener");
     let (waiting, next) = (rt.clone(), rt.now() + INVALID_REQUEST_LOG_INTERVAL);
-    rt.spawn_detached("stranger", async move {
+    rt.spawn_detached("rejection-log-limit", async move {
         waiting.sleep_until(next).await;
         drop(permit);
     });
@@ -262,14 +262,16 @@ async fn read_requests<R: Runtime>(
         if let Outcome::Ready(Ok(response)) = &outcome {
             pending_bytes = response.parts.iter().map(Bytes::len).sum();
         }
-        // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool may evict it.
+        // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool
+        // may evict it.
         let total_pending = (PENDING_KIB_MAX as usize - waiting.available_permits()) * 1024;
         let is_pooled = pending_bytes > 0 && total_pending.max(pending_bytes) > UNPOOLED_BYTES;
         let is_node = listener_type == ListenerType::Controller || connection.is_follower;
         let pool = &context.pools.of_fetch(is_node).pending;
         let pending =
             is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
-        // A response that is longer than its request takes the difference, so that the connection is not read meanwhile.
+        // A response that is longer than its request takes the difference, so that the connection is not read
+        // meanwhile.
         let more = pending_kib(pending_bytes).saturating_sub(kib);
         if more > 0 {
             // If the responder ends, it drops the queue and with it all other permits.
@@ -347,7 +349,8 @@ async fn serve_http<R: Runtime>(
     }
 }
 
-/// Watches the lease of a frame that has arrived and waits for the responses to earlier requests. Never completes.
+/// Watches the lease of a frame that has arrived and waits for the responses to earlier requests. Never
+/// completes.
 async fn behind_responses<R: Runtime>(
     rt: &R,
     context: &Context,

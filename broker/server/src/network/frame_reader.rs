@@ -121,7 +121,8 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         (self.ahead.len() >= prefixed).then(|| self.ahead.split_to(prefixed).freeze().slice(4..))
     }
 
-    /// Starts a frame whose length `length()` gave and that is not `whole`. Returns its lease if it gets one in advance.
+    /// Starts a frame whose length `length()` gave and that is not `whole`. Returns its lease if it gets one
+    /// in advance.
     pub fn begin(&mut self, length: usize, class: Class) -> Option<Lease> {
         let in_advance = class == Class::Proven && length > UNPOOLED_BYTES && length <= ORDINARY_BYTES_MAX;
         let lease = in_advance.then(|| self.memory.ordinary.try_take(rounded(length))).flatten();
@@ -149,8 +150,8 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         lease
     }
 
-    /// Reads more of the frame, and returns the number of bytes. The caller has the lease, if the frame `needs_lease`.
-    /// Safe to drop and call again.
+    /// Reads more of the frame, and returns the number of bytes. The caller has the lease, if the frame
+    /// `needs_lease`. Safe to drop and call again.
     pub async fn read(&mut self, length: usize) -> Result<usize, FrameError> {
         let have = self.frame.len();
         if have == self.frame.capacity() {

@@ -1,11 +1,11 @@
 //! Decides when the transfer of a request or a response has stalled.
 //!
-//! A transfer makes progress with every [`STEP_BYTES`], so a client cannot keep its memory by sending or reading a few bytes
-//! at a time. It has stalled when it has made none for a grace period. A stall alone costs the client nothing: its
-//! connection is closed only when a pool needs its lease.
+//! A transfer makes progress with every [`STEP_BYTES`], so a client cannot keep its memory by sending or
+//! reading a few bytes at a time. It has stalled when it has made none for a grace period. A stall alone
+//! costs the client nothing: its connection is closed only when a pool needs its lease.
 //!
-//! The connection's own task decides, and only after it has found the socket not ready. A busy broker therefore does not
-//! count its own delays against the client.
+//! The connection's own task decides, and only after it has found the socket not ready. A busy broker
+//! therefore does not count its own delays against the client.
 
 use crate::support::client_pools::{Class, pool_time};
 use crate::support::deadline_timer::DeadlineTimer;
@@ -23,7 +23,8 @@ const STEP_BYTES: usize = 32 * 1024;
 /// The grace period while no connection waits for the pool.
 const GRACE_MAX: Duration = Duration::from_millis(300);
 
-/// The grace period when connections have waited for long. A queue of n times a pool's capacity drains in n of them.
+/// The grace period when connections have waited for long. A queue of n times a pool's capacity drains in n
+/// of them.
 const GRACE_MIN: Duration = Duration::from_millis(40);
 
 /// How often the grace period is recomputed.
@@ -105,7 +106,8 @@ impl<'a, R: Runtime> Progress<'a, R> {
         (self.moved, self.due) = (0, Some(self.since + GRACE_MIN));
     }
 
-    /// Reports a stall to the pool and to the log when it is due. Never completes. Safe to drop and call again.
+    /// Reports a stall to the pool and to the log when it is due. Never completes. Safe to drop and call
+    /// again.
     pub async fn watch(&mut self, mut lease: Option<&mut Lease>) -> std::convert::Infallible {
         while let Some(due) = self.due {
             self.timer.until(due).await;
@@ -133,8 +135,8 @@ impl<'a, R: Runtime> Progress<'a, R> {
     }
 }
 
-/// How long a connection of `class` may go without progress. The period shrinks by the time that the pool's oldest waiter
-/// has waited, unless the next waiter is of a worse class.
+/// How long a connection of `class` may go without progress. The period shrinks by the time that the pool's
+/// oldest waiter has waited, unless the next waiter is of a worse class.
 fn grace(pool: &Usage, class: Class, now: Instant) -> Duration {
     if pool.used > pool.capacity {
         return GRACE_MIN;

@@ -1,7 +1,7 @@
 //! The task of a connection that awaits responses and writes them, in the order of the requests.
 //!
-//! It also ends the connection when a pool evicts one of its leases. The task that reads requests then finds the queue
-//! closed, so a request is never cancelled while it takes effect.
+//! It also ends the connection when a pool evicts one of its leases. The task that reads requests then finds
+//! the queue closed, so a request is never cancelled while it takes effect.
 
 use super::progress::{Peer, Progress};
 use super::vectored_write::Unwritten;
@@ -18,10 +18,12 @@ use sync::{Lease, Snapshot};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tracing::warn;
 
-/// A response that is not written after this long is copied, so that it holds exactly the memory that it leases.
+/// A response that is not written after this long is copied, so that it holds exactly the memory that it
+/// leases.
 const DETACH_AFTER: Duration = Duration::from_millis(500);
 
-/// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is empty.
+/// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is
+/// empty.
 pub(crate) type InFlight = Box<AppliedRequest>;
 
 /// An applied request that awaits its response.
@@ -42,7 +44,8 @@ pub(crate) struct Responder<R: Runtime> {
     pub writer: <R::Stream as Stream>::Writer,
     pub context: Arc<Context>,
     pub peer: Peer,
-    /// Responses of a controller listener share the followers' pool: clients must not close the quorum's connections.
+    /// Responses of a controller listener share the followers' pool: clients must not close the quorum's
+    /// connections.
     pub listener_type: ListenerType,
     /// Published for the connection's fetches.
     pub history: Arc<Snapshot<ReadHistory>>,
@@ -51,8 +54,8 @@ pub(crate) struct Responder<R: Runtime> {
 }
 
 impl<R: Runtime> Responder<R> {
-    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. In the last case it
-    /// returns the socket, which is still open.
+    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. In the last
+    /// case it returns the socket, which is still open.
     pub(crate) async fn run(
         mut self,
         queue: mpsc::Receiver<InFlight>,
@@ -108,8 +111,8 @@ impl<R: Runtime> Responder<R> {
         }
     }
 
-    /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`; any other long
-    /// response is charged here.
+    /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
+    /// any other long response is charged here.
     async fn write(&mut self, parts: Vec<Bytes>, mut lease: Option<Lease>) -> bool {
         let Responder { rt, writer, context, peer, listener_type, history, idle_max } = self;
         let mut rest = Unwritten::new(parts);

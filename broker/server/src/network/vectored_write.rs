@@ -27,8 +27,8 @@ impl Unwritten {
         self.bytes
     }
 
-    /// Copies the rest into a buffer of its own. A part may be a slice of a much larger buffer, such as a produce request
-    /// in the tail cache or a read from a segment, and would keep all of that allocated.
+    /// Copies the rest into a buffer of its own. A part may be a slice of a much larger buffer, such as a
+    /// produce request in the tail cache or a read from a segment, and would keep all of that allocated.
     pub fn detach(&mut self) {
         let rest = Bytes::from(self.parts.make_contiguous().concat());
         self.parts = VecDeque::from([rest]);

@@ -29,7 +29,8 @@ pub struct Throttle {
 }
 
 impl Throttle {
-    /// Creates the throttle of the leader (`QuotaType::LeaderReplication`) or follower (`QuotaType::FollowerReplication`) side.
+    /// Creates the throttle of the leader (`QuotaType::LeaderReplication`) or follower
+    /// (`QuotaType::FollowerReplication`) side.
     pub fn new(quota_type: QuotaType, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
         Throttle { quota_type, per_second: per_second as f64, image, me, replicas: BTreeMap::new() }
     }

@@ -91,7 +91,8 @@ pub fn rejected(Rejection { why, faults }: Rejection) -> AppendRejection {
     if faults.is_empty() { produce(why) } else { AppendRejection { faults, ..produce(why) } }
 }
 
-/// Adds the log start offset to the errors for which Kafka reports it: those of the log's validation and producer state.
+/// Adds the log start offset to the errors for which Kafka reports it: those of the log's validation and
+/// producer state.
 pub fn with_log_start(error: AppendRejection, log_start: Offset) -> AppendRejection {
     use ErrorCode::*;
     let is_reported = match error.reason {

@@ -1,20 +1,21 @@
-//! The pools of memory whose release depends on a client, and the order in which connections get it. `docs/limits.md`
-//! describes them for operators.
+//! The pools of memory whose release depends on a client, and the order in which connections get it.
+//! `docs/limits.md` describes them for operators.
 //!
-//! A connection leases memory for a request that is still arriving, for requests that wait for their responses, and for a
-//! response until the socket has taken it. `connection/progress.rs` reports a lease as stalled when the client does not do
-//! its part, and a pool under pressure then has the connection closed.
+//! A connection leases memory for a request that is still arriving, for requests that wait for their
+//! responses, and for a response until the socket has taken it. `connection/progress.rs` reports a lease as
+//! stalled when the client does not do its part, and a pool under pressure then has the connection closed.
 
 use model::Instant;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use sync::{Pool, Ticket, Usage};
 
-/// Bytes that a connection may hold without a lease: for an arriving request, for pending requests, for a response and
-/// for a fetch session each.
+/// Bytes that a connection may hold without a lease: for an arriving request, for pending requests, for a
+/// response and for a fetch session each.
 pub const UNPOOLED_BYTES: usize = 64 * 1024;
 
-/// The longest request that clients send with their default settings: 1 MiB of batches and the fields around them.
+/// The longest request that clients send with their default settings: 1 MiB of batches and the fields around
+/// them.
 pub const ORDINARY_BYTES_MAX: usize = (1 << 20) + UNPOOLED_BYTES;
 
 /// Capacity of [`FetchPools::pending`].
@@ -23,7 +24,8 @@ const PENDING_BYTES_MAX: usize = 64 << 20;
 /// Capacity of the pool for consumers' fetch sessions, and of the one for followers'.
 const SESSION_BYTES_MAX: usize = 128 << 20;
 
-/// How much later a waiter queues for each [`Class`] below the best. Better classes cannot overtake it for longer.
+/// How much later a waiter queues for each [`Class`] below the best. Better classes cannot overtake it for
+/// longer.
 const CLASS_DELAY: Duration = Duration::from_secs(3);
 
 /// Bytes of records in a connection's first response while the pool is in heavy use.
@@ -46,9 +48,11 @@ pub struct Pools {
 
 /// The pools that a fetch uses.
 pub struct FetchPools {
-    /// Requests that have taken effect and wait for their responses, and responses that wait for earlier ones.
+    /// Requests that have taken effect and wait for their responses, and responses that wait for earlier
+    /// ones.
     pub pending: Pool,
-    /// Responses until the socket has taken them, including batches that the tail cache has dropped meanwhile.
+    /// Responses until the socket has taken them, including batches that the tail cache has dropped
+    /// meanwhile.
     pub responses: Pool,
     /// Fetch sessions.
     pub sessions: Pool,
@@ -89,7 +93,8 @@ impl Pools {
     }
 }
 
-/// What a connection has shown so far, in one direction. Better classes get memory first and may pause for longer.
+/// What a connection has shown so far, in one direction. Better classes get memory first and may pause for
+/// longer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
     /// It has completed a large transfer, and has not stalled since.
@@ -118,8 +123,8 @@ pub fn pool_time(at: Instant) -> Duration {
 pub struct ReadHistory {
     /// Its class for response memory.
     pub class: Class,
-    /// Bytes of records that its next response may have while the pool is in heavy use. Like TCP's congestion window, it
-    /// doubles with success and falls back after a stall.
+    /// Bytes of records that its next response may have while the pool is in heavy use. Like TCP's congestion
+    /// window, it doubles with success and falls back after a stall.
     window: usize,
 }
 

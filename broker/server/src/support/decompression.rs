@@ -1,8 +1,8 @@
 //! Bounds the memory and the threads that decompressing batches takes on behalf of requests.
 //!
-//! A batch's decompressed size is unknown until it is read. Work therefore starts in the smallest size class, and
-//! starts again in the next class if it exceeds that one's limits. Each class has its own slots, so ordinary batches
-//! never wait behind huge ones.
+//! A batch's decompressed size is unknown until it is read. Work therefore starts in the smallest size class,
+//! and starts again in the next class if it exceeds that one's limits. Each class has its own slots, so
+//! ordinary batches never wait behind huge ones.
 
 use records::batch::DECOMPRESSED_BYTES_MAX;
 use records::compression::DecodeLimits;
@@ -11,7 +11,8 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 /// A range of decompressed sizes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SizeClass {
-    /// Up to 4 MiB. Validation takes no slot: it does not yield, so at most one such decoder per thread exists.
+    /// Up to 4 MiB. Validation takes no slot: it does not yield, so at most one such decoder per thread
+    /// exists.
     Small,
     /// Up to 32 MiB.
     Medium,

@@ -37,7 +37,8 @@ impl Principal {
         }
     }
 
-    /// Serializes the principal as Kafka's default principal builder does: version 0 of `DefaultPrincipalData`.
+    /// Serializes the principal as Kafka's default principal builder does: version 0 of
+    /// `DefaultPrincipalData`.
     pub fn encode(&self) -> Bytes {
         let (principal_type, name, token_authenticated) = self.fields();
         let mut writer = Writer::new();
@@ -53,8 +54,8 @@ impl Principal {
         writer.into_bytes()
     }
 
-    /// Parses what [`Principal::encode`] or Kafka wrote. Returns `None` for any other format, such as that of a
-    /// custom principal builder.
+    /// Parses what [`Principal::encode`] or Kafka wrote. Returns `None` for any other format, such as that of
+    /// a custom principal builder.
     pub fn decode(bytes: Bytes) -> Option<Principal> {
         let mut reader = Reader::new(bytes);
         if reader.i16().ok()? != 0 {

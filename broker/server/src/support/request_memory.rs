@@ -1,6 +1,6 @@
-//! Memory for requests while they are decoded and take effect, over all connections. Requests of one kind get it in the
-//! order of their arrival. A request that needs long to decompress its batches moves to a pool of its own, so that it
-//! does not delay the others. Memory whose release depends on a client is in `pools.rs`.
+//! Memory for requests while they are decoded and take effect, over all connections. Requests of one kind get
+//! it in the order of their arrival. A request that needs long to decompress its batches moves to a pool of
+//! its own, so that it does not delay the others. Memory whose release depends on a client is in `pools.rs`.
 //!
 //! It is counted in KiB, because a semaphore counts in 32 bits.
 
@@ -64,7 +64,8 @@ impl RequestMemory {
         Reservation { permit: Some(permit.expect("the semaphore is never closed")), bytes, is_slow: false }
     }
 
-    /// Moves a reservation to the pool for slow requests. Returns false, without waiting, if that pool is full.
+    /// Moves a reservation to the pool for slow requests. Returns false, without waiting, if that pool is
+    /// full.
     pub fn move_to_slow(&self, reservation: &mut Reservation) -> bool {
         if !reservation.is_slow
             && let Ok(permit) =

@@ -81,7 +81,8 @@ fn entry<'a>(configs: impl Iterator<Item = &'a Config>) -> Json {
     weighted(configs.map(|config| (1, object! {Name: pick![config.name], Value: value(config)})).collect())
 }
 
-/// An entry with a misspelled name, or with the name of a config of another resource type or of an old release.
+/// An entry with a misspelled name, or with the name of a config of another resource type or of an old
+/// release.
 fn unknown_entry() -> Json {
     let name = pick![
         "retention",
@@ -149,8 +150,8 @@ pub fn topic_case(catalog: &Catalog) -> Steps {
     sequence(vec![fixed("CreateTopics", json!({"Topics": [{"Name": "~a"}]})), repeated(step, 10..20)])
 }
 
-/// Whether the test may apply any value of a broker config: it is a default for topics, so it cannot disconnect
-/// the test or stop one of the broker's threads.
+/// Whether the test may apply any value of a broker config: it is a default for topics, so it cannot
+/// disconnect the test or stop one of the broker's threads.
 fn is_safe(config: &Config) -> bool {
     let name = config.name.as_str();
     let cleaner_resource = ["threads", "buffer", "io.max", "backoff"].iter().any(|word| name.contains(word));

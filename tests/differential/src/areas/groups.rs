@@ -1,8 +1,8 @@
 //! The classic group protocol and committed offsets: two clients and an administrator, in random order.
 //!
-//! Kafka breaks two kinds of ties by the order of a hash table: which member becomes the leader, and which of two
-//! protocols with equal votes wins. So there are only two clients, which makes the first rare, and both prefer
-//! the same protocol.
+//! Kafka breaks two kinds of ties by the order of a hash table: which member becomes the leader, and which of
+//! two protocols with equal votes wins. So there are only two clients, which makes the first rare, and both
+//! prefer the same protocol.
 
 use super::Catalog;
 use super::values::*;

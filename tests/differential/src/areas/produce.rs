@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 const HOUR: i64 = 3_600_000;
 
-/// Topic configs that keep all records in one segment for the whole case. Kafka's Fetch reads only one segment.
+/// Topic configs that keep all records in one segment for the whole case. Kafka's Fetch reads only one
+/// segment.
 pub fn one_segment() -> Vec<Json> {
     vec![config("retention.ms", pick!["-1"]), config("segment.ms", pick![i64::MAX.to_string()])]
 }

@@ -30,7 +30,8 @@ pub const KNOWN: &[Known] = &[
             .any(|error| error == "INCONSISTENT_GROUP_PROTOCOL" || error == "OFFSET_METADATA_TOO_LARGE");
         let no_group =
             ["GROUP_ID_NOT_FOUND", "ILLEGAL_GENERATION", "Dead"].iter().any(|value| d.tidemark == value);
-        // Kafka never writes such a group to its log, so it cannot describe it after a later JoinGroup either.
+        // Kafka never writes such a group to its log, so it cannot describe it after a later JoinGroup
+        // either.
         let unwritten = d.api("DescribeGroups") && (d.kafka == "GROUP_ID_NOT_FOUND" || d.kafka == "Dead");
         rejected && (no_group || unwritten || d.api("ListGroups") && d.tidemark.is_null())
     }),

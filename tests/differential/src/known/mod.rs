@@ -1,7 +1,7 @@
 //! The deliberate differences from Apache Kafka that the test can observe.
 //!
-//! Each id has a row in docs/compatibility.md, which gives the reason. A rule matches as little as possible: the
-//! API, the field, the values, and the input that causes the difference.
+//! Each id has a row in docs/compatibility.md, which gives the reason. A rule matches as little as possible:
+//! the API, the field, the values, and the input that causes the difference.
 
 mod admin;
 mod configs;

@@ -19,7 +19,8 @@ pub const RESERVED: &str = "difftest-";
 /// How long a session waits where no request can show that the broker has finished.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
-    /// The pause after a request that changes something. It also gives consecutive appends different timestamps.
+    /// The pause after a request that changes something. It also gives consecutive appends different
+    /// timestamps.
     pause: Duration,
     /// A JoinGroup or SyncGroup without a response after this time is waiting for another member.
     rebalance: Duration,
@@ -64,7 +65,8 @@ struct Session<'a> {
     /// JoinGroup and SyncGroup requests without a response yet, each on its own connection, by step.
     waiting: Vec<(usize, Connection)>,
     responses: Vec<Value>,
-    /// The responses to requests that had to wait: the step that released one, its own step, and the response.
+    /// The responses to requests that had to wait: the step that released one, its own step, and the
+    /// response.
     released: Vec<(usize, usize, Value)>,
 }
 

@@ -1,5 +1,5 @@
-//! One broker under test, and the requests that the test sends for its own purposes: waiting until a change is
-//! visible, and removing what a case has created.
+//! One broker under test, and the requests that the test sends for its own purposes: waiting until a change
+//! is visible, and removing what a case has created.
 
 use super::RESERVED;
 use super::symbols::Symbols;
@@ -70,13 +70,14 @@ impl Node {
 
     /// Returns when the broker has applied all metadata that was committed before the call.
     ///
-    /// Kafka updates its metadata cache first and its replicas, configs and coordinators afterwards, one delta at
-    /// a time. The first marker may share a delta with the awaited change. The second is in a later delta, so it
-    /// becomes visible only after the earlier delta is fully applied.
+    /// Kafka updates its metadata cache first and its replicas, configs and coordinators afterwards, one
+    /// delta at a time. The first marker may share a delta with the awaited change. The second is in a later
+    /// delta, so it becomes visible only after the earlier delta is fully applied.
     pub fn metadata_barrier(&mut self) -> Result<(), String> {
         for _ in 0..2 {
             self.marker_value += 1;
-            // The marker is a client metrics subscription, because no other config decides whether it is valid.
+            // The marker is a client metrics subscription, because no other config decides whether it is
+            // valid.
             let value = (1000 + self.marker_value % 1_000_000).to_string();
             let set = json!({"Resources": [{
                 "ResourceType": 16, "ResourceName": self.marker, "Configs": [{"Name": "interval.ms", "Value": value}],
@@ -92,8 +93,8 @@ impl Node {
         Ok(())
     }
 
-    /// Commits an offset. All groups share one partition, so the coordinator's earlier writes are then committed
-    /// too. Returns whether the commit succeeded.
+    /// Commits an offset. All groups share one partition, so the coordinator's earlier writes are then
+    /// committed too. Returns whether the commit succeeded.
     pub fn group_barrier(&mut self) -> Result<bool, String> {
         let commit = json!({"GroupId": self.marker, "Topics": [{"Name": self.marker, "Partitions": [{}]}]});
         Ok(self.call("OffsetCommit", 8, &commit)?["Topics"][0]["Partitions"][0]["ErrorCode"] == 0)

@@ -1,5 +1,5 @@
-//! Removes from a response what differs between two correct brokers: generated ids, addresses, clock times, the
-//! wording of messages, and the order of lists that Kafka builds from hash tables.
+//! Removes from a response what differs between two correct brokers: generated ids, addresses, clock times,
+//! the wording of messages, and the order of lists that Kafka builds from hash tables.
 
 use super::RESERVED;
 use super::symbols::{MEMBER_UUID_LENGTH, Symbols, is_member_id};
@@ -31,7 +31,8 @@ const NODE_SPECIFIC: &[(&str, &str)] = &[
 /// Broker configs whose values are the addresses and directories of one node.
 const NODE_CONFIGS: &[&str] = &["advertised.listeners", "controller.quorum.voters", "listeners", "log.dirs"];
 
-/// The fields that identify an element of a list. A list of such elements is compared without regard to order.
+/// The fields that identify an element of a list. A list of such elements is compared without regard to
+/// order.
 const KEYS: &[&str] = &[
     "ApiKey",
     "BrokerId",

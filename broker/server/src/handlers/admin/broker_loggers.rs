@@ -8,9 +8,12 @@
 //! * The changes to one resource apply atomically. The levels are log4j's; FATAL logs only the reason why the
 //!   process exits.
 
+mod old_names;
+
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use model::BrokerId;
+use old_names::OLD_NAMES;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use protocol::messages::incremental_alter_configs::{
@@ -27,32 +30,26 @@ const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
 /// The logger names, sorted after the root: the binary, this crate, and its modules that log.
-const NAMES: [&str; 24] = [
+const NAMES: &[&str] = &[
     ROOT,
     "tidemark",
     "tidemark_server",
-    "tidemark_server.alterations",
-    "tidemark_server.aside",
     "tidemark_server.broker",
-    "tidemark_server.checkpoints",
-    "tidemark_server.cleaner",
-    "tidemark_server.connection",
-    "tidemark_server.damage",
-    "tidemark_server.doors",
-    "tidemark_server.ends",
-    "tidemark_server.fetcher",
-    "tidemark_server.format",
+    "tidemark_server.cluster",
+    "tidemark_server.coordinator_runtime",
     "tidemark_server.groups",
     "tidemark_server.handlers",
-    "tidemark_server.ignored_configs",
-    "tidemark_server.metadata",
-    "tidemark_server.producer_ids",
-    "tidemark_server.refusal",
-    "tidemark_server.removals",
+    "tidemark_server.kraft",
+    "tidemark_server.network",
+    "tidemark_server.replication",
     "tidemark_server.shard",
-    "tidemark_server.space",
-    "tidemark_server.transactions",
+    "tidemark_server.storage",
 ];
+
+/// All names that a request may use.
+fn names() -> impl Iterator<Item = &'static str> {
+    NAMES.iter().chain(OLD_NAMES).copied()
+}
 
 const LEVELS: [(&str, LogLevel); 6] = [
     ("DEBUG", LogLevel::Debug),
@@ -79,7 +76,7 @@ pub(crate) fn describe(
     let why = match name.parse::<i32>() {
         Ok(id) if id == me.0 => {
             let loggers = loggers.ok_or_else(no_loggers_error)?;
-            let requested = NAMES.into_iter().filter(|name| is_requested(name));
+            let requested = names().filter(|name| is_requested(name));
             return Ok(requested.map(|name| config_result(loggers, name)).collect());
         }
         Ok(_) => format!("Unexpected broker id, expected {me} but received {name}"),
@@ -160,7 +157,7 @@ fn level(config: &AlterableConfig) -> Result<LevelChange, LoggerError> {
     let AlterableConfig { name, config_operation, value } = config;
     let not_here = "is not allowed for the BROKER_LOGGER resource";
     let why = match *config_operation {
-        0 | 1 if !NAMES.contains(&name.as_str()) => {
+        0 | 1 if !names().any(|known| known == name) => {
             return Err((ErrorCode::InvalidConfig, format!("Logger {name} does not exist!")));
         }
         0 => {

@@ -62,7 +62,12 @@ fn topic_config_comes_from_first_layer_that_sets_it() {
     assert_eq!(summary(&results[1], "remote.log.copy.disable"), expected("false", 5, &[]));
     let config = results[0].configs.iter().find(|config| config.name == "max.message.bytes").unwrap();
     assert_eq!((config.read_only, config.is_sensitive, config.config_type), (false, false, 3));
-    assert!(config.documentation.as_ref().is_some_and(|text| text.starts_with("The largest batch")));
+    assert!(
+        config
+            .documentation
+            .as_ref()
+            .is_some_and(|text| text.starts_with("The maximum size of a record batch"))
+    );
     assert!(
         results[0].configs.len() > 30 && results[0].configs.is_sorted_by_key(|config| config.name.clone())
     );

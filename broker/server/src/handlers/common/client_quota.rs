@@ -37,8 +37,8 @@ impl ClientQuota {
         Some(ClientQuota { quota_type, allowance })
     }
 
-    /// What the quota allows in one window. Kafka caps a fetch response at this, so that one response does not throttle
-    /// its client for longer than a window.
+    /// What the quota allows in one window. Kafka caps a fetch response at this, so that one response does
+    /// not throttle its client for longer than a window.
     pub fn window_amount(&self, context: &Context) -> usize {
         (self.allowance.per_second * context.quotas.windows.clients.as_secs_f64()).max(1.0) as usize
     }

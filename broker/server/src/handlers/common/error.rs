@@ -28,7 +28,8 @@ pub enum RequestError {
     /// The message cannot be encoded in the version of the request.
     #[error(transparent)]
     Encode(#[from] EncodeError),
-    /// A produce request with acks=0 failed. Only the closed connection makes the producer refresh its metadata.
+    /// A produce request with acks=0 failed. Only the closed connection makes the producer refresh its
+    /// metadata.
     #[error("acks=0 produce failed: {0:?}")]
     UnacknowledgedProduce(ErrorCode),
     /// The active controller rejected the envelope of a forwarded request.

@@ -113,7 +113,8 @@ async fn apply(
     })))
 }
 
-/// The last offset that the request gives for each partition, by topic. Topics without partitions are left out.
+/// The last offset that the request gives for each partition, by topic. Topics without partitions are left
+/// out.
 fn last_offsets(request: DeleteRecordsRequest) -> BTreeMap<String, BTreeMap<PartitionIndex, Offset>> {
     let mut topics: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
     for topic in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {

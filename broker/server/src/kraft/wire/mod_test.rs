@@ -70,7 +70,8 @@ fn rejections_map_to_their_documented_error_codes() {
 
 #[test]
 fn other_error_codes_make_the_response_invalid() {
-    // BROKER_NOT_AVAILABLE, INVALID_VOTER_KEY, INCONSISTENT_CLUSTER_ID, UNKNOWN_TOPIC_OR_PARTITION, and one that is unknown.
+    // BROKER_NOT_AVAILABLE, INVALID_VOTER_KEY, INCONSISTENT_CLUSTER_ID, UNKNOWN_TOPIC_OR_PARTITION, and one
+    // that is unknown.
     for code in [8, 125, 104, 3, 12_345] {
         let error = InvalidResponse::Rejected(ErrorCode::from_code(code));
         assert_eq!(rejection(code), Err(error));

@@ -40,7 +40,7 @@ pub struct DeleteRecords {
 pub struct DeletePart {
     /// The sender's index for this part.
     pub slot: usize,
-    /// Which one.
+    /// The partition.
     pub partition: PartitionKey,
     /// The new log start offset; `None` for the high watermark.
     pub to: Option<Offset>,

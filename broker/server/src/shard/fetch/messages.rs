@@ -23,9 +23,9 @@ pub struct Fetch {
 /// One partition of a fetch.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchPart {
-    /// The asker's number for it.
+    /// The sender's index for this part.
     pub slot: usize,
-    /// Where.
+    /// The partition.
     pub partition: PartitionKey,
     /// The leader epoch that the client knows, or `LeaderEpoch::UNKNOWN`.
     pub epoch: LeaderEpoch,

@@ -18,9 +18,9 @@ pub struct ListOffsets {
 /// One partition of a ListOffsets.
 #[derive(Clone, Copy, Debug)]
 pub struct OffsetQuery {
-    /// The asker's number for it.
+    /// The sender's index for this part.
     pub slot: usize,
-    /// Where.
+    /// The partition.
     pub partition: PartitionKey,
     /// The leader epoch that the client knows, or `LeaderEpoch::UNKNOWN`.
     pub epoch: LeaderEpoch,
@@ -81,7 +81,8 @@ pub enum Listing {
 pub type OffsetSearch =
     Box<dyn Fn(Option<DecodeLimits>) -> Pin<Box<dyn Future<Output = Searched> + Send>> + Send + Sync>;
 
-/// The outer `None`: the search exceeded its limits. The inner one: there is no such record below the high watermark.
+/// The outer `None`: the search exceeded its limits. The inner one: there is no such record below the high
+/// watermark.
 pub type Searched = Option<Result<Option<FoundOffset>, ErrorCode>>;
 
 /// An offset with its timestamp and leader epoch.

@@ -1,7 +1,8 @@
 //! A produce request between its append and its response.
 //!
-//! As in Kafka, the request's timeout limits the wait for followers only. A request does not time out while the leader's
-//! own fsync is outstanding: the records are stored by then, and a producer that retries would write them twice.
+//! As in Kafka, the request's timeout limits the wait for followers only. A request does not time out while
+//! the leader's own fsync is outstanding: the records are stored by then, and a producer that retries would
+//! write them twice.
 
 use crate::shard::messages::{AppendRejection, AppendedBatch, Produced};
 use crate::shard::purgatory::{Until, Wait, WatchedOffset};
@@ -12,7 +13,8 @@ use protocol::ErrorCode;
 use runtime::{Acks, Runtime};
 use tokio::sync::oneshot;
 
-/// How long a request waits for the leader's fsync, however short its timeout. A disk that takes longer is stalled.
+/// How long a request waits for the leader's fsync, however short its timeout. A disk that takes longer is
+/// stalled.
 const FSYNC_WAIT: Duration = Duration::from_secs(30);
 /// The shortest extension of a deadline.
 const EXTENSION_MIN: Duration = Duration::from_millis(10);

@@ -79,7 +79,8 @@ impl From<ErrorCode> for AppendRejection {
 /// The offsets and timestamp of an appended batch.
 #[derive(Clone, Copy, Debug)]
 pub struct AppendedBatch {
-    /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer state.
+    /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer
+    /// state.
     pub base: Option<Offset>,
     /// One past its last record, or any offset beyond that.
     pub end: Offset,

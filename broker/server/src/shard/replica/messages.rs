@@ -19,7 +19,7 @@ pub struct ReplicatedData {
 
 /// A leader's response for one partition.
 pub struct ReplicatedPart {
-    /// Which one.
+    /// The partition.
     pub partition: PartitionKey,
     /// The leader.
     pub leader: BrokerId,
@@ -76,7 +76,7 @@ pub struct FetchPosition {
 /// A shard's instruction to start, move or stop the fetching of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchAssignment {
-    /// Which one.
+    /// The partition.
     pub partition: PartitionKey,
     /// The leader and the position; `None` stops fetching.
     pub from: Option<(BrokerId, FetchPosition)>,
@@ -89,13 +89,13 @@ pub struct IsrChangeResult {
     pub partition: PartitionKey,
     /// The partition epoch that identifies the proposal.
     pub partition_epoch: PartitionEpoch,
-    /// What became of it.
+    /// The result.
     pub result: ProposalResult,
 }
 
 /// Assigns a replica to the shard: opens or creates its log if necessary, and applies the role.
 pub struct AssignReplica {
-    /// Which one.
+    /// The partition.
     pub partition: PartitionKey,
     /// Its topic's name, for the directory.
     pub topic: Arc<str>,
@@ -138,7 +138,7 @@ impl Role {
 
 /// Removes a replica that is open or being opened. Its log is not fsynced.
 pub struct RemoveReplica {
-    /// Which one.
+    /// The partition.
     pub partition: PartitionKey,
     /// Sent when its files are no longer in use, or on failure.
     pub done: oneshot::Sender<Result<(), ErrorCode>>,

@@ -98,8 +98,8 @@ pub(super) async fn can_complete(
     bytes >= bytes_min
 }
 
-/// The rest of a partition's limit, if a limit has cut its records short. Whole batches rarely fill a limit exactly, and
-/// waiting does not add to them.
+/// The rest of a partition's limit, if a limit has cut its records short. Whole batches rarely fill a limit
+/// exactly, and waiting does not add to them.
 fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
     let (bytes, to) = match found.records {
         Records::Memory { bytes, to, .. } => (bytes, to),

@@ -1,5 +1,5 @@
-//! The memory of a fetch response. It is leased before records are read from disk, and the fetch holds no records while it
-//! waits for the lease. Also the memory of a fetch session.
+//! The memory of a fetch response. It is leased before records are read from disk, and the fetch holds no
+//! records while it waits for the lease. Also the memory of a fetch session.
 
 use super::session::TopicName;
 use super::{CountedRead, FetchSlot, query_shards};
@@ -23,8 +23,8 @@ pub(super) struct Allowance {
 }
 
 impl Allowance {
-    /// Extends the lease to `bytes` without waiting, and returns whether that succeeded. The length of a first batch on
-    /// disk is known only after it has been read.
+    /// Extends the lease to `bytes` without waiting, and returns whether that succeeded. The length of a
+    /// first batch on disk is known only after it has been read.
     pub(super) fn stretch(&mut self, pool: &Pool, bytes: usize) -> bool {
         match &mut self.lease {
             _ if bytes <= UNPOOLED_BYTES => true,
@@ -69,8 +69,8 @@ impl Sizing<'_> {
     }
 }
 
-/// Bytes that a response takes of `found`. Each shard applies the limit separately; the response applies it to all of
-/// them, except to its first batch.
+/// Bytes that a response takes of `found`. Each shard applies the limit separately; the response applies it
+/// to all of them, except to its first batch.
 fn estimate(found: &[Result<PartitionRead, ErrorCode>], bytes_max: usize) -> usize {
     let sizes = found.iter().flatten().map(|found| match found.records {
         Records::Memory { bytes, .. } => bytes,

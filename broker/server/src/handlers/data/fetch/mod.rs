@@ -324,7 +324,8 @@ async fn serve(
         };
         may_wait = woken == Wake::Retry && context.now() < deadline;
     };
-    // Whether this broker is sure to lead still. RequestContext once, and only for a consumer that is ahead of its log.
+    // Whether this broker is sure to lead still. RequestContext once, and only for a consumer that is ahead
+    // of its log.
     let mut leads = None;
     let loaded = loop {
         if !is_follower && leads.is_none() && found.iter().any(has_diverged) {

@@ -219,7 +219,8 @@ pub fn resolve(
     Ok(ResolvedFetch { partitions, session_action: SessionAction::Continue(session) })
 }
 
-/// The partitions that a request names. As in Kafka, the last entry of a repeated partition takes the place of the first.
+/// The partitions that a request names. As in Kafka, the last entry of a repeated partition takes the place
+/// of the first.
 fn named(request: &mut FetchRequest) -> Vec<(TopicName, FetchPartition)> {
     let mut named = Vec::new();
     let mut positions = BTreeMap::new();

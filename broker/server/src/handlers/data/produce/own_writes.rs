@@ -1,8 +1,9 @@
 //! Lets a connection read what it has written with acks=0.
 //!
-//! In Kafka the leader's part of a write is complete before the connection's next request starts. Here the high
-//! watermark of a durable topic also waits for the leader's fsync. A request that depends on the high watermark therefore
-//! waits for the fsync of the connection's earlier acks=0 writes. It does not wait for followers.
+//! In Kafka the leader's part of a write is complete before the connection's next request starts. Here the
+//! high watermark of a durable topic also waits for the leader's fsync. A request that depends on the high
+//! watermark therefore waits for the fsync of the connection's earlier acks=0 writes. It does not wait for
+//! followers.
 
 use crate::context::Context;
 use crate::shard::fetch::messages::DelayFetch;
@@ -13,7 +14,8 @@ use model::{Instant, Offset, PartitionKey};
 use std::collections::BTreeMap;
 use tokio::sync::mpsc;
 
-/// How long after the last write a request waits at most. By then the disk is stalled, or the leader has changed.
+/// How long after the last write a request waits at most. By then the disk is stalled, or the leader has
+/// changed.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The recent acks=0 writes of one connection.

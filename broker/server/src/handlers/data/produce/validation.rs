@@ -1,7 +1,7 @@
 //! Validates and recompresses batches in the connection's task, so that decompression never delays a shard.
 //!
-//! `records::batch::Validation` has the rules. An uncompressed batch that stays uncompressed is left to the shard. A
-//! rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
+//! `records::batch::Validation` has the rules. An uncompressed batch that stays uncompressed is left to the
+//! shard. A rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
 
 use crate::context::Context;
 use crate::shard::messages::{AppendRejection, ProducePart};
@@ -70,8 +70,8 @@ impl<'a> Validator<'a> {
 
     /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
     ///
-    /// A returned slot pays for the memory of the rewritten batch. The caller must have the batch appended and drop the
-    /// slot before it validates another part.
+    /// A returned slot pays for the memory of the rewritten batch. The caller must have the batch appended
+    /// and drop the slot before it validates another part.
     pub(super) async fn validate(
         &mut self,
         topic: &Topic,
@@ -97,8 +97,8 @@ impl<'a> Validator<'a> {
         slot
     }
 
-    /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka reports
-    /// this error in preference to an invalid `acks`.
+    /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka
+    /// reports this error in preference to an invalid `acks`.
     pub(super) fn framing_error(
         &mut self,
         topic: &Topic,
