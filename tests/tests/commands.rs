@@ -320,7 +320,7 @@ fn consumer_reports_recreated_topic() {
     let output = consumer.wait_with_output().expect("waiting for the child process");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(CLIENT_FAILED), "{stderr}");
-    assert!(stderr.contains("deleted and created anew: --from-beginning"), "{stderr}");
+    assert!(stderr.contains("deleted and recreated"), "{stderr}");
 }
 
 /// Lines before the invalid one are delivered, even if they are still lingering in a batch.

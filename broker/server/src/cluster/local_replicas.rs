@@ -6,8 +6,8 @@
 //! ```
 //!
 //! A directory of an existing topic whose replica has moved elsewhere is deleted. One of an unknown topic is
-//! a stray and is kept for the operator. A corrupt log that other replicas have in full (`damage`) is closed,
-//! quarantined and replicated again.
+//! a stray and is kept for the operator. A corrupt log that other replicas have in full
+//! (`replication::replica_repair`) is closed, quarantined and replicated again.
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
@@ -171,8 +171,8 @@ impl<R: Runtime> LocalReplicas<R> {
         self.handle_rename_result(renamed)
     }
 
-    /// Whether a log is corrupt and the controller has marked it as lost (`damage`). No shard has seen the
-    /// new epoch yet, so the old log was never used in it.
+    /// Whether a log is corrupt and the controller has marked it as lost (`replication::replica_repair`). No
+    /// shard has seen the new epoch yet, so the old log was never used in it.
     async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, ShardStopped> {
         if !is_marked_lost(change, self.settings.node_id) {
             return Ok(false);

@@ -1,7 +1,8 @@
 //! The KRaft driver: the one task that owns this node's quorum state, controller and metadata log.
 //!
-//! Each iteration feeds events to the Raft core (`effects`), runs controller writes (`decisions`), and then
-//! fsyncs all new records at once so that they can commit. Nothing is written after a log directory failure.
+//! Each iteration feeds events to the Raft core (`raft_effects`), runs controller writes
+//! (`controller_writes`), and then fsyncs all new records at once so that they can commit. Nothing is written
+//! after a log directory failure.
 
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;

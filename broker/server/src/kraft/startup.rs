@@ -1,7 +1,7 @@
-//! From a directory to the tasks of the metadata.
+//! Recovers the metadata log and the quorum state from disk, and starts the KRaft tasks.
 //!
 //! ```text
-//! open the log ─▶ restore a snapshot ─▶ read quorum-state ─▶ start the driver ─▶ start the controller's tasks
+//! open the log ─▶ restore a snapshot ─▶ read quorum-state ─▶ start the driver ─▶ controller tasks
 //! ```
 
 use super::committed_image::PublisherHandle;

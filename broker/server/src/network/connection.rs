@@ -8,8 +8,8 @@
 //! A request starts when the previous one has been applied, and responses are sent in request order. A
 //! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
 //! serves HTTP requests, even before the broker has joined the cluster; Kafka requests from clients wait
-//! until then. Memory that the client can hold is leased from `pools.rs`, and `progress.rs` reports when the
-//! client stalls.
+//! until then. Memory that the client can hold is leased from `client_pools`, and `progress.rs` reports when
+//! the client stalls.
 
 pub use super::frame_reader::{FrameError, FrameReader};
 

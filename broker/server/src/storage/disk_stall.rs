@@ -2,7 +2,8 @@
 //! system hangs.
 //!
 //! Such a broker still sends heartbeats, so it would stay the leader and block all writes, although other
-//! replicas are complete. It therefore resigns, as with a full disk (`space`), until the disk responds again.
+//! replicas are complete. It therefore resigns, as with a full disk (`disk_space`), until the disk responds
+//! again.
 //!
 //! The group commit task reports its own delay, because its shard may hang too, in a write to the same disk.
 

@@ -2,7 +2,7 @@
 //! `docs/limits.md` describes them for operators.
 //!
 //! A connection leases memory for a request that is still arriving, for requests that wait for their
-//! responses, and for a response until the socket has taken it. `connection/progress.rs` reports a lease as
+//! responses, and for a response until the socket has taken it. `network::progress` reports a lease as
 //! stalled when the client does not do its part, and a pool under pressure then has the connection closed.
 
 use model::Instant;

@@ -74,7 +74,7 @@ pub fn with_topic(mut image: ClusterImage, name: &str, partitions: i32) -> Clust
 }
 
 pub fn add(image: &mut ClusterImage, record: MetadataRecord) {
-    image.replay(image.end(), &record).expect("a record that fits");
+    image.replay(image.end(), &record).expect("a valid record");
 }
 /// Sets one config.
 pub fn with_config(

@@ -1,6 +1,7 @@
 //! Memory for requests while they are decoded and take effect, over all connections. Requests of one kind get
 //! it in the order of their arrival. A request that needs long to decompress its batches moves to a pool of
-//! its own, so that it does not delay the others. Memory whose release depends on a client is in `pools.rs`.
+//! its own, so that it does not delay the others. Memory whose release depends on a client is in
+//! `client_pools`.
 //!
 //! It is counted in KiB, because a semaphore counts in 32 bits.
 

@@ -1,8 +1,8 @@
 //! I28: a log start offset advances only past records that are committed and eligible for deletion. Once a
 //! broker has reported it, it moves back only if the log is truncated or recreated.
 //!
-//! `starts` decides which records are eligible. A broker persists the offset before it reports it, so a crash
-//! never brings deleted records back.
+//! `allowed_starts` decides which records are eligible. A broker persists the offset before it reports it, so
+//! a crash never brings deleted records back.
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;

@@ -3,8 +3,8 @@
 //!
 //! It collects the dirty logs from the shards and runs the compaction job that a shard returns. With nothing
 //! to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`, and the shard's part is
-//! in `shard/cleaning.rs`. An unreadable log is reported once and skipped until the next start, or until it
-//! is replicated again (`damage`).
+//! in `compaction`. An unreadable log is reported once and skipped until the next start, or until it
+//! is replicated again (`corruption`).
 
 use super::messages::DirtyLog;
 use crate::shard::corruption;

@@ -3,7 +3,7 @@
 //! Appends continue during a group commit, and the next one covers them. One long-lived task runs all of a
 //! shard's group commits, because spawning a task for each would cost more than its other work.
 //!
-//! A group commit that requests wait for reports when it is overdue (`stall`).
+//! A group commit that requests wait for reports when it is overdue (`disk_stall`).
 
 use crate::shard::partition::Partition;
 use crate::storage::disk_stall::{DiskStall, REPORT_INTERVAL};
@@ -43,7 +43,7 @@ struct SyncGroup<D: Disk> {
 }
 
 impl<R: Runtime> GroupCommit<R> {
-    /// Starts the fsync task. A group commit that takes longer than `late_after` is reported to `stall`.
+    /// Starts the fsync task. A group commit that takes longer than `late_after` is reported to `disk_stall`.
     pub fn new(rt: &R, stall: DiskStall, late_after: Duration) -> GroupCommit<R> {
         let (groups, inbox) = mpsc::channel(1);
         let (done, outcomes) = mpsc::channel(1);

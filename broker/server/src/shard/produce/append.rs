@@ -71,7 +71,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Whether a batch may be appended that is to be acknowledged so. Who leads is asked later.
+    /// Checks `min.insync.replicas` for a batch with `acks`. Leadership is checked later.
     pub(crate) fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), AppendRejection> {
         match self.partitions.get_mut(&part.partition) {
             Some(partition) if acks == Acks::All => {

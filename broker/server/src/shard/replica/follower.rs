@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Data fetched for an earlier role is dropped. A log is not truncated during a group commit or a log start
-//! update (`syncs`, `trims`); the fetcher retries.
+//! update (`syncs`, `log_start`); the fetcher retries.
 
 use super::messages::{
     FetchAssignment, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,

@@ -3,8 +3,8 @@
 //! * Versions 4 and up (KIP-896). From version 13 on, topics are identified by ID (KIP-516).
 //! * Consumers get whole batches below the high watermark. The first batch of a response may exceed every
 //!   limit, so that a consumer always makes progress (KIP-74).
-//! * A response is shorter while response memory is in heavy use (`pools.rs`), and never longer than a quota
-//!   allows in its window.
+//! * A response is shorter while response memory is in heavy use (`client_pools`), and never longer than a
+//!   quota allows in its window.
 //! * A partition that has more records than fit counts towards `min_bytes` with its whole limit, as in Kafka.
 //! * The response is sent when there are `min_bytes`, when a known partition has an error, or after
 //!   `max_wait_ms`. Unknown partitions get an error but do not end the wait. A fetch does not wait at the end
