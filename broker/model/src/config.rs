@@ -52,3 +52,7 @@ pub use requests::RequestSettings;
 pub use throttled::ThrottledReplicas;
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
 pub use value::{ConfigError, Value};
+
+#[cfg(test)]
+#[path = "config_test.rs"]
+mod tests;
