@@ -142,20 +142,20 @@ const STEPS: &[Step] = &[
     Step("kafka-reassign-partitions", REASSIGN, "--list", "", ""),
     Step("kafka-leader-election", ELECTION, "--election-type preferred --topic tide --partition 0", "", ""),
     Step("kafka-cluster", CLUSTER, "cluster-id", "", ""),
-    Step("kafka-metadata-quorum", QUORUM, "describe --replication", "", "how long the metadata log is"),
+    Step("kafka-metadata-quorum", QUORUM, "describe --replication", "", "the length of the metadata log"),
     Step(
         "kafka-broker-api-versions",
         "org.apache.kafka.tools.BrokerApiVersionsCommand",
         "",
         "",
-        "which APIs there are: those that Tidemark has are in the README",
+        "the supported APIs; see docs/apis.md",
     ),
     Step(
         "kafka-configs",
         CONFIGS,
         "--describe --all --entity-type topics --entity-name tide",
         "",
-        "topics are durable by default (flush.messages), and groups' settings that are derived from it",
+        "the default of flush.messages, and the settings derived from it",
     ),
     Step("kafka-dump-log", DUMP, "--print-data-log --files DIR/tide-0/00000000000000000000.log", "", ""),
     Step("kafka-topics", TOPICS, "--delete --topic tide", "", ""),
@@ -224,8 +224,8 @@ fn tool_output_matches_kafka() {
     let files = ours.scratch().display().to_string();
     let (ours_data, peers_data) = (ours.data().display().to_string(), peer.data().display().to_string());
     let mut table = String::from(
-        "# Apache Kafka's tools\n\nThe same commands against Apache Kafka and against Tidemark, one after the other: `cargo xtask conformance` writes this.\n\n\
-         | command | says of both |\n|-|-|\n",
+        "# Apache Kafka's tools\n\n`cargo xtask conformance` runs each command against Apache Kafka and Tidemark and writes this page.\n\n\
+         | command | difference in the output |\n|-|-|\n",
     );
     let mut unexplained = 0;
     for step in STEPS {
@@ -233,11 +233,11 @@ fn tool_output_matches_kafka() {
         let theirs = run_step(step, &peer.address(), &peers_data, &files);
         let ours = run_step(step, &ours.address(), &ours_data, &files);
         let comparison = match (theirs == ours, *why) {
-            (true, _) => "the same",
+            (true, _) => "none",
             (false, "") => {
                 unexplained += 1;
                 println!("── {name} {arguments}\n── Apache Kafka:\n{theirs}\n── Tidemark:\n{ours}\n");
-                "something else"
+                "unexplained"
             }
             (false, why) => why,
         };

@@ -95,8 +95,8 @@ fn read(lines: &[String]) -> Vec<Run> {
 fn write_table(path: &Path, runs: &[Run]) -> Outcome {
     let commit = cargo::commit();
     let mut text = String::from(
-        "# Conformance\n\nStock clients in many languages, each held to the claims of `checks.mjs`: `cargo xtask conformance` writes this.\n\n\
-         | client | nodes | claims | commit |\n|-|-|-|-|\n",
+        "# Conformance\n\n`cargo xtask conformance` runs the checks in `checks.mjs` with each stock client and writes this page.\n\n\
+         | client | nodes | checks | commit |\n|-|-|-|-|\n",
     );
     for Run { client, nodes, tally } in runs {
         let tally = if tally.is_empty() { "did not end" } else { tally };

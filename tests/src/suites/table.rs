@@ -5,13 +5,13 @@ use crate::results::{Results, Score};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const HEAD: &str = "# Suites of others
+const HEAD: &str = "# Upstream test suites
 
-The tests that others ship with their clients, each on a fresh cluster of Apache Kafka and on one of Tidemark. Those that Apache Kafka passes
-each time count: how many of them pass on Tidemark? What becomes of each test is in `suites`. `cargo xtask conformance suites` writes all of
-this, except for the reasons in the second table.
+`cargo xtask conformance suites` runs each client's own tests on a new Apache Kafka cluster and on a new Tidemark
+cluster. A test counts if Kafka passes it in every run. `suites/` has the result of each test. The command writes
+this page, except for the reasons in the second table.
 
-| suite | tests | Apache Kafka passes | of those Tidemark | commit |
+| suite | tests | Apache Kafka passes | of those, Tidemark passes | commit |
 |-|-|-|-|-|
 ";
 
