@@ -18,7 +18,6 @@ use protocol::messages::describe_configs::{
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
-use std::fmt;
 
 /// Kafka's config resource type for a topic.
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
@@ -86,11 +85,13 @@ pub struct NewTopic {
 }
 
 /// The reason an admin request failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     /// The client could not connect to any broker. Holds the last endpoint tried and its error.
+    #[error("{0}")]
     Unreachable(String),
     /// The broker rejected the request.
+    #[error("{} ({code:?})", .words.as_deref().unwrap_or(.code.description()))]
     Refused {
         /// The error code in the response.
         code: ErrorCode,
@@ -98,6 +99,7 @@ pub enum AdminError {
         words: Option<String>,
     },
     /// The connection failed or the request timed out.
+    #[error(transparent)]
     Failed(CallError),
 }
 
@@ -346,16 +348,3 @@ impl AdminError {
         AdminError::Refused { code, words: None }
     }
 }
-
-impl fmt::Display for AdminError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            AdminError::Unreachable(last_error) => f.write_str(last_error),
-            AdminError::Refused { code, words: Some(words) } => write!(f, "{words} ({code:?})"),
-            AdminError::Refused { code, words: None } => write!(f, "{} ({code:?})", code.description()),
-            AdminError::Failed(why) => why.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for AdminError {}

@@ -16,7 +16,8 @@ pub struct Endpoint {
 }
 
 /// The text is not a valid endpoint.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid endpoint {0:?}: expected HOST:PORT")]
 pub struct EndpointError(String);
 
 impl Endpoint {
@@ -70,14 +71,6 @@ impl fmt::Display for Endpoint {
         }
     }
 }
-
-impl fmt::Display for EndpointError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invalid endpoint {:?}: expected HOST:PORT", self.0)
-    }
-}
-
-impl std::error::Error for EndpointError {}
 
 #[cfg(test)]
 #[path = "endpoint_test.rs"]

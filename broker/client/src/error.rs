@@ -4,29 +4,37 @@ use protocol::{BodyError, EncodeError};
 use std::{fmt, io};
 
 /// A connection could not be opened.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConnectError {
     /// An OS error, such as connection refused, reset or unreachable.
+    #[error("connect: {0}")]
     Failed(io::ErrorKind),
     /// The connection was not established before the deadline.
+    #[error("connect: timed out")]
     TimedOut,
 }
 
 /// A call returned no response. Only `Encode`, `Unspoken` and `Busy` guarantee that the broker did not
 /// process the request.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The request cannot be encoded at that version. Nothing was sent.
+    #[error("cannot encode the request: {0}")]
     Encode(EncodeError),
     /// The client and the broker support no common version of the request. Nothing was sent.
+    #[error("the broker supports no version of the request that this client supports")]
     Unspoken,
     /// The connection has the maximum number of requests in flight. Nothing was sent.
+    #[error("too many requests in flight")]
     Busy,
     /// Either side closed the connection, or it failed.
+    #[error("{0}")]
     Closed(Ending),
     /// No response arrived before the deadline. The connection stays open, so the response may still arrive.
+    #[error("request timed out")]
     TimedOut,
     /// The response cannot be decoded at the request's version.
+    #[error("cannot decode the response: {0}")]
     Answer(BodyError),
 }
 
@@ -50,30 +58,6 @@ pub enum Ending {
     },
 }
 
-impl fmt::Display for ConnectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ConnectError::Failed(kind) => write!(f, "connect: {kind}"),
-            ConnectError::TimedOut => f.write_str("connect: timed out"),
-        }
-    }
-}
-
-impl fmt::Display for CallError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CallError::Encode(why) => write!(f, "cannot encode the request: {why}"),
-            CallError::Unspoken => {
-                f.write_str("the broker supports no version of the request that this client supports")
-            }
-            CallError::Busy => f.write_str("too many requests in flight"),
-            CallError::Closed(ending) => ending.fmt(f),
-            CallError::TimedOut => f.write_str("request timed out"),
-            CallError::Answer(why) => write!(f, "cannot decode the response: {why}"),
-        }
-    }
-}
-
 impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -85,6 +69,3 @@ impl fmt::Display for Ending {
         }
     }
 }
-
-impl std::error::Error for ConnectError {}
-impl std::error::Error for CallError {}

@@ -22,7 +22,7 @@ pub struct Link<R: Runtime> {
 }
 
 /// The reason a [`Link`] could not be opened.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
     /// The host name could not be resolved.
     Name(io::ErrorKind),
@@ -159,8 +159,6 @@ impl fmt::Display for LinkError {
         }
     }
 }
-
-impl std::error::Error for LinkError {}
 
 #[cfg(test)]
 #[path = "link_test.rs"]

@@ -18,7 +18,6 @@
 //! was made.
 
 use records::metadata::MetadataRecord;
-use std::fmt;
 
 /// Whether a decision's records must be appended atomically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -137,7 +136,8 @@ pub enum Reason {
 }
 
 /// The error for a request or for one of its items: a kind and a human-readable message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{reason:?}: {message}")]
 pub struct ApiError {
     /// The kind of error.
     pub reason: Reason,
@@ -150,11 +150,3 @@ impl ApiError {
         ApiError { reason, message: message.into() }
     }
 }
-
-impl fmt::Display for ApiError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}: {}", self.reason, self.message)
-    }
-}
-
-impl std::error::Error for ApiError {}

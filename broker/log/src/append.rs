@@ -8,7 +8,6 @@ use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
 use runtime::{Disk, DiskError, DiskErrorKind, File};
-use std::fmt;
 use std::sync::Arc;
 
 /// Index entries kept in memory before they are written out: 16 MiB of log at the default interval.
@@ -46,26 +45,18 @@ impl AppendBatch {
 }
 
 /// A failed append. The log end offset is unchanged.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
     /// The disk is full. The log remains usable.
+    #[error(transparent)]
     NoSpace(DiskError),
     /// The disk failed. The log is now marked as failed, and the caller must take its log directory offline.
+    #[error(transparent)]
     Io(DiskError),
     /// The log failed earlier, with this error.
+    #[error("the log is offline after an earlier failure: {0}")]
     Fenced(DiskError),
 }
-
-impl fmt::Display for AppendError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            AppendError::NoSpace(error) | AppendError::Io(error) => error.fmt(f),
-            AppendError::Fenced(error) => write!(f, "the log is offline after an earlier failure: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for AppendError {}
 
 impl<D: Disk> Log<D> {
     /// Appends the batches to one segment in one write, and rolls first if necessary. The batches must be in

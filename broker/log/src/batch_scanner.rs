@@ -7,17 +7,18 @@ use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{DiskError, File};
-use std::fmt;
 
 /// Size of one read in bytes.
 const CHUNK_LEN: usize = 256 << 10;
 
 /// The reason why the bytes at a position are not a valid next batch of a log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidBatch {
     /// The batch is malformed or incomplete, or its checksum does not match.
+    #[error("{0}")]
     Batch(BatchError),
     /// The batch's base offset is too low.
+    #[error("base offset {found} is below the expected minimum {expected}")]
     Offset {
         /// The batch's base offset.
         found: Offset,
@@ -25,6 +26,7 @@ pub enum InvalidBatch {
         expected: Offset,
     },
     /// The batch's leader epoch is below that of the previous batch.
+    #[error("leader epoch {found} is below the previous epoch {after}")]
     Epoch {
         /// The batch's epoch.
         found: LeaderEpoch,
@@ -32,24 +34,8 @@ pub enum InvalidBatch {
         after: LeaderEpoch,
     },
     /// The batch's relative offset or file position is too large for the indexes.
+    #[error("the batch's offset or position is too large for the segment's indexes")]
     TooFar,
-}
-
-impl fmt::Display for InvalidBatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            InvalidBatch::Batch(error) => error.fmt(f),
-            InvalidBatch::Offset { found, expected } => {
-                write!(f, "base offset {found} is below the expected minimum {expected}")
-            }
-            InvalidBatch::Epoch { found, after } => {
-                write!(f, "leader epoch {found} is below the previous epoch {after}")
-            }
-            InvalidBatch::TooFar => {
-                f.write_str("the batch's offset or position is too large for the segment's indexes")
-            }
-        }
-    }
 }
 
 /// The result of one scan step.

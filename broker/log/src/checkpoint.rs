@@ -25,11 +25,13 @@ const VERSION: &str = "0";
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// A small file could not be read.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckpointError {
     /// The disk returned an error.
-    Disk(DiskError),
+    #[error(transparent)]
+    Disk(#[from] DiskError),
     /// The content is invalid.
+    #[error("{path}: {why}")]
     Malformed {
         /// The file's path.
         path: PathBuf,
@@ -37,23 +39,6 @@ pub enum CheckpointError {
         why: String,
     },
 }
-
-impl From<DiskError> for CheckpointError {
-    fn from(error: DiskError) -> CheckpointError {
-        CheckpointError::Disk(error)
-    }
-}
-
-impl fmt::Display for CheckpointError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CheckpointError::Disk(error) => error.fmt(f),
-            CheckpointError::Malformed { path, why } => write!(f, "{}: {why}", path.display()),
-        }
-    }
-}
-
-impl std::error::Error for CheckpointError {}
 
 /// Replaces the content of `dir/name`, durably and atomically. After [`DiskErrorKind::NoSpace`] nothing has
 /// changed and the caller may retry. After any other error the file has either the old or the new content.

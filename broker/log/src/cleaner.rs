@@ -30,7 +30,6 @@ use crate::read::ReadError;
 use crate::swap::NewSegment;
 use model::Offset;
 use runtime::DiskError;
-use std::fmt;
 use std::sync::Arc;
 
 /// The compaction state of a log.
@@ -69,29 +68,21 @@ pub struct DedupeBuffer {
 }
 
 /// The reason why a cleaning did not finish. Segments that it already replaced stay replaced.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CleanerError {
     /// The cleaning was cancelled, because the log was truncated or closed.
+    #[error("the log changed during the cleaning")]
     Over,
     /// The disk is full, or too many files are open. A later attempt may succeed.
+    #[error(transparent)]
     Full(DiskError),
     /// The log cannot be read. A retry would fail in the same way.
+    #[error(transparent)]
     Unreadable(ReadError),
     /// The disk failed. The caller must take the log directory offline.
+    #[error(transparent)]
     Failed(DiskError),
 }
-
-impl fmt::Display for CleanerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CleanerError::Over => f.write_str("the log changed during the cleaning"),
-            CleanerError::Full(error) | CleanerError::Failed(error) => error.fmt(f),
-            CleanerError::Unreadable(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for CleanerError {}
 
 #[cfg(test)]
 #[path = "cleaner/fixture_test.rs"]

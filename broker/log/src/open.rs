@@ -21,17 +21,18 @@ use crate::{Log, LogConfig, Recovery, corruption, recovery, reset, swap};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A log could not be opened.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
     /// The disk failed.
-    Disk(DiskError),
+    #[error(transparent)]
+    Disk(#[from] DiskError),
     /// A segment is corrupt below the recovery point, where everything was fsynced. Truncating it would lose
     /// acknowledged records.
+    #[error("{path} is corrupt at byte {position}: {flaw}")]
     Damaged {
         /// The segment's file.
         path: PathBuf,
@@ -42,6 +43,7 @@ pub enum OpenError {
     },
     /// A segment is corrupt above the recovery point, although the previous process was only killed and lost
     /// no writes.
+    #[error("{path} is corrupt at byte {position}: {flaw}")]
     Changed {
         /// The segment's file.
         path: PathBuf,
@@ -52,6 +54,7 @@ pub enum OpenError {
     },
     /// The log ends below the recovery point, or below data that a killed process wrote. Acknowledged records
     /// are lost.
+    #[error("the log ends at offset {end}, but had reached offset {reached}")]
     Lost {
         /// The log end offset that was found.
         end: Offset,
@@ -59,28 +62,6 @@ pub enum OpenError {
         reached: Offset,
     },
 }
-
-impl From<DiskError> for OpenError {
-    fn from(error: DiskError) -> OpenError {
-        OpenError::Disk(error)
-    }
-}
-
-impl fmt::Display for OpenError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            OpenError::Disk(error) => error.fmt(f),
-            OpenError::Damaged { path, position, flaw } | OpenError::Changed { path, position, flaw } => {
-                write!(f, "{} is corrupt at byte {position}: {flaw}", path.display())
-            }
-            OpenError::Lost { end, reached } => {
-                write!(f, "the log ends at offset {end}, but had reached offset {reached}")
-            }
-        }
-    }
-}
-
-impl std::error::Error for OpenError {}
 
 /// The result of opening a log.
 #[derive(Clone, Debug, PartialEq, Eq)]

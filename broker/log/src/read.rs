@@ -14,7 +14,6 @@ use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchError, BatchHeader};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
@@ -27,15 +26,19 @@ const SEARCH_LEN: usize = 8 << 10;
 const COMBINED_READ_MAX: usize = 64 << 10;
 
 /// Batches could not be read.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The disk failed.
+    #[error(transparent)]
     Disk(DiskError),
     /// The segment was deleted, so the offset is now below the log start offset.
+    #[error("the segment has been removed")]
     Gone,
     /// Compaction replaced segments after the read was planned. Plan it again.
+    #[error("the segment has been replaced")]
     Replaced,
     /// The segment does not contain the expected batch.
+    #[error("{path} at byte {position}: {flaw}")]
     Corrupt {
         /// The segment's file.
         path: PathBuf,
@@ -54,21 +57,6 @@ impl From<DiskError> for ReadError {
         }
     }
 }
-
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ReadError::Disk(error) => error.fmt(f),
-            ReadError::Gone => f.write_str("the segment has been removed"),
-            ReadError::Replaced => f.write_str("the segment has been replaced"),
-            ReadError::Corrupt { path, position, flaw } => {
-                write!(f, "{} at byte {position}: {flaw}", path.display())
-            }
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
 
 /// A snapshot of a log's segment list, for readers outside its task.
 pub(crate) struct LogView<D: Disk> {

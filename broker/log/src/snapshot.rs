@@ -16,7 +16,6 @@ use bytes::Bytes;
 use model::SnapshotId;
 use records::snapshot::{BATCH_BYTES_MAX, Part, ReadError, Reader, WriteError};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -28,11 +27,13 @@ const PARTIAL_SUFFIX: &str = ".checkpoint.part";
 pub const PIECE_BYTES_MAX: usize = BATCH_BYTES_MAX;
 
 /// A snapshot could not be written or read.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
     /// The disk failed, or is full.
-    Disk(DiskError),
+    #[error(transparent)]
+    Disk(#[from] DiskError),
     /// A chunk does not start where the previous one ended.
+    #[error("snapshot chunk starts at byte {found}, expected {expected}")]
     Position {
         /// The chunk's byte position.
         found: u64,
@@ -40,8 +41,10 @@ pub enum SnapshotError {
         expected: u64,
     },
     /// The records could not be encoded.
+    #[error(transparent)]
     Write(WriteError),
     /// The bytes are not a complete, valid snapshot.
+    #[error("snapshot at byte {position}: {why}")]
     Corrupt {
         /// The byte position of the invalid batch.
         position: u64,
@@ -49,27 +52,6 @@ pub enum SnapshotError {
         why: ReadError,
     },
 }
-
-impl From<DiskError> for SnapshotError {
-    fn from(error: DiskError) -> SnapshotError {
-        SnapshotError::Disk(error)
-    }
-}
-
-impl fmt::Display for SnapshotError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            SnapshotError::Disk(error) => error.fmt(f),
-            SnapshotError::Position { found, expected } => {
-                write!(f, "snapshot chunk starts at byte {found}, expected {expected}")
-            }
-            SnapshotError::Write(error) => error.fmt(f),
-            SnapshotError::Corrupt { position, why } => write!(f, "snapshot at byte {position}: {why}"),
-        }
-    }
-}
-
-impl std::error::Error for SnapshotError {}
 
 /// The snapshots in a partition's directory. It holds only the disk and the path, and is cheap to clone.
 #[derive(Clone)]

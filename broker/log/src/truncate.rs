@@ -18,7 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A failed truncation. The log is now marked as failed, and the caller must take its log directory offline.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TruncateError {
     /// The disk failed, now or earlier.
     Disk(DiskError),
@@ -52,8 +52,6 @@ impl fmt::Display for TruncateError {
         }
     }
 }
-
-impl std::error::Error for TruncateError {}
 
 impl<D: Disk> Log<D> {
     /// The log end offset after a truncation to `to`. It is below `to` if a batch contains `to` or compaction

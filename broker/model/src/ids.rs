@@ -116,16 +116,9 @@ impl fmt::Debug for Uuid {
 }
 
 /// The text is not a UUID in Kafka's form.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid UUID: expected 22 characters of URL-safe base64")]
 pub struct UuidError;
-
-impl fmt::Display for UuidError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("invalid UUID: expected 22 characters of URL-safe base64")
-    }
-}
-
-impl std::error::Error for UuidError {}
 
 impl FromStr for Uuid {
     type Err = UuidError;

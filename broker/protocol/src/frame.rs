@@ -39,7 +39,7 @@ pub trait Response: Message {
 }
 
 /// A body that does not decode as the message that its header names. The connection must be closed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct BodyError {
     /// The message, by its name in Kafka's schemas.
     pub message: &'static str,
@@ -61,10 +61,8 @@ impl fmt::Display for BodyError {
     }
 }
 
-impl std::error::Error for BodyError {}
-
 /// A frame length prefix outside the allowed range.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct FrameLengthError {
     /// The length in the prefix.
     pub claimed: i32,
@@ -83,8 +81,6 @@ impl fmt::Display for FrameLengthError {
         }
     }
 }
-
-impl std::error::Error for FrameLengthError {}
 
 /// A namespace for the functions that encode and decode frames.
 pub struct Frame;

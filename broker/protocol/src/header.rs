@@ -11,8 +11,6 @@
 //! An ApiVersions response always has header version 0, because the client does not yet know which versions
 //! the broker supports (KIP-511).
 
-use std::fmt;
-
 use bytes::Bytes;
 use records::codec::{DecodeError, EncodeError, Reader, STRING_BYTES_MAX, Writer};
 
@@ -35,19 +33,12 @@ pub struct RequestHeader {
 }
 
 /// A request header that cannot be decoded. The connection must be closed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("request header: {cause}")]
 pub struct HeaderError {
     /// The underlying decoding error.
     pub cause: DecodeError,
 }
-
-impl fmt::Display for HeaderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "request header: {}", self.cause)
-    }
-}
-
-impl std::error::Error for HeaderError {}
 
 impl RequestHeader {
     /// Splits a frame (without its length prefix) into header and body. The body shares the frame's memory.

@@ -29,15 +29,19 @@ pub struct ElectionState {
 }
 
 /// The reason why a `quorum-state` file is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ElectionError {
     /// Longer than [`ELECTION_FILE_BYTES_MAX`].
+    #[error("longer than {ELECTION_FILE_BYTES_MAX} bytes")]
     TooLong,
     /// Not JSON, or JSON that Kafka would not write.
+    #[error(transparent)]
     Json(JsonError),
     /// A required field is missing, has the wrong type or is out of range.
+    #[error("field {0} is missing or malformed")]
     Field(&'static str),
     /// The `data_version` is not supported.
+    #[error("unsupported data_version {0}")]
     DataVersion(i64),
 }
 
@@ -130,19 +134,6 @@ impl fmt::Display for ElectionState {
         }
     }
 }
-
-impl fmt::Display for ElectionError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ElectionError::TooLong => write!(f, "longer than {ELECTION_FILE_BYTES_MAX} bytes"),
-            ElectionError::Json(error) => error.fmt(f),
-            ElectionError::Field(name) => write!(f, "field {name} is missing or malformed"),
-            ElectionError::DataVersion(version) => write!(f, "unsupported data_version {version}"),
-        }
-    }
-}
-
-impl std::error::Error for ElectionError {}
 
 #[cfg(test)]
 #[path = "election_test.rs"]

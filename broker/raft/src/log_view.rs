@@ -3,7 +3,6 @@
 
 use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
 pub use model::{EpochEnd, EpochStart, SnapshotId};
-use std::fmt;
 
 /// The result of validating a fetch position against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +17,8 @@ pub(crate) enum FetchValidation {
 }
 
 /// A log's start, end, epochs and snapshot are inconsistent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the metadata log's epochs are inconsistent with its records")]
 pub struct InconsistentLog;
 
 /// The offsets and epochs of the metadata log, initialized by recovery and updated by inputs.
@@ -212,14 +212,6 @@ impl LogView {
         ends && snapshot && within && self.epochs.windows(2).all(ascending)
     }
 }
-
-impl fmt::Display for InconsistentLog {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the metadata log's epochs are inconsistent with its records")
-    }
-}
-
-impl std::error::Error for InconsistentLog {}
 
 #[cfg(test)]
 #[path = "log_view_test.rs"]

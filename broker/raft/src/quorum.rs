@@ -59,7 +59,7 @@ pub struct Placement {
 }
 
 /// The reason why a proposal is rejected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// This replica is not the leader.
     NotLeader {
@@ -582,8 +582,6 @@ impl fmt::Display for ProposeError {
         }
     }
 }
-
-impl std::error::Error for ProposeError {}
 
 #[cfg(test)]
 #[path = "quorum_prop.rs"]

@@ -8,8 +8,6 @@
 mod reader;
 mod writer;
 
-use std::fmt;
-
 pub use reader::{ALLOCATION_FACTOR, ALLOCATION_FREE, Reader};
 pub(crate) use writer::join;
 pub use writer::{COPY_MAX, Writer};
@@ -18,58 +16,50 @@ pub use writer::{COPY_MAX, Writer};
 pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
 
 /// A decoding error. Invalid input always yields an error and never a panic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The input ends before the value does.
+    #[error("the input ends within a value")]
     Truncated,
     /// A variable-length integer is wider than its type.
+    #[error("a variable-length integer is wider than its type")]
     VarintOverflow,
     /// A negative length that does not mean null.
+    #[error("a length is negative")]
     NegativeLength,
     /// An array declares more elements than the remaining bytes can hold.
+    #[error("an array declares more elements than the remaining bytes can hold")]
     ArrayTooLong,
     /// A string is longer than [`STRING_BYTES_MAX`].
+    #[error("a string is longer than 32767 bytes")]
     StringTooLong,
     /// A string is not UTF-8.
+    #[error("a string is not UTF-8")]
     NotUtf8,
     /// A field is null, but is not nullable in this version.
+    #[error("null in a non-nullable field")]
     UnexpectedNull,
     /// The content of a tagged field is shorter than its declared size.
+    #[error("a tagged field is shorter than its declared size")]
     TaggedFieldSize,
     /// The same tag occurs twice in one structure.
+    #[error("a tag occurs twice")]
     DuplicateTag,
     /// Decoding would exceed the allocation budget: [`ALLOCATION_FREE`] bytes plus the input length times
     /// [`ALLOCATION_FACTOR`] or the reader's own factor.
+    #[error("the message would take much more memory than its size")]
     AllocationTooLarge,
     /// The message has no such version.
+    #[error("the message has no such version")]
     UnsupportedVersion,
 }
 
-impl fmt::Display for DecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            DecodeError::Truncated => "the input ends within a value",
-            DecodeError::VarintOverflow => "a variable-length integer is wider than its type",
-            DecodeError::NegativeLength => "a length is negative",
-            DecodeError::ArrayTooLong => "an array declares more elements than the remaining bytes can hold",
-            DecodeError::StringTooLong => "a string is longer than 32767 bytes",
-            DecodeError::NotUtf8 => "a string is not UTF-8",
-            DecodeError::UnexpectedNull => "null in a non-nullable field",
-            DecodeError::TaggedFieldSize => "a tagged field is shorter than its declared size",
-            DecodeError::DuplicateTag => "a tag occurs twice",
-            DecodeError::AllocationTooLarge => "the message would take much more memory than its size",
-            DecodeError::UnsupportedVersion => "the message has no such version",
-        })
-    }
-}
-
-impl std::error::Error for DecodeError {}
-
 /// An encoding error. It is a mistake of the code that built the message, but depends on data such as a long
 /// error text or a negotiated version, so it is not a panic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodeError {
     /// The message has no such version.
+    #[error("{message} has no version {version}")]
     UnsupportedVersion {
         /// Name of the message in Kafka's schemas.
         message: &'static str,
@@ -77,6 +67,7 @@ pub enum EncodeError {
         version: i16,
     },
     /// The field does not exist at this version, is not ignorable, and has a value other than its default.
+    #[error("{field} has a value that version {version} can't carry")]
     FieldNotInVersion {
         /// The field's name in the declaration.
         field: &'static str,
@@ -84,6 +75,7 @@ pub enum EncodeError {
         version: i16,
     },
     /// The field is null, but is not nullable in this version.
+    #[error("{field} is null, which version {version} can't carry")]
     UnexpectedNull {
         /// The field's name in the declaration.
         field: &'static str,
@@ -91,33 +83,15 @@ pub enum EncodeError {
         version: i16,
     },
     /// A string, array or bytes field is too long for its length prefix.
+    #[error("{field} is too long to be written")]
     TooLong {
         /// The field's name in the declaration.
         field: &'static str,
     },
     /// The message exceeds the maximum frame size of 2 GiB minus one byte.
+    #[error("the message is longer than a frame can be")]
     FrameTooLong,
 }
-
-impl fmt::Display for EncodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            EncodeError::UnsupportedVersion { message, version } => {
-                write!(f, "{message} has no version {version}")
-            }
-            EncodeError::FieldNotInVersion { field, version } => {
-                write!(f, "{field} has a value that version {version} can't carry")
-            }
-            EncodeError::UnexpectedNull { field, version } => {
-                write!(f, "{field} is null, which version {version} can't carry")
-            }
-            EncodeError::TooLong { field } => write!(f, "{field} is too long to be written"),
-            EncodeError::FrameTooLong => f.write_str("the message is longer than a frame can be"),
-        }
-    }
-}
-
-impl std::error::Error for EncodeError {}
 
 #[cfg(test)]
 #[path = "codec_test.rs"]

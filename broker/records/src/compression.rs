@@ -15,7 +15,6 @@ use crate::batch::Compression;
 use bytes::Bytes;
 pub(crate) use decoder::Decoder;
 pub(crate) use encoder::Encoder;
-use std::fmt;
 
 /// Limits for decompressing one batch. Exceeding either is [`CompressionError::TooLarge`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,27 +48,18 @@ pub enum Framing {
 }
 
 /// A decompression error.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CompressionError {
     /// The data violates the codec's format.
+    #[error("malformed {} data", .0.name())]
     Malformed(Compression),
     /// The decompressed data exceeds `cap_bytes`.
+    #[error("more than {cap_bytes} bytes decompressed")]
     TooLarge {
         /// The limit in bytes.
         cap_bytes: usize,
     },
 }
-
-impl fmt::Display for CompressionError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CompressionError::Malformed(compression) => write!(f, "malformed {} data", compression.name()),
-            CompressionError::TooLarge { cap_bytes } => write!(f, "more than {cap_bytes} bytes decompressed"),
-        }
-    }
-}
-
-impl std::error::Error for CompressionError {}
 
 /// Decompresses `input`, to at most `cap_bytes` bytes. Without compression the input itself is returned,
 /// uncapped.

@@ -12,7 +12,6 @@ use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 use crate::message::Message;
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
-use std::fmt;
 
 crate::message! {
     /// The first record of every epoch of the metadata quorum, which names the leader and its voters.
@@ -120,15 +119,19 @@ pub enum ControlRecord {
 }
 
 /// The reason why a record in a control batch is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ControlError {
     /// The key is missing, or too short for a version and a type.
+    #[error("control record without version and type in its key")]
     Key,
     /// A key or value version below zero.
+    #[error("invalid control record version {0}")]
     Version(i16),
     /// No value.
+    #[error("control record without a value")]
     NoValue,
     /// The value does not follow its type's schema.
+    #[error("invalid control record value: {0}")]
     Value(DecodeError),
 }
 
@@ -228,19 +231,6 @@ fn marker(reader: &mut Reader) -> Result<EndTxnMarker, ControlError> {
     }
     value(reader)
 }
-
-impl fmt::Display for ControlError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ControlError::Key => f.write_str("control record without version and type in its key"),
-            ControlError::Version(version) => write!(f, "invalid control record version {version}"),
-            ControlError::NoValue => f.write_str("control record without a value"),
-            ControlError::Value(error) => write!(f, "invalid control record value: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for ControlError {}
 
 #[cfg(test)]
 #[path = "control_test.rs"]

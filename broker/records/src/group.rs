@@ -7,8 +7,6 @@
 //! Tidemark writes the same versions as Kafka 4.3: GroupMetadataValue 3 and OffsetCommitValue 4. An offset
 //! with its own expiry time uses version 1, the only one with that field.
 
-use std::fmt;
-
 use bytes::Bytes;
 
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
@@ -121,11 +119,13 @@ pub enum GroupRecord {
 }
 
 /// The reason why a record of `__consumer_offsets` is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GroupRecordError {
     /// The key is too short for a type, or the value for a version.
+    #[error("group record without a type or a version")]
     Prefix,
     /// The fields do not match the type and version.
+    #[error("{message} version {version}, field {field:?}: {cause}")]
     Body {
         /// The message's name in Kafka's schemas.
         message: &'static str,
@@ -137,6 +137,7 @@ pub enum GroupRecordError {
         cause: DecodeError,
     },
     /// This many bytes follow the last field.
+    #[error("{0} bytes follow a group record")]
     Garbage(usize),
 }
 
@@ -239,20 +240,6 @@ fn body<M: Message>(mut reader: Reader, version: i16) -> Result<M, GroupRecordEr
         count => Err(GroupRecordError::Garbage(count)),
     }
 }
-
-impl fmt::Display for GroupRecordError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            GroupRecordError::Prefix => f.write_str("group record without a type or a version"),
-            GroupRecordError::Body { message, version, field, cause } => {
-                write!(f, "{message} version {version}, field {field:?}: {cause}")
-            }
-            GroupRecordError::Garbage(count) => write!(f, "{count} bytes follow a group record"),
-        }
-    }
-}
-
-impl std::error::Error for GroupRecordError {}
 
 #[cfg(test)]
 #[path = "group_test.rs"]

@@ -13,8 +13,6 @@ mod cluster;
 mod security;
 mod topics;
 
-use std::fmt;
-
 use bytes::Bytes;
 
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
@@ -35,15 +33,19 @@ const FRAME_VERSION: u32 = 1;
 const RECORD_BYTES: usize = 128;
 
 /// The reason why a metadata record is invalid. No later record may be applied.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// The frame is truncated or holds an overlong varint.
+    #[error("metadata record frame: {0}")]
     Frame(DecodeError),
     /// The frame has a version that is not known.
+    #[error("metadata record frame of unknown version {0}")]
     FrameVersion(u32),
     /// A type that is not known: the log was written for a newer `metadata.version`.
+    #[error("metadata record of unknown type {0}")]
     UnknownType(u32),
     /// The fields do not match the type and version.
+    #[error("{record} version {version}, field {field:?}: {cause}")]
     Body {
         /// The record's name in Kafka's schemas.
         record: &'static str,
@@ -55,26 +57,9 @@ pub enum RecordError {
         cause: DecodeError,
     },
     /// This many bytes follow the record.
+    #[error("{0} bytes follow a metadata record")]
     Garbage(usize),
 }
-
-impl fmt::Display for RecordError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RecordError::Frame(cause) => write!(f, "metadata record frame: {cause}"),
-            RecordError::FrameVersion(version) => {
-                write!(f, "metadata record frame of unknown version {version}")
-            }
-            RecordError::UnknownType(ty) => write!(f, "metadata record of unknown type {ty}"),
-            RecordError::Body { record, version, field, cause } => {
-                write!(f, "{record} version {version}, field {field:?}: {cause}")
-            }
-            RecordError::Garbage(count) => write!(f, "{count} bytes follow a metadata record"),
-        }
-    }
-}
-
-impl std::error::Error for RecordError {}
 
 macro_rules! metadata_records {
     ($($(#[$doc:meta])* $variant:ident($record:ident) = $ty:literal, written $written:literal;)*) => {

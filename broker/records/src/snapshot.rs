@@ -18,7 +18,6 @@ use crate::control::{ControlError, ControlRecord, SnapshotFooterRecord, Snapshot
 use crate::metadata::{MetadataRecord, RecordError};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
-use std::fmt;
 
 /// The size in bytes at which the writer starts a new batch.
 const WRITTEN_BATCH_BYTES: usize = 1 << 20;
@@ -28,22 +27,27 @@ const WRITTEN_BATCH_BYTES: usize = 1 << 20;
 pub const BATCH_BYTES_MAX: usize = 8 << 20;
 
 /// An error while encoding a snapshot.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
     /// A record cannot be encoded, because a string is too long.
+    #[error("record of a snapshot: {0}")]
     Encode(EncodeError),
     /// A record of this many bytes does not fit in a batch.
+    #[error("record of {0} bytes, too large for a snapshot")]
     TooLarge(usize),
 }
 
 /// The reason why a snapshot, or its next batch, is invalid.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// A batch can't be read, or its checksum is wrong.
+    #[error("batch of a snapshot: {0}")]
     Batch(BatchError),
     /// A batch of this many bytes exceeds [`BATCH_BYTES_MAX`].
+    #[error("batch of {0} bytes in a snapshot")]
     TooLarge(usize),
     /// A batch does not start where the previous one ended.
+    #[error("snapshot batch starts at offset {found}, expected {expected}")]
     Offset {
         /// The batch's base offset.
         found: Offset,
@@ -51,14 +55,19 @@ pub enum ReadError {
         expected: Offset,
     },
     /// The first record is not a snapshot's header, or there is another header.
+    #[error("a snapshot must start with exactly one header")]
     Header,
     /// A record follows the footer.
+    #[error("a record follows the snapshot's footer")]
     Footer,
     /// The footer is missing.
+    #[error("the snapshot is incomplete: its footer is missing")]
     NotWhole,
     /// A control record can't be read.
+    #[error(transparent)]
     Control(ControlError),
     /// A metadata record can't be read.
+    #[error("record {0} of a snapshot: {1}")]
     Record(Offset, RecordError),
 }
 
@@ -245,36 +254,6 @@ pub fn metadata(batch: &Bytes) -> Result<Vec<MetadataRecord>, ReadError> {
     }
     Ok(read)
 }
-
-impl fmt::Display for WriteError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            WriteError::Encode(error) => write!(f, "record of a snapshot: {error}"),
-            WriteError::TooLarge(bytes) => write!(f, "record of {bytes} bytes, too large for a snapshot"),
-        }
-    }
-}
-
-impl std::error::Error for WriteError {}
-
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ReadError::Batch(error) => write!(f, "batch of a snapshot: {error}"),
-            ReadError::TooLarge(bytes) => write!(f, "batch of {bytes} bytes in a snapshot"),
-            ReadError::Offset { found, expected } => {
-                write!(f, "snapshot batch starts at offset {found}, expected {expected}")
-            }
-            ReadError::Header => f.write_str("a snapshot must start with exactly one header"),
-            ReadError::Footer => f.write_str("a record follows the snapshot's footer"),
-            ReadError::NotWhole => f.write_str("the snapshot is incomplete: its footer is missing"),
-            ReadError::Control(error) => error.fmt(f),
-            ReadError::Record(offset, error) => write!(f, "record {offset} of a snapshot: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
 
 #[cfg(test)]
 #[path = "snapshot_test.rs"]

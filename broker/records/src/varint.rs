@@ -4,32 +4,21 @@
 //! rejects a value that does not fit its type. So it never reads more than 5 bytes for 32 bits, or 10 bytes
 //! for 64 bits.
 
-use std::fmt;
-
 /// Maximum encoded size of a 32-bit value.
 pub const VARINT_BYTES_MAX: usize = 5;
 /// Maximum encoded size of a 64-bit value.
 pub const VARLONG_BYTES_MAX: usize = 10;
 
 /// The bytes are not a variable-length integer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VarintError {
     /// The input ended within the number.
+    #[error("the input ends within a variable-length integer")]
     Truncated,
     /// The number has more bits than its type.
+    #[error("a variable-length integer is wider than its type")]
     Overflow,
 }
-
-impl fmt::Display for VarintError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            VarintError::Truncated => "the input ends within a variable-length integer",
-            VarintError::Overflow => "a variable-length integer is wider than its type",
-        })
-    }
-}
-
-impl std::error::Error for VarintError {}
 
 /// Reads an unsigned 32-bit value: lengths and counts of compact fields.
 #[inline]

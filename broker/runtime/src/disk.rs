@@ -27,7 +27,6 @@
 //! not absolute and has no `..`. As on Unix, a handle stays usable after its file is renamed or removed.
 
 use bytes::Bytes;
-use std::fmt;
 use std::future::Future;
 use std::path::{Path, PathBuf};
 
@@ -143,7 +142,8 @@ pub enum EntryKind {
 }
 
 /// A disk operation failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{op} {path}: {detail}")]
 pub struct DiskError {
     /// The category of the failure.
     pub kind: DiskErrorKind,
@@ -174,11 +174,3 @@ pub enum DiskErrorKind {
     /// Any other failure, such as a device error or a denied permission.
     Io,
 }
-
-impl fmt::Display for DiskError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}: {}", self.op, self.path.display(), self.detail)
-    }
-}
-
-impl std::error::Error for DiskError {}

@@ -1,15 +1,17 @@
 //! The reasons for which a broker cannot start.
 
 use log::DirectoryError;
+use std::io;
 use std::net::SocketAddr;
-use std::{fmt, io};
 
 /// Why a broker can't start.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The settings are invalid or unsupported.
+    #[error("{0}")]
     Settings(String),
     /// A listener cannot be bound.
+    #[error("can't listen on {addr}: {error}")]
     Listen {
         /// The listener's address.
         addr: SocketAddr,
@@ -17,22 +19,12 @@ pub enum StartError {
         error: io::Error,
     },
     /// The data directory is in use, unreadable, or another node's.
+    #[error(transparent)]
     Directory(DirectoryError),
     /// The data directory belongs to another node or cluster.
+    #[error("{0}")]
     Identity(String),
     /// The metadata can't be recovered.
+    #[error("{0}")]
     Metadata(String),
 }
-
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            StartError::Settings(why) => f.write_str(why),
-            StartError::Listen { addr, error } => write!(f, "can't listen on {addr}: {error}"),
-            StartError::Directory(error) => error.fmt(f),
-            StartError::Identity(why) | StartError::Metadata(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for StartError {}

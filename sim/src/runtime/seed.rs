@@ -4,7 +4,6 @@
 use super::world::{World, WorldParams};
 use crate::trace::TraceHash;
 use std::any::Any;
-use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
@@ -21,21 +20,14 @@ pub struct Finished<T> {
 }
 
 /// A seed that panicked: a failed assertion in the broker, in a checker or in the harness.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("seed {seed}: {message}")]
 pub struct SeedFailure {
     /// The seed.
     pub seed: u64,
     /// The panic's message.
     pub message: String,
 }
-
-impl fmt::Display for SeedFailure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "seed {}: {}", self.seed, self.message)
-    }
-}
-
-impl std::error::Error for SeedFailure {}
 
 /// Runs `main` in a new world on its own thread and waits for it. All machines are killed at the end. Any
 /// panic ends the seed and leaks the blocked tasks; running each seed in its own process frees them.

@@ -98,7 +98,7 @@ impl Default for ConsumerConfig {
 }
 
 /// An error that stops a partition until the application assigns it again.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct ConsumeError {
     /// The topic.
     pub topic: String,
@@ -151,5 +151,3 @@ impl fmt::Display for ConsumeError {
         }
     }
 }
-
-impl std::error::Error for ConsumeError {}

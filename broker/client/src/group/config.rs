@@ -6,7 +6,6 @@ use crate::consumer::{ConsumeError, Consumed, Progress};
 use model::time::Duration;
 use protocol::ErrorCode;
 use std::collections::BTreeMap;
-use std::fmt;
 
 /// A topic name and a partition index.
 pub type TopicPartition = (String, i32);
@@ -43,15 +42,19 @@ pub struct GroupConfig {
 }
 
 /// An invalid group configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GroupConfigError {
     /// The group ID is empty.
+    #[error("the group ID must not be empty")]
     Group,
     /// No topic is subscribed.
+    #[error("a member must subscribe to at least one topic")]
     Topics,
     /// No assignor is configured.
+    #[error("a member needs at least one assignor")]
     Assignors,
     /// The heartbeat interval is not shorter than the session timeout.
+    #[error("the heartbeat interval must be shorter than the session timeout")]
     Heartbeats,
 }
 
@@ -128,30 +131,41 @@ pub struct Assignment {
 }
 
 /// The reason a poll failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MemberError {
     /// A partition cannot be read. The member keeps it, unless its topic was deleted: a rebalance then
     /// removes it shortly.
+    #[error(transparent)]
     Partition(ConsumeError),
     /// The coordinator rejected the member with a fatal error.
+    #[error(
+        "the group coordinator rejected the member: {0:?}: {description}",
+        description = .0.description()
+    )]
     Refused(ErrorCode),
     /// The member's task has ended.
+    #[error("the member has left")]
     Closed,
 }
 
 /// The reason a commit failed or has an unknown outcome.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommitError {
     /// The group is rebalancing, and nothing was sent. Partitions that the member keeps can be committed
     /// afterwards.
+    #[error("the group is rebalancing")]
     Rebalancing,
     /// The member does not own all of the partitions, and nothing was sent.
+    #[error("the member no longer owns the partitions")]
     NotOwned,
     /// No coordinator was found in time, and nothing was sent.
+    #[error("no group coordinator is available")]
     Unsent,
     /// The coordinator rejected the commit.
+    #[error("{0:?}: {description}", description = .0.description())]
     Refused(ErrorCode),
     /// No response arrived, so the outcome is unknown.
+    #[error("the coordinator did not respond")]
     Unanswered,
 }
 
@@ -165,42 +179,3 @@ impl CommitError {
         }
     }
 }
-
-impl fmt::Display for GroupConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            GroupConfigError::Group => "the group ID must not be empty",
-            GroupConfigError::Topics => "a member must subscribe to at least one topic",
-            GroupConfigError::Assignors => "a member needs at least one assignor",
-            GroupConfigError::Heartbeats => "the heartbeat interval must be shorter than the session timeout",
-        })
-    }
-}
-
-impl fmt::Display for MemberError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            MemberError::Partition(error) => error.fmt(f),
-            MemberError::Refused(code) => {
-                write!(f, "the group coordinator rejected the member: {code:?}: {}", code.description())
-            }
-            MemberError::Closed => f.write_str("the member has left"),
-        }
-    }
-}
-
-impl fmt::Display for CommitError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CommitError::Rebalancing => f.write_str("the group is rebalancing"),
-            CommitError::NotOwned => f.write_str("the member no longer owns the partitions"),
-            CommitError::Unsent => f.write_str("no group coordinator is available"),
-            CommitError::Refused(code) => write!(f, "{code:?}: {}", code.description()),
-            CommitError::Unanswered => f.write_str("the coordinator did not respond"),
-        }
-    }
-}
-
-impl std::error::Error for GroupConfigError {}
-impl std::error::Error for MemberError {}
-impl std::error::Error for CommitError {}

@@ -3,7 +3,6 @@
 use crate::backoff::Backoff;
 use model::time::Duration;
 use records::batch::Compression;
-use std::fmt;
 
 /// The replicas that must have a record before it counts as delivered (`acks`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,13 +60,16 @@ pub struct ProducerConfig {
 }
 
 /// An invalid producer configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProducerConfigError {
     /// Idempotence is enabled without acks=all.
+    #[error("an idempotent producer needs acks=all")]
     IdempotentWithoutAll,
     /// The in-flight limit is outside the range 1 to 5.
+    #[error("the limit of in-flight requests is {0}, but must be from 1 to 5")]
     InFlight(usize),
     /// A batch would not fit into a request.
+    #[error("the batch size must not exceed the maximum request size")]
     BatchBytes,
 }
 
@@ -107,19 +109,3 @@ impl ProducerConfig {
         Ok(())
     }
 }
-
-impl fmt::Display for ProducerConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ProducerConfigError::IdempotentWithoutAll => f.write_str("an idempotent producer needs acks=all"),
-            ProducerConfigError::InFlight(given) => {
-                write!(f, "the limit of in-flight requests is {given}, but must be from 1 to 5")
-            }
-            ProducerConfigError::BatchBytes => {
-                f.write_str("the batch size must not exceed the maximum request size")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ProducerConfigError {}

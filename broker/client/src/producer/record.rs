@@ -44,7 +44,8 @@ pub struct Delivered {
 }
 
 /// The error for a record that was not delivered, or whose outcome is unknown.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{cause}{}", if *definite { "" } else { " (the record may still have been written)" })]
 pub struct Undelivered {
     /// The cause of the failure.
     pub cause: Cause,
@@ -87,16 +88,6 @@ pub enum Cause {
     Closed,
 }
 
-impl fmt::Display for Undelivered {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.cause.fmt(f)?;
-        match self.definite {
-            true => Ok(()),
-            false => f.write_str(" (the record may still have been written)"),
-        }
-    }
-}
-
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -122,5 +113,3 @@ impl fmt::Display for Cause {
         }
     }
 }
-
-impl std::error::Error for Undelivered {}

@@ -21,24 +21,28 @@ use records::metadata::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord,
     PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RegisterControllerRecord, TopicRecord,
 };
-use std::fmt;
 use std::sync::Arc;
 
 /// The value of PartitionChangeRecord's `leader` field that keeps the current leader.
 pub(crate) const LEADER_UNCHANGED: i32 = -2;
 
 /// The reason a record cannot be replayed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
     /// A topic with that name or ID already exists.
+    #[error("topic {0} already exists")]
     TopicExists(String),
     /// No topic has that id.
+    #[error("no topic has the id {0}")]
     UnknownTopic(TopicId),
     /// The topic has no such partition.
+    #[error("there is no partition {0}")]
     UnknownPartition(PartitionKey),
     /// A partition's directory count differs from its replica count.
+    #[error("partition {0} does not have one directory per replica")]
     Directories(PartitionKey),
     /// A field has an invalid value.
+    #[error("invalid value for {field}: {value}")]
     Value {
         /// The names of the record and the field.
         field: &'static str,
@@ -46,10 +50,13 @@ pub enum ReplayError {
         value: i64,
     },
     /// No broker is registered under that id with that epoch.
+    #[error("broker {0} is not registered with epoch {1}")]
     UnknownBroker(BrokerId, BrokerEpoch),
     /// No controller is registered under that id.
+    #[error("controller {0} is not registered")]
     UnknownController(BrokerId),
     /// A feature is finalized at an unsupported level, and it may affect the record format.
+    #[error("feature {name} is finalized at level {level}, which is not supported")]
     UnsupportedFeature {
         /// The feature name.
         name: String,
@@ -57,37 +64,12 @@ pub enum ReplayError {
         level: i16,
     },
     /// A transaction begins inside another, or ends without having begun.
+    #[error("a metadata transaction is nested or ends without a begin record")]
     Transaction,
     /// An unsupported record that would be unsafe to ignore.
+    #[error("{0} is not supported")]
     Unsupported(&'static str),
 }
-
-impl fmt::Display for ReplayError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ReplayError::TopicExists(name) => write!(f, "topic {name} already exists"),
-            ReplayError::UnknownTopic(id) => write!(f, "no topic has the id {id}"),
-            ReplayError::UnknownPartition(key) => write!(f, "there is no partition {key}"),
-            ReplayError::Directories(key) => {
-                write!(f, "partition {key} does not have one directory per replica")
-            }
-            ReplayError::Value { field, value } => write!(f, "invalid value for {field}: {value}"),
-            ReplayError::UnknownBroker(id, epoch) => {
-                write!(f, "broker {id} is not registered with epoch {epoch}")
-            }
-            ReplayError::UnknownController(id) => write!(f, "controller {id} is not registered"),
-            ReplayError::UnsupportedFeature { name, level } => {
-                write!(f, "feature {name} is finalized at level {level}, which is not supported")
-            }
-            ReplayError::Transaction => {
-                f.write_str("a metadata transaction is nested or ends without a begin record")
-            }
-            ReplayError::Unsupported(record) => write!(f, "{record} is not supported"),
-        }
-    }
-}
-
-impl std::error::Error for ReplayError {}
 
 impl ClusterImage {
     /// Applies the record at `offset`, which must not be below [`ClusterImage::end`]. On error, the image is

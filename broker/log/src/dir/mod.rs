@@ -15,7 +15,6 @@ use meta_properties::MetaProperties;
 use model::{BrokerEpoch, Offset, Timestamp, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
 use std::collections::BTreeSet;
-use std::fmt;
 use std::path::Path;
 
 /// Held by the process that owns the directory. Kafka locks the same file.
@@ -30,13 +29,16 @@ const CLEANED: &str = "cleaner-offset-checkpoint";
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 
 /// The data directory could not be opened.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
     /// Another process holds the lock.
+    #[error("another process has the data directory open")]
     InUse,
     /// The disk returned an error.
+    #[error(transparent)]
     Disk(DiskError),
     /// A file in the directory is malformed.
+    #[error(transparent)]
     Malformed(CheckpointError),
 }
 
@@ -57,18 +59,6 @@ impl From<CheckpointError> for DirectoryError {
         }
     }
 }
-
-impl fmt::Display for DirectoryError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DirectoryError::InUse => f.write_str("another process has the data directory open"),
-            DirectoryError::Disk(error) => error.fmt(f),
-            DirectoryError::Malformed(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for DirectoryError {}
 
 /// How the previous broker process stopped, if it left every replica intact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,7 +10,6 @@
 use super::Marker;
 use model::{Offset, Timestamp};
 use records::batch::BatchHeader;
-use std::fmt;
 
 /// Number of batches cached per producer. It equals the maximum number of in-flight requests of an idempotent
 /// client.
@@ -67,9 +66,10 @@ pub enum Admission {
 }
 
 /// The reason why producer validation rejects a batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProducerStateError {
     /// The producer has already written with a later epoch.
+    #[error("producer epoch {found} is older than the current epoch {known}")]
     StaleEpoch {
         /// The batch's epoch.
         found: i16,
@@ -78,6 +78,7 @@ pub enum ProducerStateError {
     },
     /// Earlier batches are missing, or the batch is too old to be recognized as a duplicate, or a new epoch
     /// does not start at sequence 0.
+    #[error("out of order sequence number {found}; the last one is {last}")]
     OutOfOrder {
         /// Sequence number of its first record.
         found: i32,
@@ -85,31 +86,12 @@ pub enum ProducerStateError {
         last: i32,
     },
     /// The batch is transactional, but the producer has no open transaction.
+    #[error("transactional batch without an open transaction")]
     NoTransaction,
     /// The batch is not transactional, but the producer has an open transaction.
+    #[error("non-transactional batch during an open transaction")]
     InTransaction,
 }
-
-impl fmt::Display for ProducerStateError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ProducerStateError::StaleEpoch { found, known } => {
-                write!(f, "producer epoch {found} is older than the current epoch {known}")
-            }
-            ProducerStateError::OutOfOrder { found, last } => {
-                write!(f, "out of order sequence number {found}; the last one is {last}")
-            }
-            ProducerStateError::NoTransaction => {
-                f.write_str("transactional batch without an open transaction")
-            }
-            ProducerStateError::InTransaction => {
-                f.write_str("non-transactional batch during an open transaction")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ProducerStateError {}
 
 impl BatchMetadata {
     fn from_header(header: &BatchHeader) -> BatchMetadata {

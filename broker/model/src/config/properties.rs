@@ -4,33 +4,22 @@
 //! trailing backslash continues a line; the escapes are `\t \n \r \f \uXXXX`, and any other backslash is
 //! dropped. Unlike in Java, the file is UTF-8.
 
-use std::fmt;
-
 /// Maximum file size, in bytes. Real files are far smaller.
 pub const BYTES_MAX: usize = 1 << 20;
 
 /// An error in parsing a properties file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertiesError {
     /// Longer than [`BYTES_MAX`].
+    #[error("longer than {BYTES_MAX} bytes")]
     TooLong,
     /// A `\u` escape without four hexadecimal digits, or an unpaired surrogate.
+    #[error("line {line}: malformed \\uxxxx encoding")]
     Unicode {
         /// The number of the line where the logical line starts, counted from 1.
         line: usize,
     },
 }
-
-impl fmt::Display for PropertiesError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            PropertiesError::TooLong => write!(f, "longer than {BYTES_MAX} bytes"),
-            PropertiesError::Unicode { line } => write!(f, "line {line}: malformed \\uxxxx encoding"),
-        }
-    }
-}
-
-impl std::error::Error for PropertiesError {}
 
 /// Returns the key-value pairs in file order. If a key repeats, the later pair takes precedence.
 pub fn parse(text: &str) -> Result<Vec<(String, String)>, PropertiesError> {

@@ -23,9 +23,15 @@ pub enum Value {
 
 /// The reason that a config was rejected. `Display` gives the user-facing message, using Kafka's text where
 /// it exists.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// The table has no config of that name.
+    #[error("Unknown {}: {name}", match .scope {
+        Scope::Broker => "config name",
+        Scope::Topic => "topic config name",
+        Scope::Group => "group config name",
+        Scope::ClientMetrics => "client metrics configuration",
+    })]
     Unknown {
         /// The scope in which the name was looked up.
         scope: Scope,
@@ -33,6 +39,7 @@ pub enum ConfigError {
         name: String,
     },
     /// The value is invalid for its config.
+    #[error("Invalid value {value} for configuration {name}: {reason}")]
     Invalid {
         /// The config.
         name: String,
@@ -42,27 +49,9 @@ pub enum ConfigError {
         reason: String,
     },
     /// An invalid list, or conflicting settings. Holds the complete message.
+    #[error("{0}")]
     Conflict(String),
 }
-
-impl fmt::Display for ConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ConfigError::Unknown { scope, name } => match scope {
-                Scope::Broker => write!(f, "Unknown config name: {name}"),
-                Scope::Topic => write!(f, "Unknown topic config name: {name}"),
-                Scope::Group => write!(f, "Unknown group config name: {name}"),
-                Scope::ClientMetrics => write!(f, "Unknown client metrics configuration: {name}"),
-            },
-            ConfigError::Invalid { name, value, reason } => {
-                write!(f, "Invalid value {value} for configuration {name}: {reason}")
-            }
-            ConfigError::Conflict(message) => f.write_str(message),
-        }
-    }
-}
-
-impl std::error::Error for ConfigError {}
 
 impl ConfigError {
     pub(super) fn invalid(name: &str, value: impl fmt::Display, reason: impl Into<String>) -> ConfigError {

@@ -6,7 +6,6 @@
 use super::{BatchError, BatchHeader, Compression, LENGTH_PREFIX_LEN, TimestampType, check_crc, frame};
 use bytes::Bytes;
 use model::Timestamp;
-use std::fmt;
 
 /// Position of the attribute byte that holds the codec.
 const ATTRIBUTES_LOW_BYTE: usize = 22;
@@ -45,17 +44,22 @@ pub struct Produced {
 }
 
 /// The reason why a produced batch is rejected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProduceValidationError {
     /// No batch at all.
+    #[error("no record batch")]
     NoBatch,
     /// More than one batch for a partition.
+    #[error("more than one record batch for a partition")]
     MoreThanOneBatch,
     /// Not a batch, or one whose checksum does not match, or malformed records.
+    #[error(transparent)]
     Corrupt(BatchError),
     /// A format version that a producer may no longer send.
+    #[error("record format version {0} is no longer accepted")]
     Magic(i8),
     /// Larger than the topic allows.
+    #[error("batch of {bytes} bytes, {max} allowed")]
     TooLarge {
         /// Bytes of the batch.
         bytes: usize,
@@ -63,19 +67,25 @@ pub enum ProduceValidationError {
         max: usize,
     },
     /// An unknown compression codec ID.
+    #[error("compression {0} is unknown")]
     UnknownCompression(u8),
     /// zstd in a request too old for it.
+    #[error("zstd needs Produce version 7 or above")]
     ZstdTooEarly,
     /// A base offset other than 0: the leader assigns offsets.
+    #[error("base offset {0}, 0 expected")]
     BaseOffset(i64),
     /// No records.
+    #[error("batch without records")]
     NoRecords,
     /// The record count exceeds the limit for one batch.
+    #[error("{count} records in one batch")]
     TooManyRecords {
         /// The declared record count.
         count: i32,
     },
     /// The record count does not match the offset range.
+    #[error("{count} records with last offset delta {last_offset_delta}")]
     CountMismatch {
         /// The declared record count.
         count: i32,
@@ -83,12 +93,16 @@ pub enum ProduceValidationError {
         last_offset_delta: i32,
     },
     /// A control batch, which only a broker may write.
+    #[error("clients may not write control records")]
     ControlBatch,
     /// The LogAppendTime flag is set, which only a broker may do.
+    #[error("clients may not set LogAppendTime")]
     LogAppendTime,
     /// Never returned: validation clears a delete horizon that a client has set.
+    #[error("clients may not set a delete horizon")]
     DeleteHorizon,
     /// An idempotent producer's batch without sequence number or epoch.
+    #[error("producer id with epoch {epoch} and sequence number {base_sequence}")]
     Sequence {
         /// The producer's epoch.
         epoch: i16,
@@ -96,8 +110,10 @@ pub enum ProduceValidationError {
         base_sequence: i32,
     },
     /// A transactional batch without a producer ID.
+    #[error("transactional without producer id")]
     TransactionWithoutProducer,
     /// A timestamp that is too far from the broker's clock.
+    #[error("timestamp {timestamp} is out of range")]
     Timestamp {
         /// The timestamp.
         timestamp: i64,
@@ -105,6 +121,7 @@ pub enum ProduceValidationError {
         index: Option<u32>,
     },
     /// A record without a key where compaction needs one.
+    #[error("record {index} has no key in a compacted topic")]
     NoKey {
         /// Its index within the batch.
         index: u32,
@@ -194,46 +211,3 @@ impl From<BatchError> for ProduceValidationError {
         }
     }
 }
-
-impl fmt::Display for ProduceValidationError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            ProduceValidationError::NoBatch => f.write_str("no record batch"),
-            ProduceValidationError::MoreThanOneBatch => {
-                f.write_str("more than one record batch for a partition")
-            }
-            ProduceValidationError::Corrupt(error) => error.fmt(f),
-            ProduceValidationError::Magic(magic) => {
-                write!(f, "record format version {magic} is no longer accepted")
-            }
-            ProduceValidationError::TooLarge { bytes, max } => {
-                write!(f, "batch of {bytes} bytes, {max} allowed")
-            }
-            ProduceValidationError::UnknownCompression(id) => write!(f, "compression {id} is unknown"),
-            ProduceValidationError::ZstdTooEarly => f.write_str("zstd needs Produce version 7 or above"),
-            ProduceValidationError::BaseOffset(offset) => write!(f, "base offset {offset}, 0 expected"),
-            ProduceValidationError::NoRecords => f.write_str("batch without records"),
-            ProduceValidationError::TooManyRecords { count } => write!(f, "{count} records in one batch"),
-            ProduceValidationError::CountMismatch { count, last_offset_delta } => {
-                write!(f, "{count} records with last offset delta {last_offset_delta}")
-            }
-            ProduceValidationError::ControlBatch => f.write_str("clients may not write control records"),
-            ProduceValidationError::LogAppendTime => f.write_str("clients may not set LogAppendTime"),
-            ProduceValidationError::DeleteHorizon => f.write_str("clients may not set a delete horizon"),
-            ProduceValidationError::Sequence { epoch, base_sequence } => {
-                write!(f, "producer id with epoch {epoch} and sequence number {base_sequence}")
-            }
-            ProduceValidationError::TransactionWithoutProducer => {
-                f.write_str("transactional without producer id")
-            }
-            ProduceValidationError::Timestamp { timestamp, .. } => {
-                write!(f, "timestamp {timestamp} is out of range")
-            }
-            ProduceValidationError::NoKey { index } => {
-                write!(f, "record {index} has no key in a compacted topic")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ProduceValidationError {}

@@ -6,7 +6,6 @@
 use super::{BatchError, BatchHeader, check_crc, frame};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
-use std::fmt;
 use std::ops::RangeInclusive;
 
 /// The offsets and epochs that replicated batches must have.
@@ -21,13 +20,16 @@ pub struct ExpectedRange {
 }
 
 /// The reason why replicated batches are invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicatedBatchError {
     /// A batch is corrupt.
+    #[error(transparent)]
     Damaged(BatchError),
     /// The first batch is incomplete. A leader always sends at least one whole batch.
+    #[error("the first batch is incomplete")]
     NoWholeBatch,
     /// A batch does not begin where the one before ended.
+    #[error("batch starts at offset {found}, expected {expected}")]
     Gap {
         /// The expected base offset.
         expected: Offset,
@@ -35,8 +37,10 @@ pub enum ReplicatedBatchError {
         found: Offset,
     },
     /// The batch at this offset has fewer records than offsets, although the log is not compacted.
+    #[error("the batch at {0} lacks records")]
     Holes(Offset),
     /// A batch's epoch is below that of the previous record, or above the leader's.
+    #[error("batch has leader epoch {0}, outside the expected range")]
     Epoch(LeaderEpoch),
 }
 
@@ -75,21 +79,3 @@ pub fn check_replicated(
     }
     Ok(batches)
 }
-
-impl fmt::Display for ReplicatedBatchError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ReplicatedBatchError::Damaged(error) => error.fmt(f),
-            ReplicatedBatchError::NoWholeBatch => f.write_str("the first batch is incomplete"),
-            ReplicatedBatchError::Gap { expected, found } => {
-                write!(f, "batch starts at offset {found}, expected {expected}")
-            }
-            ReplicatedBatchError::Holes(base) => write!(f, "the batch at {base} lacks records"),
-            ReplicatedBatchError::Epoch(epoch) => {
-                write!(f, "batch has leader epoch {epoch}, outside the expected range")
-            }
-        }
-    }
-}
-
-impl std::error::Error for ReplicatedBatchError {}

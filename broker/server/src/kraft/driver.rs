@@ -29,7 +29,6 @@ use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey
 use raft::{Failure, Input, Quorum, RequestId, Response, Token};
 use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt;
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -165,23 +164,31 @@ pub struct RaftReply {
 }
 
 /// Why the task cannot continue.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum DriverError {
     /// The disk failed.
+    #[error("{0}")]
     Disk(DiskError),
     /// The node is stopping, and a required write still finds the disk full.
+    #[error("{0}")]
     Full(DiskError),
     /// Another task has failed the log directory.
+    #[error("the data directory has failed")]
     DirFailed,
     /// An append failed. After [`AppendError::NoSpace`] the log is unchanged.
+    #[error("metadata log: {0}")]
     Append(AppendError),
     /// A truncation failed.
+    #[error("metadata log: {0}")]
     Truncate(TruncateError),
     /// The log can't be read.
+    #[error("{0}")]
     Replay(ReplayError),
     /// The controller cannot replay its own records. This is a bug, caught before they are appended.
+    #[error("cannot replay the controller's own records: {0}")]
     Decision(controller::ReplayError),
     /// The controller wrote while this node is not the quorum's leader. This is a bug.
+    #[error("the controller wrote records while not the leader of the metadata quorum")]
     NotLeader,
 }
 
@@ -443,21 +450,5 @@ impl<R: Runtime> KraftDriver<R> {
 async fn wait_for_snapshot(taking: &mut Option<SnapshotInProgress>) {
     if let Some(taking) = taking {
         taking.ended().await;
-    }
-}
-
-impl fmt::Display for DriverError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DriverError::Disk(error) | DriverError::Full(error) => error.fmt(f),
-            DriverError::DirFailed => f.write_str("the data directory has failed"),
-            DriverError::Append(error) => write!(f, "metadata log: {error}"),
-            DriverError::Truncate(error) => write!(f, "metadata log: {error}"),
-            DriverError::Replay(error) => error.fmt(f),
-            DriverError::Decision(error) => write!(f, "cannot replay the controller's own records: {error}"),
-            DriverError::NotLeader => {
-                f.write_str("the controller wrote records while not the leader of the metadata quorum")
-            }
-        }
     }
 }

@@ -15,10 +15,10 @@ use bytes::{BufMut, Bytes, BytesMut};
 use model::Instant;
 use model::time::Duration;
 use protocol::{Frame, FrameLengthError};
+use std::io;
 use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::task::Poll;
-use std::{fmt, io};
 use sync::Lease;
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
 
@@ -40,24 +40,17 @@ pub struct FrameReader<S> {
 }
 
 /// Why there is no next frame.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     /// The client closed the connection between two frames.
+    #[error("closed by the client")]
     Closed,
     /// The client closed the connection, or the network failed, in the middle of a frame.
+    #[error("broken: {0}")]
     Broken(io::Error),
     /// The length is negative, shorter than any header, or above `socket.request.max.bytes`: framing is lost.
+    #[error("{0}")]
     Length(FrameLengthError),
-}
-
-impl fmt::Display for FrameError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            FrameError::Closed => f.write_str("closed by the client"),
-            FrameError::Broken(error) => write!(f, "broken: {error}"),
-            FrameError::Length(error) => error.fmt(f),
-        }
-    }
 }
 
 impl<S: AsyncRead + Unpin> FrameReader<S> {

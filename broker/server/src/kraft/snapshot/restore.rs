@@ -160,27 +160,20 @@ fn log_view<D: Disk>(
 }
 
 /// Why a snapshot cannot be loaded.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum LoadError {
     /// The file is not a valid snapshot, or the disk failed.
+    #[error("{0}")]
     Snapshot(SnapshotError),
     /// Its records cannot be decoded.
+    #[error("{0}")]
     Read(ReadError),
     /// A record is inconsistent with the earlier ones.
+    #[error("{0}")]
     Inconsistent(controller::ReplayError),
     /// It has more records than the log prefix that it replaces.
+    #[error("more records than the log had")]
     TooManyRecords,
-}
-
-impl fmt::Display for LoadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            LoadError::Snapshot(error) => error.fmt(f),
-            LoadError::Read(error) => error.fmt(f),
-            LoadError::Inconsistent(error) => error.fmt(f),
-            LoadError::TooManyRecords => f.write_str("more records than the log had"),
-        }
-    }
 }
 
 /// Loads the image of a snapshot; `None` if the snapshot does not exist.

@@ -33,7 +33,6 @@ use controller::NodeEndpoint;
 use model::{BrokerId, ClusterId, DirectoryId, LeaderEpoch, Uuid};
 use protocol::ErrorCode;
 use raft::{Rejection, ReplicaKey, Response};
-use std::fmt;
 
 /// The metadata log's one partition.
 const PARTITION: i32 = 0;
@@ -64,15 +63,19 @@ pub struct FetchLimits {
 }
 
 /// Why a response is unusable. The sender treats it as a failed request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidResponse {
     /// The request was rejected before it reached the quorum.
+    #[error("the quorum request was rejected: {0}")]
     Rejected(ErrorCode),
     /// The response is not for the metadata partition.
+    #[error("the quorum response is not for the metadata partition")]
     Partition,
     /// The named field has an invalid value.
+    #[error("invalid {0} in quorum response")]
     Number(&'static str),
     /// The records do not continue the log.
+    #[error("invalid records in quorum response: {0}")]
     Records(ReplicatedBatchError),
 }
 
@@ -177,21 +180,6 @@ fn epoch_and_leader(
     }
     Ok((LeaderEpoch(leader_epoch), (leader_id >= 0).then_some(BrokerId(leader_id))))
 }
-
-impl fmt::Display for InvalidResponse {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            InvalidResponse::Rejected(code) => write!(f, "the quorum request was rejected: {code}"),
-            InvalidResponse::Partition => {
-                f.write_str("the quorum response is not for the metadata partition")
-            }
-            InvalidResponse::Number(name) => write!(f, "invalid {name} in quorum response"),
-            InvalidResponse::Records(unfit) => write!(f, "invalid records in quorum response: {unfit}"),
-        }
-    }
-}
-
-impl std::error::Error for InvalidResponse {}
 
 #[cfg(test)]
 #[path = "mod_golden.rs"]

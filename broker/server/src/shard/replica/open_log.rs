@@ -11,7 +11,6 @@ use log::{
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
-use std::fmt;
 
 /// An open log, all of it durable.
 pub struct OpenedLog<D: Disk> {
@@ -26,27 +25,20 @@ pub struct OpenedLog<D: Disk> {
 }
 
 /// Why a log could not be opened. The attempt can safely be repeated.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenLogError {
     /// There was no disk space or no file descriptor. A retry may succeed.
+    #[error("{0}")]
     NoSpace(DiskError),
     /// Data that was fsynced is missing or has changed.
+    #[error("{0}")]
     Corrupt(String),
     /// A read failed, transiently or permanently.
+    #[error("{0}")]
     Unreadable(String),
     /// The disk failed, or the log has data that no replica could read.
+    #[error("{0}")]
     Failed(String),
-}
-
-impl fmt::Display for OpenLogError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            OpenLogError::NoSpace(error) => error.fmt(f),
-            OpenLogError::Corrupt(why) | OpenLogError::Unreadable(why) | OpenLogError::Failed(why) => {
-                f.write_str(why)
-            }
-        }
-    }
 }
 
 impl From<DiskError> for OpenLogError {
