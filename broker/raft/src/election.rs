@@ -7,9 +7,10 @@
 //! The server does the file I/O. It replaces the file atomically: write a temporary file, fsync it, rename
 //! it, and fsync the directory.
 
-use crate::json::{self, JsonError, Value};
+use crate::json::{self, JsonError};
 use crate::voters::ReplicaKey;
 use model::{BrokerId, DirectoryId, LeaderEpoch, Uuid};
+use serde_json::{Map, Value};
 use std::fmt;
 
 /// Name of the file in the metadata log's partition directory.
@@ -81,27 +82,16 @@ impl ElectionState {
     }
 }
 
-struct Fields(Vec<(String, Value)>);
+struct Fields(Map<String, Value>);
 
 impl Fields {
-    /// The last field with this name. JSON libraries also let the last duplicate win.
-    fn get(&self, name: &'static str) -> Result<&Value, ElectionError> {
-        let field = self.0.iter().rev().find(|(key, _)| key == name);
-        field.map(|(_, value)| value).ok_or(ElectionError::Field(name))
-    }
-
     fn integer(&self, name: &'static str) -> Result<i64, ElectionError> {
-        match self.get(name)? {
-            Value::Integer(integer) => Ok(*integer),
-            _ => Err(ElectionError::Field(name)),
-        }
+        self.0.get(name).and_then(Value::as_i64).ok_or(ElectionError::Field(name))
     }
 
     fn uuid(&self, name: &'static str) -> Result<Uuid, ElectionError> {
-        match self.get(name)? {
-            Value::Text(text) => text.parse().map_err(|_| ElectionError::Field(name)),
-            _ => Err(ElectionError::Field(name)),
-        }
+        let text = self.0.get(name).and_then(Value::as_str);
+        text.and_then(|text| text.parse().ok()).ok_or(ElectionError::Field(name))
     }
 
     /// A node ID, or `None` for -1.

@@ -47,6 +47,34 @@ fn invalid_quorum_state_is_rejected() {
     assert_eq!(decoded(&" ".repeat(ELECTION_FILE_BYTES_MAX + 1)), ElectionError::TooLong);
 }
 
+#[test]
+fn syntax_error_reports_its_byte_position() {
+    for (text, at) in [(r#"{"a":1"#, 6), (r#"{"a":1}x"#, 7), (r#"{"a" 1}"#, 5), (r#"{"a":1,}"#, 7)] {
+        assert_eq!(ElectionState::decode(text), Err(ElectionError::Json(JsonError { at })), "{text}");
+    }
+}
+
+#[test]
+fn unknown_fields_are_validated_and_ignored() {
+    let decoded = |value: &str| {
+        let known = r#""leaderId":-1,"leaderEpoch":0,"votedId":-1,"data_version":0"#;
+        ElectionState::decode(&format!("{{\"other\":{value},{known}}}"))
+    };
+    let nested = |depth: usize| format!("{}1{}", "[".repeat(depth), "]".repeat(depth));
+    for value in ["null", "true", r#""a\"b""#, r#"{"a":[-1]}"#, &nested(7)] {
+        assert_eq!(decoded(value), Ok(ElectionState::NONE), "{value}");
+    }
+    for value in ["nul", "1.5", "[1e3]", "9223372036854775808", r#""\x""#, "\"\0\"", &nested(8)] {
+        assert!(matches!(decoded(value), Err(ElectionError::Json(_))), "{value}");
+    }
+}
+
+#[test]
+fn last_duplicate_field_of_the_first_line_takes_precedence() {
+    let line = r#"{"leaderEpoch":7,"leaderId":-1,"leaderEpoch":0,"votedId":-1,"data_version":0}"#;
+    assert_eq!(ElectionState::decode(&format!("{line}\r\nignored")), Ok(ElectionState::NONE));
+}
+
 proptest! {
     #[test]
     fn any_state_round_trips(

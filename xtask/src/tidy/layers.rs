@@ -100,8 +100,19 @@ const LAYERS: &[Layer] = &[
 ];
 
 /// Libraries that a core may use: values, bytes and arithmetic.
-const CORE_LIBRARIES: &[&str] =
-    &["bytes", "crc32c", "flate2", "imbl", "lz4", "lz4_flex", "snap", "thiserror", "twox-hash", "zstd"];
+const CORE_LIBRARIES: &[&str] = &[
+    "bytes",
+    "crc32c",
+    "flate2",
+    "imbl",
+    "lz4",
+    "lz4_flex",
+    "serde_json",
+    "snap",
+    "thiserror",
+    "twox-hash",
+    "zstd",
+];
 
 /// The tokio features allowed above the runtime: channels and traits, but no clock, scheduler or sockets.
 const TOKIO_FEATURES: &[&str] = &["io-util", "macros", "sync"];
