@@ -13,6 +13,21 @@ fn java_files_are_read() {
     assert_eq!(read.iter().map(|(k, v)| (k.as_str(), v.as_str())).collect::<Vec<_>>(), expected);
 }
 
+#[test]
+fn text_that_the_strict_parser_rejects_or_splits_is_read() {
+    let long = format!("#{}\na=1", "x".repeat(model::config::properties::BYTES_MAX));
+    for (text, value) in [
+        ("a=\\u12zz!", "\u{fffd}!"),
+        ("a=\\ud83d!", "\u{fffd}!"),
+        ("a=1\nb=C:\\users", "1"),
+        ("a=1\r\n#\ra=2", "1"),
+        ("a=2\na=1", "1"),
+        (&long, "1"),
+    ] {
+        assert_eq!(decode(text)["a"], value);
+    }
+}
+
 proptest! {
     #[test]
     fn entries_round_trip(key in "[ -~\t\n\r]{1,12}", value in "[ -~\t\n\ré]{0,24}") {

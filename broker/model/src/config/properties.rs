@@ -4,6 +4,8 @@
 //! trailing backslash continues a line; the escapes are `\t \n \r \f \uXXXX`, and any other backslash is
 //! dropped. Unlike in Java, the file is UTF-8.
 
+use std::str::Chars;
+
 /// Maximum file size, in bytes. Real files are far smaller.
 pub const BYTES_MAX: usize = 1 << 20;
 
@@ -27,59 +29,45 @@ pub fn parse(text: &str) -> Result<Vec<(String, String)>, PropertiesError> {
         return Err(PropertiesError::TooLong);
     }
     let mut pairs = Vec::new();
-    for (line, logical) in LogicalLines::new(text) {
+    for (line, logical) in logical_lines(natural_lines(text)) {
         let (key, value) = split(&logical);
-        let unescaped = unescape(key).zip(unescape(value));
+        let unescaped = unescape(key, unicode).zip(unescape(value, unicode));
         pairs.push(unescaped.ok_or(PropertiesError::Unicode { line })?);
     }
     Ok(pairs)
 }
 
-/// Joins continued lines and leaves out blank ones and comments.
-struct LogicalLines<'a> {
-    rest: &'a str,
-    line: usize,
+/// Like [`parse`], but accepts every input, for files in a data directory.
+///
+/// There is no size limit, and a malformed or surrogate `\u` escape becomes U+FFFD. A byte order mark and a
+/// `\r` without a following `\n` are ordinary characters.
+pub fn parse_lenient(text: &str) -> Vec<(String, String)> {
+    let unescape = |text: &str| unescape(text, unicode_lossy).expect("lossy decoding accepts every escape");
+    let pairs = logical_lines(text.lines()).map(|(_, logical)| {
+        let (key, value) = split(&logical);
+        (unescape(key), unescape(value))
+    });
+    pairs.collect()
 }
 
-impl<'a> LogicalLines<'a> {
-    fn new(text: &'a str) -> LogicalLines<'a> {
-        LogicalLines { rest: text.strip_prefix('\u{feff}').unwrap_or(text), line: 0 }
-    }
-
-    /// The next line of the file without its terminator (`\n`, `\r` or both).
-    fn natural(&mut self) -> Option<&'a str> {
-        if self.rest.is_empty() {
-            return None;
-        }
-        self.line += 1;
-        let end = self.rest.find(['\n', '\r']).unwrap_or(self.rest.len());
-        let (line, rest) = self.rest.split_at(end);
-        self.rest = rest.strip_prefix("\r\n").or_else(|| rest.strip_prefix(['\n', '\r'])).unwrap_or(rest);
-        Some(line)
-    }
+/// The lines of the file, without a byte order mark and without their terminators (`\n`, `\r` or both).
+fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
+    text.strip_prefix('\u{feff}').unwrap_or(text).lines().flat_map(|line| line.split('\r'))
 }
 
-impl Iterator for LogicalLines<'_> {
-    type Item = (usize, String);
-
-    fn next(&mut self) -> Option<(usize, String)> {
-        loop {
-            let line = self.natural()?.trim_start_matches(is_space);
-            if line.is_empty() || line.starts_with(['#', '!']) {
-                continue;
-            }
-            let first = self.line;
-            let mut logical = line.to_owned();
-            while ends_in_open_backslash(&logical) {
-                logical.pop();
-                match self.natural() {
-                    Some(more) => logical.push_str(more.trim_start_matches(is_space)),
-                    None => break,
-                }
-            }
-            return Some((first, logical));
+/// Joins continued lines and leaves out blank ones and comments. Also returns each first line's number.
+fn logical_lines<'a>(lines: impl Iterator<Item = &'a str>) -> impl Iterator<Item = (usize, String)> {
+    let mut lines = (1..).zip(lines.map(|line| line.trim_start_matches(is_space)));
+    std::iter::from_fn(move || {
+        let (first, line) = lines.find(|(_, line)| !line.is_empty() && !line.starts_with(['#', '!']))?;
+        let mut logical = line.to_owned();
+        while ends_in_open_backslash(&logical) {
+            logical.pop();
+            let Some((_, more)) = lines.next() else { break };
+            logical.push_str(more);
         }
-    }
+        Some((first, logical))
+    })
 }
 
 fn is_space(c: char) -> bool {
@@ -104,8 +92,8 @@ fn split(line: &str) -> (&str, &str) {
     (key, value.trim_start_matches(is_space))
 }
 
-/// None for a malformed `\u`.
-fn unescape(text: &str) -> Option<String> {
+/// Replaces the escapes. `None` if `decode_unicode` rejects a `\u` escape.
+fn unescape(text: &str, decode_unicode: fn(&mut Chars<'_>) -> Option<char>) -> Option<String> {
     let mut out = String::with_capacity(text.len());
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
@@ -118,7 +106,7 @@ fn unescape(text: &str) -> Option<String> {
             Some('n') => out.push('\n'),
             Some('r') => out.push('\r'),
             Some('f') => out.push('\u{c}'),
-            Some('u') => out.push(unicode(&mut chars)?),
+            Some('u') => out.push(decode_unicode(&mut chars)?),
             Some(other) => out.push(other),
             None => {}
         }
@@ -127,7 +115,7 @@ fn unescape(text: &str) -> Option<String> {
 }
 
 /// The character of `\uXXXX`, or of two of them that are a surrogate pair.
-fn unicode(chars: &mut std::str::Chars<'_>) -> Option<char> {
+fn unicode(chars: &mut Chars<'_>) -> Option<char> {
     let high = unit(chars)?;
     if let Some(c) = char::from_u32(high.into()) {
         return Some(c);
@@ -138,7 +126,14 @@ fn unicode(chars: &mut std::str::Chars<'_>) -> Option<char> {
     char::decode_utf16([high, unit(chars)?]).next()?.ok()
 }
 
-fn unit(chars: &mut std::str::Chars<'_>) -> Option<u16> {
+/// The character of `\uXXXX`, or U+FFFD if the four characters do not encode one.
+fn unicode_lossy(chars: &mut Chars<'_>) -> Option<char> {
+    let digits: String = chars.take(4).collect();
+    let code = u32::from_str_radix(&digits, 16).ok();
+    Some(code.and_then(char::from_u32).unwrap_or(char::REPLACEMENT_CHARACTER))
+}
+
+fn unit(chars: &mut Chars<'_>) -> Option<u16> {
     let mut unit = 0;
     for _ in 0..4 {
         unit = unit << 4 | chars.next()?.to_digit(16)? as u16;
