@@ -1,5 +1,8 @@
 //! Identifiers of brokers, topics, partitions, log directories, clusters and producers.
 
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
@@ -95,17 +98,18 @@ impl PartialOrd for Uuid {
     }
 }
 
-const BASE64_URL: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/// The length of a UUID's text form.
+const UUID_CHARS: usize = 22;
+
+/// Like Java's decoder, it ignores the four unused bits of the last character.
+const BASE64_URL: GeneralPurpose =
+    GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bits = u128::from_be_bytes(self.0);
-        // 128 bits are 21 groups of six and a last group of two, padded with four zero bits.
-        for group in 0..22 {
-            let value = if group == 21 { (bits << 4) & 0x3f } else { (bits >> (122 - 6 * group)) & 0x3f };
-            fmt::Write::write_char(f, BASE64_URL[value as usize] as char)?;
-        }
-        Ok(())
+        let mut text = [0; UUID_CHARS];
+        BASE64_URL.encode_slice(self.0, &mut text).expect("16 bytes encode to 22 characters");
+        f.write_str(str::from_utf8(&text).expect("base64 is ASCII"))
     }
 }
 
@@ -124,20 +128,11 @@ impl FromStr for Uuid {
     type Err = UuidError;
 
     fn from_str(text: &str) -> Result<Uuid, UuidError> {
-        let text = text.trim_end_matches('=').as_bytes();
-        if text.len() != 22 {
-            return Err(UuidError);
+        let mut bytes = [0; 16];
+        match BASE64_URL.decode_slice(text.trim_end_matches('='), &mut bytes) {
+            Ok(16) => Ok(Uuid(bytes)),
+            _ => Err(UuidError),
         }
-        let mut bits = 0u128;
-        for (group, c) in text.iter().enumerate() {
-            let value = BASE64_URL.iter().position(|b| b == c).ok_or(UuidError)? as u128;
-            if group == 21 {
-                bits = (bits << 2) | (value >> 4);
-            } else {
-                bits = (bits << 6) | value;
-            }
-        }
-        Ok(Uuid(bits.to_be_bytes()))
     }
 }
 

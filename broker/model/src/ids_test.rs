@@ -16,7 +16,23 @@ fn uuid_with_wrong_length_or_alphabet_is_rejected() {
     }
 }
 
+#[test]
+fn padding_and_unused_bits_are_ignored() {
+    for end in ["Q", "Q=", "Q==", "Q=====", "R", "f"] {
+        assert_eq!(format!("{}{end}", "A".repeat(21)).parse(), Ok(Uuid::METADATA_TOPIC), "{end}");
+    }
+}
+
 proptest! {
+    #[test]
+    fn exactly_22_url_safe_characters_are_accepted(
+        text in "[A-Za-z0-9_-]{9,12}[=+/ é\n]?[A-Za-z0-9_-]{9,13}={0,3}",
+    ) {
+        let unpadded = text.trim_end_matches('=');
+        let url_safe = unpadded.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+        prop_assert_eq!(text.parse::<Uuid>().is_ok(), url_safe && unpadded.len() == 22);
+    }
+
     #[test]
     fn uuid_round_trips_through_text(bytes: [u8; 16]) {
         prop_assert_eq!(Uuid(bytes).to_string().parse::<Uuid>(), Ok(Uuid(bytes)));

@@ -101,6 +101,7 @@ const LAYERS: &[Layer] = &[
 
 /// Libraries that a core may use: values, bytes and arithmetic.
 const CORE_LIBRARIES: &[&str] = &[
+    "base64",
     "bytes",
     "crc32c",
     "flate2",
