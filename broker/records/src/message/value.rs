@@ -88,8 +88,9 @@ pub trait List {
     fn push_default(&mut self) -> &mut dyn Value;
 }
 
-macro_rules! numbers {
-    ($($rust:ident $method:ident $ty:ident),* $(,)?) => { $(
+/// Implements [`Value`] for types that the reader and the writer each handle with one method.
+macro_rules! fixed_size_values {
+    ($($rust:ident $method:ident),* $(,)?) => { $(
         impl Value for $rust {
             fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
                 *self = reader.$method()?;
@@ -109,7 +110,13 @@ macro_rules! numbers {
                 fmt::Debug::fmt(self, f)
             }
         }
+    )* };
+}
 
+fixed_size_values!(i8 i8, i16 i16, u16 u16, i32 i32, u32 u32, i64 i64, f64 f64, bool bool, Uuid uuid);
+
+macro_rules! numbers {
+    ($($rust:ident $ty:ident),* $(,)?) => { $(
         impl Typed for $rust {
             const TYPE: Type = Type::$ty;
 
@@ -123,53 +130,13 @@ macro_rules! numbers {
     )* };
 }
 
-numbers!(i8 i8 Int8, i16 i16 Int16, u16 u16 Uint16, i32 i32 Int32, u32 u32 Uint32, i64 i64 Int64, f64 f64 Float64);
-
-impl Value for bool {
-    fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
-        *self = reader.bool()?;
-        Ok(())
-    }
-
-    fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
-        writer.bool(*self);
-        Ok(())
-    }
-
-    fn is_default(&self, default: Fallback) -> bool {
-        *self == (default == Fallback::True)
-    }
-
-    fn print(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
-    }
-}
+numbers!(i8 Int8, i16 Int16, u16 Uint16, i32 Int32, u32 Uint32, i64 Int64, f64 Float64);
 
 impl Typed for bool {
     const TYPE: Type = Type::Bool;
 
     fn initial(default: Fallback) -> bool {
         default == Fallback::True
-    }
-}
-
-impl Value for Uuid {
-    fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
-        *self = reader.uuid()?;
-        Ok(())
-    }
-
-    fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
-        writer.uuid(*self);
-        Ok(())
-    }
-
-    fn is_default(&self, _: Fallback) -> bool {
-        *self == Uuid::ZERO
-    }
-
-    fn print(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
     }
 }
 

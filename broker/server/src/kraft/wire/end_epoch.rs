@@ -4,8 +4,8 @@
 //! the directory IDs empty, which Kafka reads as "any", because a node has only one.
 
 use super::{
-    InvalidResponse, LocalReplica, PARTITION, check_top, epoch_and_leader, leader_at, leader_id, only,
-    rejection, rejection_code,
+    InvalidResponse, LocalReplica, PARTITION, check_top, leader_at, leader_id, metadata_partition,
+    quorum_response, rejection_code, sender_epoch_and_id,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{BrokerId, LeaderEpoch, Uuid};
@@ -61,14 +61,9 @@ pub fn request(
 pub fn read(local: &LocalReplica, request: EndQuorumEpochRequest) -> Result<Request, ErrorCode> {
     let EndQuorumEpochRequest { cluster_id, topics, .. } = request;
     local.check_cluster(cluster_id.as_deref())?;
-    let topic = only(topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition = partition.filter(|partition| partition.partition_index == PARTITION);
+    let partition = metadata_partition(topics, |t| (t.topic_name, t.partitions), |p| p.partition_index);
     let partition = partition.ok_or(ErrorCode::InvalidRequest)?;
-    if partition.leader_id < 0 || partition.leader_epoch < 0 {
-        return Err(ErrorCode::InvalidRequest);
-    }
-    let (epoch, leader) = (LeaderEpoch(partition.leader_epoch), BrokerId(partition.leader_id));
+    let (epoch, leader) = sender_epoch_and_id(partition.leader_id, partition.leader_epoch)?;
     // Each version has only one of the two lists.
     let candidates = partition.preferred_candidates.iter().map(|replica| replica.candidate_id);
     let successors = partition.preferred_successors.iter().copied().chain(candidates).map(BrokerId).collect();
@@ -104,13 +99,10 @@ pub fn error_response(code: ErrorCode) -> EndQuorumEpochResponse {
 /// Validates and converts a response.
 pub fn read_response(response: EndQuorumEpochResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
-    let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition = partition.filter(|partition| partition.partition_index == PARTITION);
+    let partition =
+        metadata_partition(response.topics, |t| (t.topic_name, t.partitions), |p| p.partition_index);
     let partition = partition.ok_or(InvalidResponse::Partition)?;
-    let body = rejection(partition.error_code)?;
-    let (epoch, leader) = epoch_and_leader(partition.leader_id, partition.leader_epoch)?;
-    Ok(Response { epoch, leader, body: body.map(|()| ResponseBody::Noted) })
+    quorum_response(partition.error_code, partition.leader_id, partition.leader_epoch, ResponseBody::Noted)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 
 use super::{
     BYTES_MAX, InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, epoch_and_leader,
-    leader_at, leader_id, only, rejection, rejection_code, sender_key,
+    leader_at, leader_id, metadata_partition, only, rejection, rejection_code, sender_key,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{LeaderEpoch, Offset};
@@ -112,10 +112,8 @@ pub fn error_response(code: ErrorCode) -> FetchSnapshotResponse {
 /// Validates and converts a response.
 pub fn read_response(response: FetchSnapshotResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
-    let topic = only(response.topics).filter(|topic| topic.name == METADATA_TOPIC);
-    let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition =
-        partition.filter(|partition| partition.index == PARTITION).ok_or(InvalidResponse::Partition)?;
+    let partition = metadata_partition(response.topics, |t| (t.name, t.partitions), |p| p.index);
+    let partition = partition.ok_or(InvalidResponse::Partition)?;
     let rejected = rejection(partition.error_code)?;
     let LeaderIdAndEpoch { leader_id, leader_epoch } = partition.current_leader;
     let (epoch, leader) = epoch_and_leader(leader_id, leader_epoch)?;

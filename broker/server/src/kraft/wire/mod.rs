@@ -29,10 +29,10 @@ pub mod fetch_snapshot;
 pub mod vote;
 
 use batches::ReplicatedBatchError;
-use controller::NodeEndpoint;
+use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{BrokerId, ClusterId, DirectoryId, LeaderEpoch, Uuid};
 use protocol::ErrorCode;
-use raft::{Rejection, ReplicaKey, Response};
+use raft::{Rejection, ReplicaKey, Response, ResponseBody};
 
 /// The metadata log's one partition.
 const PARTITION: i32 = 0;
@@ -116,6 +116,24 @@ fn sender_key(id: i32, directory: Uuid) -> Result<ReplicaKey, ErrorCode> {
     Ok(ReplicaKey { id: BrokerId(id), directory: directory_of(directory) })
 }
 
+/// The epoch and ID of the leader that sent a request. Neither may be negative.
+fn sender_epoch_and_id(leader_id: i32, leader_epoch: i32) -> Result<(LeaderEpoch, BrokerId), ErrorCode> {
+    if leader_id < 0 || leader_epoch < 0 {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    Ok((LeaderEpoch(leader_epoch), BrokerId(leader_id)))
+}
+
+/// The entry for the metadata partition, if `topics` contains that entry and no other.
+fn metadata_partition<T, P>(
+    topics: Vec<T>,
+    name_and_partitions: fn(T) -> (String, Vec<P>),
+    index: fn(&P) -> i32,
+) -> Option<P> {
+    let (name, partitions) = name_and_partitions(only(topics)?);
+    only(partitions).filter(|partition| name == METADATA_TOPIC && index(partition) == PARTITION)
+}
+
 /// The one element, if there is one and no other.
 fn only<T>(list: Vec<T>) -> Option<T> {
     let mut list = list.into_iter();
@@ -168,6 +186,18 @@ fn check_top(code: i16) -> Result<(), InvalidResponse> {
         ErrorCode::None => Ok(()),
         code => Err(InvalidResponse::Rejected(code)),
     }
+}
+
+/// Converts the partition-level fields of a response. `body` is the result if there is no error.
+fn quorum_response(
+    code: i16,
+    leader_id: i32,
+    leader_epoch: i32,
+    body: ResponseBody,
+) -> Result<Response, InvalidResponse> {
+    let body = rejection(code)?.map(|()| body);
+    let (epoch, leader) = epoch_and_leader(leader_id, leader_epoch)?;
+    Ok(Response { epoch, leader, body })
 }
 
 /// Validates a response's epoch and leader. As in Kafka, any negative leader ID means none.

@@ -4,8 +4,8 @@
 //! sent to an older peer; Kafka's replica then becomes a candidate at once.
 
 use super::{
-    InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, epoch_and_leader, leader_at,
-    leader_id, only, rejection, rejection_code, sender_key,
+    InvalidResponse, LocalReplica, PARTITION, check_top, directory_id, leader_at, leader_id,
+    metadata_partition, quorum_response, rejection_code, sender_key,
 };
 use controller::{METADATA_TOPIC, NodeEndpoint};
 use model::{LeaderEpoch, Offset};
@@ -50,9 +50,7 @@ pub fn request(local: &LocalReplica, to: ReplicaKey, version: i16, vote: &Vote) 
 pub fn read(local: &LocalReplica, request: VoteRequest) -> Result<Vote, ErrorCode> {
     let VoteRequest { cluster_id, voter_id, topics } = request;
     local.check_cluster(cluster_id.as_deref())?;
-    let topic = only(topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition = partition.filter(|partition| partition.partition_index == PARTITION);
+    let partition = metadata_partition(topics, |t| (t.topic_name, t.partitions), |p| p.partition_index);
     let partition = partition.ok_or(ErrorCode::InvalidRequest)?;
     local.check_voter(voter_id, partition.voter_directory_id)?;
     let candidate = sender_key(partition.replica_id, partition.replica_directory_id)?;
@@ -99,14 +97,11 @@ pub fn error_response(code: ErrorCode) -> VoteResponse {
 /// Validates and converts a response.
 pub fn read_response(response: VoteResponse) -> Result<Response, InvalidResponse> {
     check_top(response.error_code)?;
-    let topic = only(response.topics).filter(|topic| topic.topic_name == METADATA_TOPIC);
-    let partition = topic.and_then(|topic| only(topic.partitions));
-    let partition = partition.filter(|partition| partition.partition_index == PARTITION);
+    let partition =
+        metadata_partition(response.topics, |t| (t.topic_name, t.partitions), |p| p.partition_index);
     let partition = partition.ok_or(InvalidResponse::Partition)?;
-    let body = rejection(partition.error_code)?;
-    let (epoch, leader) = epoch_and_leader(partition.leader_id, partition.leader_epoch)?;
-    let granted = partition.vote_granted;
-    Ok(Response { epoch, leader, body: body.map(|()| ResponseBody::Vote { granted }) })
+    let body = ResponseBody::Vote { granted: partition.vote_granted };
+    quorum_response(partition.error_code, partition.leader_id, partition.leader_epoch, body)
 }
 
 #[cfg(test)]
