@@ -376,14 +376,9 @@ impl fmt::Display for Value {
 }
 
 /// The text is not a valid [`Value`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid value: expected client/counter")]
 pub struct ValueError;
-
-impl fmt::Display for ValueError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("invalid value: expected client/counter")
-    }
-}
 
 impl FromStr for Value {
     type Err = ValueError;
