@@ -112,7 +112,7 @@ proptest! {
         for (index, from, below, bytes_max, least) in reads {
             let got = cache.slice(partition(index), Offset(from), Offset(below), bytes_max, least);
             let Some(got) = got else { continue };
-            let mut expected = Vec::new();
+            let mut expected: Vec<u8> = Vec::new();
             let history = all.get(&index).map(Vec::as_slice).unwrap_or_default();
             for entry in history.iter().filter(|e| e.end.0 > from) {
                 let fits = expected.len() + entry.len() <= bytes_max || (expected.is_empty() && least);
