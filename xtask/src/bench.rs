@@ -7,12 +7,13 @@
 //! bound: librdkafka against its own mock broker, or a null broker that only receives, appends and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
-//! remain. `BENCHMARKS.md` is updated row by row, and rows that were not measured keep their lines.
+//! remain. `docs/benchmarks.md` is updated row by row, and rows that were not measured keep their lines.
 
 mod broker;
 mod cluster;
 mod kafka;
 mod machine;
+mod page;
 mod report;
 mod restart;
 mod rows;
@@ -65,7 +66,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
                 let lines = report::lines(row, &measured, &programs.commit);
                 print!("{}", report::terminal(&lines));
                 if options.quick == 1 {
-                    report::rewrite(row, &lines, programs.kafka.as_ref())?;
+                    page::record(row.name, &lines, &setup(&programs))?;
                 }
             }
             Err(why) => {
@@ -106,9 +107,18 @@ fn usage(wrong: &str) -> String {
     format!(
         "unknown row {wrong:?}\n\nusage: cargo xtask bench [ROW…] [--pairs N] [--no-peer] \
          [--quick]\n       cargo xtask bench sync-many | inline-write\n\nrows: {}\n--quick: a tenth of \
-         the load, one pair, nothing written to BENCHMARKS.md",
+         the load, one pair, nothing written to docs/benchmarks.md",
         rows.join(" ")
     )
+}
+
+/// Describes the machine and the Kafka version for the results table.
+fn setup(programs: &Programs) -> String {
+    let machine = machine::description(&cargo::target_dir());
+    match &programs.kafka {
+        Some(kafka) => format!("{machine}; Apache Kafka {}", kafka.version),
+        None => format!("{machine}; without Apache Kafka"),
+    }
 }
 
 /// Builds the broker and the load generator, and locates Apache Kafka.
@@ -125,7 +135,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
     let kafka = if options.peer { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
     if options.peer && kafka.is_none() {
-        println!("no peer: Apache Kafka needs a JDK (17 or later) and Maven");
+        println!("measuring only Tidemark: Apache Kafka needs a JDK (17 or later) and Maven");
     }
     Ok(Programs {
         tidemark: release.join("tidemark"),

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// The Kafka release to compare with.
-pub(super) const VERSION: &str = "4.1.0";
+/// The Kafka release that is fetched unless `KAFKA_LIBS` has another.
+const VERSION: &str = "4.3.0";
 
 /// The heap settings of Kafka's start script.
 const HEAP: &[&str] = &["-Xmx1g", "-Xms1g", "-XX:+UseG1GC"];
@@ -14,10 +14,13 @@ const HEAP: &[&str] = &["-Xmx1g", "-Xms1g", "-XX:+UseG1GC"];
 /// A Kafka installation.
 pub(super) struct Kafka {
     libs: PathBuf,
+    /// The version of the jars in `libs`.
+    pub(super) version: String,
 }
 
 impl Kafka {
-    /// Returns Kafka if a JDK is installed and the jars are in `home` or can be fetched with Maven.
+    /// Returns Kafka if a JDK is installed and the jars are in `KAFKA_LIBS` or in `home`, or can be fetched
+    /// with Maven.
     pub(super) fn find(home: &Path) -> Option<Kafka> {
         if !quietly(Command::new("java").arg("-version")) {
             return None;
@@ -26,10 +29,10 @@ impl Kafka {
             Some(libs) => PathBuf::from(libs),
             None => home.join(format!("kafka-{VERSION}")),
         };
-        if !libs.join(format!("kafka_2.13-{VERSION}.jar")).is_file() && !fetch(&libs) {
+        if installed_version(&libs).is_none() && !fetch(&libs) {
             return None;
         }
-        Some(Kafka { libs })
+        Some(Kafka { version: installed_version(&libs)?, libs })
     }
 
     /// Formats an empty node under `dir` and returns the command that starts it.
@@ -68,6 +71,17 @@ impl Kafka {
     }
 }
 
+fn installed_version(libs: &Path) -> Option<String> {
+    let mut files = fs::read_dir(libs).ok()?.flatten();
+    files.find_map(|file| version_of(file.file_name().to_str()?).map(str::to_string))
+}
+
+/// The version in a file name, if the file is the broker's jar.
+fn version_of(name: &str) -> Option<&str> {
+    let version = name.strip_prefix("kafka_2.13-")?.strip_suffix(".jar")?;
+    version.chars().all(|c| c.is_ascii_digit() || c == '.').then_some(version)
+}
+
 /// Copies Kafka's jars into `libs` with Maven.
 fn fetch(libs: &Path) -> bool {
     let Some(home) = libs.parent() else { return false };
@@ -95,3 +109,7 @@ fn quietly(command: &mut Command) -> bool {
     let ran = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
     ran.is_ok_and(|status| status.success())
 }
+
+#[cfg(test)]
+#[path = "kafka_test.rs"]
+mod tests;

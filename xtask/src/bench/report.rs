@@ -1,19 +1,13 @@
-//! Formats results as a table for the terminal and for BENCHMARKS.md.
+//! Formats results as the lines of a table, and prints them for the terminal.
 
-use super::kafka::{self, Kafka};
-use super::machine;
 use super::rows::{Load, Row};
 use super::run::Measured;
 use super::sample::{Metric, Sample, Spread};
-use crate::{Outcome, cargo};
-use std::fs;
+use crate::cargo;
 
-/// The markers around the generated part of BENCHMARKS.md.
-const BEGIN: &str = "<!-- cargo xtask bench writes from here -->";
-const END: &str = "<!-- to here -->";
-
-const HEAD: &[&str] =
-    &["row", "mode", "figure", "Tidemark", "Apache Kafka", "ratio", "bound", "pairs", "commit"];
+/// The columns of a [`Line`].
+pub(super) const HEAD: &[&str] =
+    &["row", "mode", "metric", "Tidemark", "Apache Kafka", "ratio", "bound", "pairs", "commit"];
 
 /// One table line: one metric of a row.
 pub(super) type Line = Vec<String>;
@@ -122,45 +116,6 @@ pub(super) fn terminal(lines: &[Line]) -> String {
         text.push('\n');
     }
     text
-}
-
-/// Replaces the row's lines in BENCHMARKS.md.
-pub(super) fn rewrite(row: &Row, lines: &[Line], kafka: Option<&Kafka>) -> Outcome {
-    let path = cargo::root().join("BENCHMARKS.md");
-    let before = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let peer = kafka.map(|_| kafka::VERSION);
-    let after = replaced(&before, row.name, lines, &machine::description(&cargo::target_dir()), peer)
-        .ok_or_else(|| format!("{} has no markers for the generated table", path.display()))?;
-    fs::write(&path, after).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-/// Replaces `row`'s lines between the markers in `text`, keeping the other rows. Returns `None` if the
-/// markers are missing.
-fn replaced(text: &str, row: &str, lines: &[Line], machine: &str, peer: Option<&str>) -> Option<String> {
-    let (before, rest) = text.split_once(BEGIN)?;
-    let (between, after) = rest.split_once(END)?;
-    let mut kept: Vec<String> = between
-        .lines()
-        .filter(|line| line.starts_with("| ") && !line.starts_with("| row |") && !line.starts_with("| --- "))
-        .filter(|line| line.split('|').nth(1).map(str::trim) != Some(row))
-        .map(str::to_string)
-        .collect();
-    kept.extend(lines.iter().map(|line| format!("| {} |", line.join(" | "))));
-    // Sort in the order of `ROWS`, regardless of measurement order.
-    let position = |line: &String| {
-        let name = line.split('|').nth(1).map(str::trim).unwrap_or_default();
-        super::rows::ROWS.iter().position(|row| row.name == name).unwrap_or(usize::MAX)
-    };
-    kept.sort_by_key(position);
-    let peer =
-        peer.map_or(String::new(), |version| format!(" Peer: Apache Kafka {version}, `-Xmx1g -Xms1g`, G1."));
-    let rule = vec!["---"; HEAD.len()].join(" | ");
-    Some(format!(
-        "{before}{BEGIN}\n\nMachine: {machine}.{peer} Median (least–most) of the pairs; ratio of medians, above 1 is \
-         better.\n\n| {} |\n| {rule} |\n{}\n\n{END}{after}",
-        HEAD.join(" | "),
-        kept.join("\n")
-    ))
 }
 
 /// The current commit, followed by `+` if the broker's files are modified.

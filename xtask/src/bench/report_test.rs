@@ -1,34 +1,8 @@
-//! Tests table updates and number formatting.
+//! Tests the lines of the table and number formatting.
 
 use super::super::rows::{Mode, ROWS};
 use super::*;
 use serde_json::json;
-
-fn page() -> String {
-    format!("# Benchmarks\n\nwords\n\n{BEGIN}\nanything\n{END}\n\nmore words\n")
-}
-
-fn line(row: &str, metric: &str) -> Line {
-    [row, "page cache", metric, "1", "2", "3", "4", "5", "6"].map(str::to_string).to_vec()
-}
-
-#[test]
-fn a_row_replaces_its_own_lines_only() {
-    let (first, second) = (ROWS[0].name, ROWS[1].name);
-    let text = replaced(&page(), second, &[line(second, "old")], "a machine", None).expect("marks");
-    let text = replaced(&text, first, &[line(first, "kept")], "a machine", None).expect("marks");
-    let text = replaced(&text, second, &[line(second, "new")], "another", Some("4.1.0")).expect("marks");
-    assert!(text.starts_with("# Benchmarks\n\nwords\n\n") && text.ends_with("\n\nmore words\n"), "{text}");
-    assert!(!text.contains("old") && !text.contains("a machine") && !text.contains("anything"), "{text}");
-    let (kept, new) = (text.find("kept").expect("kept"), text.find("new").expect("new"));
-    assert!(kept < new, "rows stay in their order");
-    assert_eq!(text.matches("| row |").count(), 1);
-}
-
-#[test]
-fn page_without_markers_is_not_changed() {
-    assert_eq!(replaced("# Benchmarks\n", "produce-1k", &[], "a machine", None), None);
-}
 
 #[test]
 fn ratio_is_above_one_when_tidemark_is_better() {

@@ -1,0 +1,135 @@
+//! Reads and writes the results table of `docs/benchmarks.md`, and the README's summary of it.
+//!
+//! Rows can be measured separately, so each line keeps its own setup: the machine and the Kafka version.
+
+use super::report::{HEAD, Line};
+use super::rows::ROWS;
+use super::sample::Metric;
+use crate::{Outcome, cargo};
+use std::fs;
+
+/// The page with all results.
+const PAGE: &str = "docs/benchmarks.md";
+const README: &str = "README.md";
+
+/// The markers around the generated part of both pages.
+const BEGIN: &str = "<!-- cargo xtask bench writes from here -->";
+const END: &str = "<!-- to here -->";
+
+/// The README's figures: the description, the row and the metric.
+const HEADLINES: &[(&str, &str, Metric)] = &[
+    ("produce 1 KiB records, MB/s", "produce-1k", Metric::Megabytes),
+    ("broker CPU for that, s/GB", "produce-1k", Metric::BrokerCost),
+    ("peak resident memory for that, MB", "produce-1k", Metric::ResidentPeak),
+    ("produce 1 KiB records, MB/s", "produce-1k-durable", Metric::Megabytes),
+    ("produce LZ4 batches, MB/s before compression", "produce-lz4", Metric::Megabytes),
+    ("consume 1 KiB records, MB/s", "consume-1k", Metric::Megabytes),
+    ("start to first acknowledgement, ms", "start", Metric::FirstAck),
+    ("resident memory when idle, MB", "start", Metric::Resident),
+];
+
+/// A line of the table, and the setup on which it was measured.
+#[derive(Debug, PartialEq)]
+struct Entry {
+    cells: Line,
+    setup: String,
+}
+
+impl Entry {
+    fn cell(&self, column: &str) -> &str {
+        &self.cells[HEAD.iter().position(|name| *name == column).expect("a column of the table")]
+    }
+
+    /// The median in a column, without the range.
+    fn median(&self, column: &str) -> &str {
+        let cell = self.cell(column);
+        cell.split_once(' ').map_or(cell, |(median, _)| median)
+    }
+}
+
+/// Replaces the lines of `row` in the page, and updates the README.
+pub(super) fn record(row: &str, lines: &[Line], setup: &str) -> Outcome {
+    let page = with_row(&read(PAGE)?, row, lines, setup)?;
+    write(PAGE, &page)?;
+    write(README, &with_headlines(&read(README)?, &page)?)
+}
+
+fn read(name: &str) -> Result<String, String> {
+    fs::read_to_string(cargo::root().join(name)).map_err(|error| format!("{name}: {error}"))
+}
+
+fn write(name: &str, text: &str) -> Outcome {
+    fs::write(cargo::root().join(name), text).map_err(|error| format!("{name}: {error}"))
+}
+
+/// Splits a page into the text before, between and after the markers.
+fn split(text: &str) -> Result<(&str, &str, &str), String> {
+    let parts = text.split_once(BEGIN).and_then(|(before, rest)| Some((before, rest.split_once(END)?)));
+    let (before, (generated, after)) = parts.ok_or("the page has no markers for the generated table")?;
+    Ok((before, generated, after))
+}
+
+fn with_generated(text: &str, generated: &str) -> Result<String, String> {
+    let (before, _, after) = split(text)?;
+    Ok(format!("{before}{BEGIN}\n\n{generated}\n{END}{after}"))
+}
+
+fn parse(page: &str) -> Result<Vec<Entry>, String> {
+    let (_, generated, _) = split(page)?;
+    let table = generated.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
+    // The first line is the header. The rule below it has no spaces.
+    let entry = |line: &str| {
+        let (cells, number) = line.rsplit_once(" | ")?;
+        let prefix = format!("- Setup {number}: ");
+        let setup = generated.lines().find_map(|line| line.strip_prefix(&prefix))?.to_string();
+        let cells: Line = cells.split(" | ").map(str::to_string).collect();
+        (cells.len() == HEAD.len()).then_some(Entry { cells, setup })
+    };
+    table.skip(1).map(|line| entry(line).ok_or_else(|| format!("{PAGE}: invalid line: {line}"))).collect()
+}
+
+/// Formats a table whose last column numbers the distinct setups, followed by the list of those setups.
+fn table(head: &[&str], entries: &[Entry]) -> String {
+    let mut text = format!("| {} | setup |\n{}|\n", head.join(" | "), "|---".repeat(head.len() + 1));
+    let mut setups: Vec<&str> = Vec::new();
+    for Entry { cells, setup } in entries {
+        let index = setups.iter().position(|known| known == setup).unwrap_or_else(|| {
+            setups.push(setup);
+            setups.len() - 1
+        });
+        text += &format!("| {} | {} |\n", cells.join(" | "), index + 1);
+    }
+    text.push('\n');
+    for (index, setup) in setups.iter().enumerate() {
+        text += &format!("- Setup {}: {setup}\n", index + 1);
+    }
+    text
+}
+
+/// The page with new lines for `row`. The other rows keep their lines and their setups.
+fn with_row(page: &str, row: &str, lines: &[Line], setup: &str) -> Result<String, String> {
+    let mut entries = parse(page)?;
+    entries.retain(|entry| entry.cell("row") != row);
+    entries.extend(lines.iter().map(|cells| Entry { cells: cells.clone(), setup: setup.to_string() }));
+    entries.sort_by_key(|entry| ROWS.iter().position(|row| row.name == entry.cell("row")));
+    with_generated(page, &table(HEAD, &entries))
+}
+
+/// The README with the medians of [`HEADLINES`] from `page`.
+fn with_headlines(readme: &str, page: &str) -> Result<String, String> {
+    let entries = parse(page)?;
+    let mut headlines = Vec::new();
+    for (description, row, metric) in HEADLINES {
+        let label = metric.label();
+        let entry = entries.iter().find(|entry| entry.cell("row") == *row && entry.cell("metric") == label);
+        let entry = entry.ok_or_else(|| format!("{PAGE} has no line for {row}, {label}"))?;
+        let (ours, theirs) = (entry.median("Tidemark"), entry.median("Apache Kafka"));
+        let cells = [*description, entry.cell("mode"), ours, theirs, entry.cell("commit")];
+        headlines.push(Entry { cells: cells.map(str::to_string).to_vec(), setup: entry.setup.clone() });
+    }
+    with_generated(readme, &table(&["metric", "mode", "Tidemark", "Apache Kafka", "commit"], &headlines))
+}
+
+#[cfg(test)]
+#[path = "page_test.rs"]
+mod tests;
