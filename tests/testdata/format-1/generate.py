@@ -20,7 +20,14 @@ from pathlib import Path
 from typing import Any
 
 from client import TIMEOUT_MS, TIMEOUT_S, Client, NotReadyError, equal, retry, succeeded
-from manifest import BROKER_RESOURCE, FIRST_TIMESTAMP, TOPIC_RESOURCE, Manifest, Writer, new_record
+from manifest import (
+    BROKER_RESOURCE,
+    FIRST_TIMESTAMP,
+    TOPIC_RESOURCE,
+    Manifest,
+    Writer,
+    new_record,
+)
 from verify import check_content, read
 
 HERE = Path(__file__).resolve().parent

@@ -11,7 +11,16 @@ from pathlib import Path
 from typing import Any
 
 from client import Client, NotReadyError, equal, retry, succeeded
-from manifest import BROKER_RESOURCE, CODECS, TOPIC_RESOURCE, Manifest, Partition, Record, Writer, decode
+from manifest import (
+    BROKER_RESOURCE,
+    CODECS,
+    TOPIC_RESOURCE,
+    Manifest,
+    Partition,
+    Record,
+    Writer,
+    decode,
+)
 
 MEMORY_RECORDS = importlib.import_module("kafka.record.memory_records")
 
