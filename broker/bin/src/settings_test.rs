@@ -33,10 +33,10 @@ fn ignored_settings_are_grouped_by_reason() {
     ];
     let (_, notices) = BrokerSettings::from_pairs(pairs).expect("the settings are accepted");
     let lines = [
-        "settings of topics, which are ignored (in brackets the node's): retention.ms (log.retention.ms)",
-        "settings that Kafka no longer has, and that are ignored: zookeeper.connect",
-        "settings that are accepted, and have no effect here: num.io.threads, num.network.threads",
-        "unknown settings, which are ignored: my.own, num.partition (did you mean num.partitions?)",
+        "accepted settings that have no effect: num.io.threads, num.network.threads",
+        "ignoring settings that Kafka has removed: zookeeper.connect",
+        "ignoring topic-level settings (set the broker config in parentheses instead): retention.ms (log.retention.ms)",
+        "ignoring unknown settings: my.own, num.partition (did you mean num.partitions?)",
     ];
     assert_eq!(notices::grouped(&notices), lines);
 }

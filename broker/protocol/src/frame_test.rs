@@ -99,7 +99,7 @@ fn malformed_body_error_names_message_version_and_field() {
     let refused = MetadataRequest::decode_body(Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff]), 1).unwrap_err();
     assert_eq!(
         refused.to_string(),
-        "MetadataRequest version 1, field topics: an array claims more elements than its bytes can hold"
+        "MetadataRequest version 1, field topics: an array declares more elements than the remaining bytes can hold"
     );
     let refused = MetadataRequest::decode_body(Bytes::new(), 14).unwrap_err();
     assert_eq!(refused.to_string(), "MetadataRequest version 14: the message has no such version");

@@ -32,7 +32,6 @@ use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::DiskStall;
 use crate::storage::format::identify;
 use crate::support::fd_budget::FdBudget;
-use crate::{groups, kraft, startup_checks};
 use controller::ClusterImage;
 use log::Directory;
 use model::config::{BrokerSettings, Endpoint};
@@ -91,12 +90,12 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        let rejected = startup_checks::invalid_settings(&settings);
+        let rejected = crate::startup_checks::invalid_settings(&settings);
         let listeners = match rejected.is_empty() {
             true => Listeners::bind(&rt, &settings).await?,
             false => Listeners::none(),
         };
-        let inspection = startup_checks::check(&rt, &settings, rejected).await?;
+        let inspection = crate::startup_checks::check(&rt, &settings, rejected).await?;
         let Listeners { clients, controllers } = listeners;
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
@@ -120,7 +119,7 @@ impl<R: Runtime> Broker<R> {
             corruption: corruption.clone(),
         };
         let shards = start_shards(&rt, &settings, &checkpoints, &dir_failure, &others);
-        let recovered = kraft::open(&rt, &settings, &meta, &inspection, &checkpoints).await;
+        let recovered = crate::kraft::open(&rt, &settings, &meta, &inspection, &checkpoints).await;
         let recovered = recovered.map_err(|error| StartError::Metadata(error.0))?;
         let replicas = recovered.replicas.clone();
         let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
@@ -139,7 +138,7 @@ impl<R: Runtime> Broker<R> {
         }
         let (ids, id_requests) = ProducerIds::new();
         let (calendar, image) = (checkpoints.retention_clock(), published.clone());
-        let coordinators = groups::start(&rt, &settings, calendar, shards.clone(), image, news);
+        let coordinators = crate::groups::start(&rt, &settings, calendar, shards.clone(), image, news);
         let windows = Windows {
             clients: Duration::from_secs(settings.quota_window_seconds),
             replicas: Duration::from_secs(settings.throttle_window_seconds),

@@ -44,7 +44,7 @@ fn problems(mutant: &Mutant, texts: &BTreeMap<&str, &str>) -> Vec<String> {
         texts.keys().any(|path| path.starts_with("sim/src/checkers/") && path.ends_with(&file_name));
     // Some bugs trigger one of the broker's assertions before a checker sees their effect.
     if !has_checker && mutant.invariant != "panic" {
-        problems.push(format!("there is no sim/src/checkers{file_name}"));
+        problems.push(format!("sim/src/checkers{file_name} does not exist"));
     }
     problems
 }

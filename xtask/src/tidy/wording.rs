@@ -27,8 +27,13 @@ const RETIRED: &[(&[&str], &str)] = &[
 const RELEASED_NAMES: &str = include_str!("released_names.txt");
 
 /// Files that have to spell out old names.
-const EXEMPT: &[&str] =
-    &["/deprecated.rs", "/old_names.rs", "xtask/src/tidy/wording.rs", "xtask/src/tidy/wording_test.rs"];
+const EXEMPT: &[&str] = &[
+    "/deprecated.rs",
+    "/old_names.rs",
+    "/old_names_test.rs",
+    "xtask/src/tidy/wording.rs",
+    "xtask/src/tidy/wording_test.rs",
+];
 
 /// Checks a Rust, TOML or Markdown file.
 pub(super) fn check(file: &File) -> Vec<Violation> {

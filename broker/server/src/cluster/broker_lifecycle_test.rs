@@ -25,7 +25,7 @@ fn sole_broker_reuses_its_registered_epoch() {
 fn rejected_registration_reports_reason_and_remedy() {
     let why = |code: ErrorCode| check(code as i16).unwrap_err().why();
     assert!(why(ErrorCode::UnsupportedVersion).contains("kafka-features downgrade"));
-    let refused = "The controller refuses the broker's registration. (InvalidRegistration)";
+    let refused = "The controller rejected the broker's registration. (InvalidRegistration)";
     assert_eq!(why(ErrorCode::InvalidRegistration), refused);
 }
 
