@@ -27,23 +27,26 @@
 //! - `follow`: fetching records and snapshots.
 //! - `timers`: timeouts, and sending the requests that are due.
 
+mod appends;
 mod epochs;
 mod follow;
 mod serve;
 mod timers;
 mod transitions;
+mod voter_recovery;
 mod votes;
 
 use crate::config::Config;
 use crate::effect::{Effect, Input, RequestId, Token};
 use crate::election::ElectionState;
-use crate::log_view::{EpochStart, LogView, SnapshotId};
+use crate::log_view::{LogView, SnapshotId};
 use crate::message::{Rejection, Request, Response, ResponseBody, Vote};
+use crate::quorum::voter_recovery::VoterRecovery;
 use crate::request_tracker::RequestTracker;
 use crate::role::{FetchState, Follower, Progress, Role, RoleName, Unattached};
 use crate::voters::ReplicaKey;
 use model::time::Duration;
-use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset};
+use model::{BrokerId, Instant, LeaderEpoch, Offset};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -76,58 +79,6 @@ const RESPONSE_EPOCH_JUMP_MAX: i32 = 1 << 24;
 /// Maximum accepted jump of the epoch in a request. A replica that is further behind learns the current epoch
 /// from responses.
 const REQUEST_EPOCH_JUMP_MAX: i32 = 64;
-
-/// The state of a voter that started without a `quorum-state` file. It may be new, or its disk may have been
-/// replaced, in which case it has lost its votes and the records that it acknowledged. It grants no vote and
-/// writes no file until it has all committed records, or knows that nothing can have been committed.
-///
-/// It also must not follow, and thereby acknowledge, the first leader that it learns of. Before the disk was
-/// lost, it may have left that leader's epoch by voting or by following another leader. The replica that it
-/// voted for or followed had reached the later epoch, so responses from all other voters reveal an epoch at
-/// least as high.
-///
-/// If a voter is down, it instead waits until no running election can still count its lost vote. A finished
-/// election has a majority in its epoch, of which this voter is at most one member. After the wait, responses
-/// from enough voters to intersect the rest of every majority reveal that epoch.
-#[derive(Clone, Debug)]
-struct VoterRecovery {
-    /// The voters that have not been seen in epoch 0.
-    not_seen_in_epoch_zero: BTreeSet<BrokerId>,
-    /// The voters that have responded.
-    responded: BTreeSet<BrokerId>,
-    /// The time from which no candidate can count a lost vote. `None` before the start.
-    votes_expire_at: Option<Instant>,
-    /// The first request sent after that time. Responses to earlier requests may predate it.
-    first_request_after_expiry: Option<RequestId>,
-    /// The voters that have responded to that request or a later one.
-    responded_after_expiry: BTreeSet<BrokerId>,
-}
-
-impl VoterRecovery {
-    fn new(peers: BTreeSet<BrokerId>) -> VoterRecovery {
-        let (responded, responded_after_expiry) = (BTreeSet::new(), BTreeSet::new());
-        VoterRecovery {
-            not_seen_in_epoch_zero: peers,
-            responded,
-            votes_expire_at: None,
-            first_request_after_expiry: None,
-            responded_after_expiry,
-        }
-    }
-
-    /// Records that `peer` responded to request `id`.
-    fn on_response(&mut self, peer: BrokerId, id: RequestId) {
-        self.responded.insert(peer);
-        if self.first_request_after_expiry.is_some_and(|first| first <= id) {
-            self.responded_after_expiry.insert(peer);
-        }
-    }
-
-    /// Whether the responses so far must have revealed every epoch that this voter may have entered.
-    fn has_enough_responses(&self, voters: usize, majority: usize) -> bool {
-        self.responded.len() == voters - 1 || self.responded_after_expiry.len() + majority > voters
-    }
-}
 
 /// A replica of the metadata quorum.
 #[derive(Clone, Debug)]
@@ -454,77 +405,6 @@ impl Quorum {
             tracker.schedule(peer, at);
         }
         self.retry_fetch(id, at);
-    }
-
-    fn appended(&mut self, end: LogEnd, effects: &mut Vec<Effect>) {
-        match &mut self.role {
-            Role::Leader(leader) => {
-                assert!(end.0 <= self.placed_end, "appended up to {end}, placed up to {}", self.placed_end);
-                let epoch = EpochStart { epoch: leader.epoch(), start: leader.start() };
-                self.log.appended(&[epoch], end);
-                // Followers may fetch the records while the leader's own fsync is in progress.
-                self.complete_delayed_fetches(effects);
-            }
-            Role::Follower(Follower { fetching: fetching @ FetchState::Appending(_), .. }) => {
-                let next = FetchState::NotBefore(self.now);
-                let FetchState::Appending(batches) = std::mem::replace(fetching, next) else {
-                    unreachable!()
-                };
-                assert_eq!(
-                    end.0, batches.end,
-                    "the appended end differs from the end of the fetched batches"
-                );
-                self.log.appended(&batches.epochs, end);
-                self.placed_end = end.0;
-            }
-            // Effects are performed in order, so the role cannot change between an append and its report.
-            role => panic!("unexpected append in role {}, up to {end}", role.name()),
-        }
-    }
-
-    /// Handles a failed append. No outstanding placement will reach the log.
-    fn append_failed(&mut self, effects: &mut Vec<Effect>) {
-        self.placed_end = self.log.end().0;
-        match &mut self.role {
-            Role::Leader(_) => self.resign(effects),
-            Role::Follower(follower) => {
-                follower.fetching = FetchState::NotBefore(self.now + self.config.timeouts.backoff);
-            }
-            _ => {}
-        }
-    }
-
-    fn synced(&mut self, end: DurableEnd, effects: &mut Vec<Effect>) {
-        self.log.synced(end);
-        self.advance_as_leader(effects);
-        self.advance_as_follower(effects);
-    }
-
-    /// Advances a leader's high watermark to the majority's durable end, and completes the delayed fetches
-    /// that this affects.
-    fn advance_as_leader(&mut self, effects: &mut Vec<Effect>) {
-        let Role::Leader(leader) = &self.role else { return };
-        let (voters, me) = (&self.config.voters, self.config.me.id);
-        let (epoch, start) = (leader.epoch(), leader.start());
-        // A majority may have more than the leader has made durable. Those records are committed, but not
-        // reported yet.
-        let Some(to) = leader.committed_end(self.log.durable(), voters, me) else { return };
-        let to = to.min(self.log.durable().0);
-        let first = self.high_watermark.is_none_or(|before| before <= start);
-        if to > start && self.advance_high_watermark(to, effects) && first {
-            effects.push(Effect::LeaderAccepted { epoch });
-        }
-        self.complete_delayed_fetches(effects);
-    }
-
-    /// The only writer of the high watermark, which never decreases.
-    fn advance_high_watermark(&mut self, to: Offset, effects: &mut Vec<Effect>) -> bool {
-        if self.high_watermark.is_some_and(|from| to <= from) {
-            return false;
-        }
-        self.high_watermark = Some(to);
-        effects.push(Effect::HighWatermark { to });
-        true
     }
 
     fn send(&mut self, to: BrokerId, request: Request, effects: &mut Vec<Effect>) -> RequestId {
