@@ -48,7 +48,7 @@ impl Broker {
     /// Like [`Broker::start`], for tests that control the process. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_own(settings: &[&str]) -> Option<Broker> {
         if peer().is_some() {
-            eprintln!("skipped: this test controls the broker process, and TIDEMARK_PEER is set");
+            crate::skip::report("this test controls the broker process, and TIDEMARK_PEER is set");
             return None;
         }
         Some(Broker::start(settings))
@@ -58,7 +58,7 @@ impl Broker {
     /// replaced by the node ID. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_cluster(nodes: usize, settings: &[&str]) -> Option<Vec<Broker>> {
         if peer().is_some() {
-            eprintln!("skipped: this test controls the broker process, and TIDEMARK_PEER is set");
+            crate::skip::report("this test controls the broker process, and TIDEMARK_PEER is set");
             return None;
         }
         let ports: Vec<(u16, u16)> = (0..nodes).map(|_| (free_port(), free_port())).collect();

@@ -12,6 +12,7 @@
 //!   expects only Kafka's behaviour. Tests that control the broker process are then skipped.
 //! * `TIDEMARK_FULL=1` uses a gigabyte of data and many kills, instead of megabytes and three kills.
 //! * `CI=true` fails a test that would otherwise be skipped because a tool is missing.
+//! * `TIDEMARK_SKIP_LOG` is a file to which skipped tests append their names. `cargo xtask ci` sets it.
 
 // These tests use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -20,6 +21,7 @@ mod broker;
 mod cluster;
 mod peer;
 mod peers;
+mod skip;
 mod storage;
 mod tools;
 

@@ -165,6 +165,6 @@ fn runs_successfully(program: &str, arguments: &[&str]) -> bool {
 fn missing<T>(what: &str) -> Option<T> {
     let ci = std::env::var("CI").is_ok_and(|value| value == "true");
     assert!(!ci, "{what} is missing, and tests may not be skipped in CI");
-    eprintln!("skipped: {what} is missing");
+    crate::skip::report(&format!("{what} is missing"));
     None
 }

@@ -3,6 +3,7 @@
 //! The simulator compiles only with `--cfg madsim`. `.cargo/config.toml` sets it, but `RUSTFLAGS` in the
 //! environment replaces that file's flags, so the flag is appended here when the variable is set.
 
+use crate::Outcome;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -38,6 +39,22 @@ pub(crate) fn command(args: &[&str]) -> Command {
         }
     }
     command
+}
+
+/// Runs a command to completion. A nonzero exit code is a failure.
+pub(crate) fn run_command(command: &mut Command) -> Outcome {
+    match command.status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("{} {status}", command_line(command))),
+        Err(why) => Err(format!("{}: {why}", command_line(command))),
+    }
+}
+
+/// Formats a command line for messages.
+pub(crate) fn command_line(command: &Command) -> String {
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default();
+    let words = std::iter::once(program).chain(command.get_args());
+    words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
 }
 
 /// The short hash of the current commit, or `?` if it is unknown.

@@ -3,51 +3,66 @@
 //!
 //! The driver is the separate crate `tests/chaos`, because xtask must not have its dependencies.
 
-use crate::{Outcome, cargo, python, simulate};
+use crate::{Outcome, arguments, cargo, python, simulate};
+use clap::{ArgAction, Parser};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const USAGE: &str = "usage: cargo xtask chaos [OPTION VALUE]…\n\nRuns release binaries and stock clients in separate \
- network namespaces and injects seeded faults. It then heals the\ncluster, reads all records, compares \
- the replicas byte for byte, and runs the simulator's checkers on the client\nhistory. Requires Linux \
- and root, for network namespaces, TUN devices and loop mounts.\n\n  --minutes M    duration of fault \
- injection (default 5)\n  --nodes N      3, 4 or 5 combined broker and controller nodes (default 3)\n  \
- --seed S       seed for the fault schedule (default: the current time)\n  --clients C,…  any of \
- librdkafka, java and franz-go (default: all)\n  --rate R       records per second per producer; each \
- client runs one for each of two topics (default 100)\n  --full-disks F whether to inject full-disk \
- faults: yes or no (default yes)\n  --keep DIR     directory for reports and for all files of failed \
- runs (default target/chaos)\n  --built DIR    directory with prebuilt tidemark-chaos, tidemark and \
- tidemark-sim\n";
-
 /// All clients.
-const CLIENTS: &[&str] = &["librdkafka", "java", "franz-go"];
+const CLIENTS: [&str; 3] = ["librdkafka", "java", "franz-go"];
 
-/// The parsed command line.
-#[derive(Debug, PartialEq, Eq)]
+/// Runs release binaries and stock clients in separate network namespaces and injects seeded faults.
+///
+/// It then heals the cluster, reads all records, compares the replicas byte for byte, and runs the
+/// simulator's checkers on the client history. Requires Linux and root, for network namespaces, TUN devices
+/// and loop mounts.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask chaos", args_override_self = true)]
 struct Options {
+    /// Duration of fault injection
+    #[arg(long, value_name = "M", default_value = "5")]
     minutes: String,
+    /// Number of combined broker and controller nodes: 3, 4 or 5
+    #[arg(long, value_name = "N", default_value = "3")]
     nodes: String,
+    /// Seed for the fault schedule [default: the current time]
+    #[arg(long, value_name = "S")]
     seed: Option<u64>,
+    /// Clients to run, separated by commas
+    #[arg(long, action = ArgAction::Set, value_delimiter = ',', value_parser = CLIENTS, default_values = CLIENTS)]
     clients: Vec<String>,
+    /// Records per second per producer. Each client runs one producer for each of two topics
+    #[arg(long, value_name = "R", default_value = "100")]
     rate: String,
+    /// Whether to inject full-disk faults
+    #[arg(long, value_name = "yes|no", default_value = "yes")]
     full_disks: String,
+    /// Directory for reports and for all files of failed runs [default: target/chaos]
+    #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
+    /// Directory with prebuilt tidemark-chaos, tidemark and tidemark-sim
+    #[arg(long, value_name = "DIR")]
     built: Option<PathBuf>,
+    /// Build as the current user, and run only the test through sudo
+    #[arg(long)]
+    sudo: bool,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    if args.iter().any(|word| word == "--help" || word == "-h") {
-        print!("{USAGE}");
-        return Ok(());
-    }
-    let options = options(args)?;
+    let options: Options = arguments::parse(args)?;
     let [chaos, broker, checker] = binaries(options.built.as_deref())?;
-    let mut command = Command::new(chaos);
+    let keep = options.keep.unwrap_or_else(|| cargo::target_dir().join("chaos"));
+    let mut command = Command::new(&chaos);
+    if options.sudo {
+        command = Command::new("sudo");
+        // Python must not leave files that root owns in the checkout.
+        command.args(["env", "PYTHONDONTWRITEBYTECODE=1"]).arg(&chaos);
+    }
     command.arg("--binary").arg(broker).arg("--checker").arg(checker);
     command.args(["--minutes", &options.minutes, "--nodes", &options.nodes, "--rate", &options.rate]);
     command.args(["--seed", &options.seed.unwrap_or_else(seed).to_string()]);
     command.args(["--clients", &options.clients.join(","), "--full-disks", &options.full_disks]);
-    command.arg("--keep").arg(options.keep.unwrap_or_else(|| cargo::target_dir().join("chaos")));
+    command.arg("--keep").arg(&keep);
     let sources = cargo::root().join("tests").join("chaos").join("clients");
     for client in &options.clients {
         match client.as_str() {
@@ -57,36 +72,17 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         };
     }
     let status = command.arg("--sources").arg(&sources).status().map_err(|why| why.to_string())?;
+    if options.sudo && keep.exists() {
+        // Give the user the files that root wrote, so that `cargo clean` can delete them.
+        cargo::run_command(Command::new("sudo").args(["chown", "-R", "--from=0", &user_id()?]).arg(&keep))?;
+    }
     if status.success() { Ok(()) } else { Err(format!("the chaos run exited with {status}")) }
 }
 
-fn options(args: &[String]) -> Result<Options, String> {
-    let clients = CLIENTS.iter().map(|client| client.to_string()).collect();
-    let (minutes, nodes, rate) = ("5".to_string(), "3".to_string(), "100".to_string());
-    let full_disks = "yes".to_string();
-    let mut options =
-        Options { minutes, nodes, seed: None, clients, rate, full_disks, keep: None, built: None };
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        let value = words.next().ok_or_else(|| format!("{word} needs a value\n\n{USAGE}"))?;
-        match word.as_str() {
-            "--minutes" => options.minutes = value.clone(),
-            "--nodes" => options.nodes = value.clone(),
-            "--seed" => {
-                options.seed = Some(value.parse().map_err(|_| "--seed requires a number".to_string())?)
-            }
-            "--clients" => options.clients = value.split(',').map(str::to_string).collect(),
-            "--rate" => options.rate = value.clone(),
-            "--full-disks" => options.full_disks = value.clone(),
-            "--keep" => options.keep = Some(PathBuf::from(value)),
-            "--built" => options.built = Some(PathBuf::from(value)),
-            unknown => return Err(format!("unknown option {unknown:?}\n\n{USAGE}")),
-        }
-    }
-    match options.clients.iter().find(|client| !CLIENTS.contains(&client.as_str())) {
-        Some(unknown) => Err(format!("unknown client {unknown:?}\n\n{USAGE}")),
-        None => Ok(options),
-    }
+/// The numeric ID of the current user.
+pub(crate) fn user_id() -> Result<String, String> {
+    let output = Command::new("id").arg("-u").output().map_err(|why| format!("id -u: {why}"))?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_string())
 }
 
 /// A default seed from the clock. The driver prints it and saves it with the results.

@@ -3,7 +3,7 @@
 use super::*;
 
 fn parse(words: &str) -> Result<Options, String> {
-    options(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>())
+    arguments::parse(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>())
 }
 
 #[test]
@@ -21,12 +21,18 @@ fn option_values_are_parsed() {
 }
 
 #[test]
+fn last_value_of_a_repeated_option_wins() {
+    let options = parse("--seed 1 --clients java --seed 2 --clients franz-go").expect("valid options");
+    assert_eq!((options.seed, options.clients), (Some(2), vec!["franz-go".to_string()]));
+}
+
+#[test]
 fn error_names_the_invalid_argument() {
     for (words, named) in [
         ("--seed x", "--seed"),
-        ("--node 3", "\"--node\""),
+        ("--node 3", "'--node'"),
         ("--nodes", "--nodes"),
-        ("--clients kcat", "\"kcat\""),
+        ("--clients kcat", "'kcat'"),
     ] {
         assert!(parse(words).is_err_and(|why| why.contains(named)), "{words}");
     }

@@ -5,20 +5,23 @@
 //! `simulate` is only its remainder. The last line counts each test, and each stage without tests, as one
 //! check.
 //!
-//! With `CI=true`, a suite that cannot run because a client or the JDK is missing fails. Otherwise it is
-//! skipped with a notice.
+//! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
+//! `.ci/run` sets, a skip fails the run.
 
 mod background;
+mod skips;
 mod tally;
 
+use crate::cargo::{command_line, run_command};
 use crate::tidy::layers;
-use crate::{Outcome, cargo, chaos, differential, python, simulate, tidy};
+use crate::workspace::EXCLUDE_BENCH;
+use crate::{Outcome, cargo, chaos, differential, lint, python, simulate, tidy};
 use background::BackgroundJob;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use tally::Tally;
+pub(crate) use tally::Tally;
 
 struct Stage {
     name: &'static str,
@@ -28,6 +31,8 @@ struct Stage {
 /// The state shared by the stages of a run.
 struct Run {
     tally: Tally,
+    /// The checks that the current stage skipped, each with the reason.
+    skips: Vec<String>,
     /// Whether the run includes the `simulate` stage.
     simulates: bool,
     /// The simulation, while it runs in the background of another stage.
@@ -37,6 +42,7 @@ struct Run {
 const STAGES: &[Stage] = &[
     Stage { name: "fmt", run: fmt },
     Stage { name: "tidy", run: |_| tidy::run(&[]) },
+    Stage { name: "lint", run: |run| lint::run(|why| run.skips.push(why)) },
     Stage { name: "clippy", run: clippy },
     Stage { name: "alone", run: check_each_crate },
     Stage { name: "build", run: |_| built().map(drop) },
@@ -45,12 +51,9 @@ const STAGES: &[Stage] = &[
     Stage { name: "doc", run: doc },
     Stage { name: "clients", run: clients },
     Stage { name: "simulate", run: simulation },
-    Stage { name: "differential", run: |_| differential::call(&built()?, &DIFFERENTIAL) },
+    Stage { name: "differential", run: compare_with_kafka },
     Stage { name: "chaos", run: chaos_round },
 ];
-
-/// Excludes the load generator from every stage: it compiles a C library, and only `bench` needs it.
-const EXCLUDE_BENCH: &[&str] = &["--workspace", "--exclude", "tidemark-bench"];
 
 /// Excludes the stock client tests, which run serially in their own stage.
 const EXCLUDE_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
@@ -75,18 +78,22 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         return Err(format!("unknown stage {unknown:?}; stages: {}", names.join(" ")));
     }
     let wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
-    let mut run = Run { tally: Tally::default(), simulates: wanted("simulate"), simulation: None };
+    let mut run =
+        Run { tally: Tally::default(), skips: Vec::new(), simulates: wanted("simulate"), simulation: None };
     let mut times: Vec<(&str, Duration)> = Vec::new();
+    let mut skipped: Vec<String> = Vec::new();
     let mut outcome: Outcome = Ok(());
     for stage in STAGES.iter().filter(|stage| wanted(stage.name)) {
         println!("\n── {} ──", stage.name);
         let began = Instant::now();
         let tests_before = run.tally;
-        let result = (stage.run)(&mut run);
+        let mut result = (stage.run)(&mut run);
         times.push((stage.name, began.elapsed()));
-        if run.tally == tests_before {
-            run.tally.count(result.is_ok());
+        run.tally.end_stage(tests_before, result.is_ok(), run.skips.len() as u64);
+        if is_ci() && !run.skips.is_empty() {
+            result = result.and(Err("a check was skipped, which CI=true does not allow".to_string()));
         }
+        skipped.extend(run.skips.drain(..).map(|skip| format!("{}: {skip}", stage.name)));
         outcome = outcome.and(result.map_err(|why| format!("stage {} failed: {why}", stage.name)));
         // If the simulation is running in the background, collect its result before stopping.
         if outcome.is_err() && run.simulation.is_none() {
@@ -99,6 +106,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let total: Duration = times.iter().map(|(_, time)| *time).sum();
     println!("{:<12} {:>7.1} s\n", "together", total.as_secs_f64());
+    skipped.iter().for_each(|skip| println!("skipped in {skip}"));
     if let Err(why) = &outcome {
         println!("{why}");
         run.tally.failed = run.tally.failed.max(1);
@@ -181,7 +189,12 @@ fn clients(run: &mut Run) -> Outcome {
     command.args(["--package", "tidemark-tests"]);
     command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", simulator);
     // Run one broker at a time, and show the skip notices.
-    run_and_count(command.args(["--", "--test-threads=1", "--nocapture"]), &mut run.tally)
+    command.args(["--", "--test-threads=1", "--nocapture"]);
+    skips::collect(&mut command, &mut run.skips, |command| run_and_count(command, &mut run.tally))
+}
+
+fn compare_with_kafka(run: &mut Run) -> Outcome {
+    skips::collect(&mut differential::command(&built()?, &DIFFERENTIAL), &mut run.skips, run_command)
 }
 
 fn simulation(run: &mut Run) -> Outcome {
@@ -192,14 +205,18 @@ fn simulation(run: &mut Run) -> Outcome {
 }
 
 /// A short chaos run with librdkafka, which the `clients` stage has already installed.
-fn chaos_round(_: &mut Run) -> Outcome {
-    let user = Command::new("id").arg("-u").output().map_err(|why| format!("id -u: {why}"))?;
-    if user.stdout != b"0\n" && !is_ci() {
-        println!("skipped: chaos needs root");
-        return Ok(());
+/// The run needs root. With `CI=true`, any other user runs the driver through sudo.
+fn chaos_round(run: &mut Run) -> Outcome {
+    let mut args = CHAOS.map(String::from).to_vec();
+    if chaos::user_id()? != "0" {
+        if !is_ci() {
+            run.skips.push("the test needs root; .ci/run uses sudo for it".to_string());
+            return Ok(());
+        }
+        args.push("--sudo".to_string());
     }
-    let built = ["--built".to_string(), built()?.display().to_string()];
-    chaos::run(&[&CHAOS.map(String::from)[..], &built].concat())
+    args.extend(["--built".to_string(), built()?.display().to_string()]);
+    chaos::run(&args)
 }
 
 /// Whether `CI=true`, in which case no check may be skipped.
@@ -207,17 +224,8 @@ fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true")
 }
 
-/// Runs a command to completion. A nonzero exit code is a failure.
-fn run_command(command: &mut Command) -> Outcome {
-    match command.status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("{} {status}", command_line(command))),
-        Err(why) => Err(format!("{}: {why}", command_line(command))),
-    }
-}
-
 /// Like [`run_command`], and also counts the test results in cargo's output.
-fn run_and_count(command: &mut Command, tally: &mut Tally) -> Outcome {
+pub(crate) fn run_and_count(command: &mut Command, tally: &mut Tally) -> Outcome {
     let mut child =
         command.stdout(Stdio::piped()).spawn().map_err(|why| format!("{}: {why}", command_line(command)))?;
     let output = child.stdout.take().expect("piped above");
@@ -231,10 +239,4 @@ fn run_and_count(command: &mut Command, tally: &mut Tally) -> Outcome {
         Ok(status) => Err(format!("{} {status}", command_line(command))),
         Err(why) => Err(format!("{}: {why}", command_line(command))),
     }
-}
-
-/// Formats a command line for messages.
-fn command_line(command: &Command) -> String {
-    let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
-    std::iter::once("cargo".to_string()).chain(arguments).collect::<Vec<_>>().join(" ")
 }

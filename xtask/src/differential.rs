@@ -18,18 +18,19 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Err(why) => return Err(format!("cargo build: {why}")),
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    call(&cargo::target_dir().join(PROFILE), &args)
-}
-
-/// Runs the test with the binaries in the directory `built`. `TIDEMARK_BIN` selects another broker binary.
-pub(crate) fn call(built: &Path, args: &[&str]) -> Outcome {
-    let mut command = Command::new(built.join("tidemark-differential"));
-    if std::env::var_os("TIDEMARK_BIN").is_none() {
-        command.env("TIDEMARK_BIN", built.join("tidemark"));
-    }
-    match command.args(args).status() {
+    match command(&cargo::target_dir().join(PROFILE), &args).status() {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("the test failed ({status})")),
         Err(why) => Err(format!("tidemark-differential: {why}")),
     }
+}
+
+/// The test's command, with the binaries in the directory `built`. `TIDEMARK_BIN` selects another broker.
+pub(crate) fn command(built: &Path, args: &[&str]) -> Command {
+    let mut command = Command::new(built.join("tidemark-differential"));
+    if std::env::var_os("TIDEMARK_BIN").is_none() {
+        command.env("TIDEMARK_BIN", built.join("tidemark"));
+    }
+    command.args(args);
+    command
 }

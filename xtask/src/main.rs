@@ -1,22 +1,28 @@
 //! The project's development commands, run through the cargo alias `cargo xtask`.
 //!
-//! There is a plain dispatch table and one module per command. To build in seconds, this crate depends on no
+//! There is a plain dispatch table and one module per command. To build quickly, this crate depends on no
 //! broker crate and no C code. Commands that need the broker run it through cargo.
 
 // A build tool needs real files, processes and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod arguments;
 mod bench;
 mod cargo;
 mod chaos;
+mod check;
 mod ci;
 mod conformance;
 mod differential;
+mod docs;
+mod git;
+mod lint;
 mod mutants;
 mod python;
 mod shrink;
 mod simulate;
 mod tidy;
+mod workspace;
 
 use std::process::ExitCode;
 
@@ -32,6 +38,8 @@ struct Command {
 }
 
 const COMMANDS: &[Command] = &[
+    Command { name: "check", help: "runs the quick checks for the crates that changed", run: check::run },
+    Command { name: "docs", help: "rewrites the generated pages in docs/", run: docs::run },
     Command { name: "ci", help: "runs all checks, fastest first; STAGE… selects stages", run: ci::run },
     Command {
         name: "tidy",

@@ -6,25 +6,22 @@
 //! mutant. Mutants are applied to copies of the tree under `target/mutants`, one at a time per copy.
 //!
 //! If `scenarios/regressions` has a concrete scenario with the mutant's name, it also runs. A regression that
-//! no longer detects its bug is reported as faded, and must be regenerated.
+//! no longer detects its bug is reported, and must be regenerated.
 
 mod copy;
 pub(crate) mod file;
-mod ledger;
 mod queue;
+mod results;
 mod worktree;
 
-use crate::{Outcome, cargo};
+use crate::{Outcome, arguments, cargo};
+use clap::Parser;
 use file::Mutant;
 use queue::Queue;
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError, mpsc};
 use worktree::Worktree;
-
-const USAGE: &str = "usage: cargo xtask mutants [ID…] [--missing] [--ledger] [--jobs N]\n\n  --missing  run only mutants \
- that have no row in scenarios/mutants/LEDGER.md or have changed since their row was written\n  \
- --ledger   write each mutant's row as soon as its result is known\n  --jobs N   number of mutants to \
- run in parallel (default: the number of cores)\n";
 
 /// The result of running a mutant.
 enum MutantResult {
@@ -47,8 +44,8 @@ impl std::fmt::Display for MutantResult {
             MutantResult::Killed { seed, seeds, regression } => {
                 write!(f, "killed by seed {seed}, after {seeds} seeds")?;
                 match regression {
-                    Some(true) => f.write_str("; its regression shows it"),
-                    Some(false) => f.write_str("; its regression HAS FADED"),
+                    Some(true) => f.write_str("; its regression scenario detects it"),
+                    Some(false) => f.write_str("; its regression scenario NO LONGER DETECTS IT"),
                     None => Ok(()),
                 }
             }
@@ -59,25 +56,31 @@ impl std::fmt::Display for MutantResult {
     }
 }
 
-/// The parsed command line.
-#[derive(Debug, PartialEq, Eq)]
+/// Injects known bugs, and counts the seeds that the simulator needs to detect each one.
+#[derive(Debug, PartialEq, Eq, Parser)]
+#[command(bin_name = "cargo xtask mutants", args_override_self = true)]
 struct Options {
-    /// The selected mutants. Empty means all.
+    /// Names of files in scenarios/mutants, without .toml [default: all]
+    #[arg(value_name = "ID")]
     ids: Vec<String>,
+    /// Run only the mutants that have no row in scenarios/mutants/RESULTS.md, or changed after their last run
+    #[arg(long)]
     missing: bool,
+    /// Write each result to scenarios/mutants/RESULTS.md as soon as it is known
+    #[arg(long)]
     ledger: bool,
-    /// The number of mutants to run in parallel.
-    jobs: usize,
+    /// Number of mutants to run in parallel [default: the number of cores]
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    let cores = cargo::cores();
-    let options = options(args, cores)?;
-    let (root, commit) = (cargo::root(), cargo::commit());
+    let options: Options = arguments::parse(args)?;
+    let (root, cores) = (cargo::root(), cargo::cores());
     let mutants = file::all(&root.join("scenarios/mutants"))?;
     let (skipped, applicable): (Vec<&Mutant>, Vec<&Mutant>) =
         wanted(&mutants, &options, &root)?.into_iter().partition(|mutant| mutant.not_applicable.is_some());
-    let jobs = options.jobs.min(applicable.len());
+    let jobs = options.jobs.map_or(cores, usize::from).min(applicable.len());
     let worktrees: Vec<Worktree> =
         (0..jobs).map(|job| Worktree::new(&root, job, (cores / jobs).max(1))).collect::<Result<_, _>>()?;
     let queue = Mutex::new(Queue::new(applicable));
@@ -98,7 +101,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
                 alive.push(&mutant.id);
             }
             if options.ledger {
-                ledger::write(&root, mutant, &result, &commit)?;
+                results::write(&root, &mutants, mutant, &result)?;
             }
         }
         Ok::<(), String>(())
@@ -107,34 +110,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if alive.is_empty() { Ok(()) } else { Err(format!("not killed: {}", alive.join(", "))) }
 }
 
-fn options(args: &[String], cores: usize) -> Result<Options, String> {
-    let mut options = Options { ids: Vec::new(), missing: false, ledger: false, jobs: cores };
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--missing" => options.missing = true,
-            "--ledger" => options.ledger = true,
-            "--jobs" => {
-                let jobs = words.next().and_then(|word| word.parse::<usize>().ok());
-                options.jobs = jobs.filter(|jobs| *jobs > 0).ok_or("--jobs requires a positive number")?;
-            }
-            id if !id.starts_with('-') => options.ids.push(id.to_string()),
-            unknown => return Err(format!("unknown option {unknown}\n\n{USAGE}")),
-        }
-    }
-    Ok(options)
-}
-
 /// The mutants that the options select.
 fn wanted<'a>(mutants: &'a [Mutant], options: &Options, root: &Path) -> Result<Vec<&'a Mutant>, String> {
     if let Some(unknown) = options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         return Err(format!("unknown mutant {unknown}; mutants: {}", ids.join(", ")));
     }
-    let tried = if options.missing { ledger::tried(root)? } else { Vec::new() };
+    let table = results::read(root)?;
     let is_wanted = |mutant: &&Mutant| {
         (options.ids.is_empty() || options.ids.contains(&mutant.id))
-            && !tried.iter().any(|previous| previous.id == mutant.id && previous.is_equivalent(mutant))
+            && !(options.missing && results::is_current(&table, mutant))
     };
     Ok(mutants.iter().filter(is_wanted).collect())
 }

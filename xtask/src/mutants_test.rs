@@ -3,17 +3,17 @@
 use super::*;
 
 fn parse(words: &str) -> Result<Options, String> {
-    options(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>(), 8)
+    arguments::parse(&words.split_whitespace().map(str::to_string).collect::<Vec<_>>())
 }
 
 #[test]
-fn jobs_defaults_to_core_count() {
-    let all = Options { ids: Vec::new(), missing: false, ledger: false, jobs: 8 };
+fn ids_and_options_can_be_mixed() {
+    let all = Options { ids: Vec::new(), missing: false, ledger: false, jobs: None };
     assert_eq!(parse(""), Ok(all));
     let ids = vec!["a".to_string(), "b".to_string()];
     assert_eq!(
         parse("a --jobs 3 b --missing --ledger"),
-        Ok(Options { ids, missing: true, ledger: true, jobs: 3 })
+        Ok(Options { ids, missing: true, ledger: true, jobs: NonZeroUsize::new(3) })
     );
 }
 

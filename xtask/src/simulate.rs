@@ -1,6 +1,6 @@
 //! `cargo xtask simulate`: builds and runs the simulator.
 //!
-//! The simulator is a separate binary, because xtask must not depend on it. `sim/src/runner/command.rs` lists
+//! The simulator is a separate binary, because xtask must not depend on it. `sim/src/runner/arguments.rs` has
 //! its arguments. It is optimised like a release (profile `sim`) unless `--profile NAME` is given.
 
 use crate::{Outcome, cargo};

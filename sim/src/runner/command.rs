@@ -1,57 +1,25 @@
-//! The command line of the simulator's binary, which `cargo xtask simulate` builds and calls.
+//! The commands of the simulator's binary, which `cargo xtask simulate` builds and calls.
 
+use super::arguments::{Arguments, Command};
 use super::many::{self, Plan, Totals};
-use super::{all, distribution, history, ledger, one, regressions, shrink, worker};
+use super::{all, coverage, distribution, history, one, regressions, shrink, worker};
 use crate::scenario::Scenario;
 use crate::timeline::Timeline;
+use clap::Parser;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: tidemark-sim COMMAND
-
-  run NAME|all [--seeds A..B | --minutes M] [--from A] [--jobs N] [--twice] [--hashes] [--ledger]
-               [--until-failure [--invariant ID]…] [--keep DIR]
-                            run many seeds of a scenario; `all` is every non-heavy one and the regressions
-  run regressions [--twice] run the concrete scenarios in scenarios/regressions
-  run NAME --seed S         run one seed and print its timeline
-  run FILE.json             run one concrete scenario and print its timeline
-  print NAME --seed S       print a seed's concrete scenario as JSON
-  shrink NAME --seed S | FILE.json [--invariant ID] [--attempts N] [--minutes M] [--name NAME] [--story TEXT]
-                            minimize a failing scenario and save it in scenarios/regressions
-  check-history FILE        check a history of JSON lines written by any program
-  worker                    read scenarios from stdin and write results to stdout (used by `run`)
-";
-
-/// The parsed command-line arguments.
-#[derive(Default)]
-struct Arguments {
-    name: String,
-    seed: Option<u64>,
-    seeds: Option<(u64, u64)>,
-    minutes: Option<f64>,
-    from: u64,
-    jobs: Option<usize>,
-    flags: Vec<String>,
-    invariants: Vec<String>,
-    keep: Option<String>,
-    attempts: Option<u32>,
-    file_name: Option<String>,
-    description: Option<String>,
-}
-
 /// The entry point of the binary.
 pub fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let result = match words.split_first() {
-        Some((command, rest)) => match (command.as_str(), rest) {
-            ("run", rest) => Arguments::parse(rest).and_then(run),
-            ("print", rest) => Arguments::parse(rest).and_then(print),
-            ("shrink", rest) => Arguments::parse(rest).and_then(run_shrink),
-            ("check-history", [path]) => history::check(path),
-            ("worker", []) => worker::serve(),
-            _ => Err(USAGE.to_string()),
-        },
-        None => Err(USAGE.to_string()),
+    let result = match Command::try_parse() {
+        Ok(Command::Run(arguments)) => run(arguments),
+        Ok(Command::Print(arguments)) => print(arguments),
+        Ok(Command::Shrink(arguments)) => run_shrink(arguments),
+        Ok(Command::CheckHistory { file }) => history::check(&file),
+        Ok(Command::Worker) => worker::serve(),
+        Err(help) if !help.use_stderr() => help.exit(),
+        // Invalid arguments exit with 1 like every other failure, not with clap's 2.
+        Err(error) => Err(error.to_string().trim_end().to_string()),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -60,46 +28,6 @@ pub fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-impl Arguments {
-    fn parse(words: &[String]) -> Result<Arguments, String> {
-        let mut arguments = Arguments::default();
-        let mut words = words.iter();
-        while let Some(word) = words.next() {
-            let mut value = || words.next().cloned().ok_or(format!("{word} needs a value"));
-            match word.as_str() {
-                "--seed" => arguments.seed = Some(number(&value()?)?),
-                "--seeds" => {
-                    let range = value()?;
-                    let (from, to) = range.split_once("..").ok_or("--seeds expects a range A..B")?;
-                    arguments.seeds = Some((number(from)?, number(to)?));
-                }
-                "--from" => arguments.from = number(&value()?)?,
-                "--minutes" => arguments.minutes = Some(number(&value()?)?),
-                "--jobs" => arguments.jobs = Some(number(&value()?)?),
-                "--invariant" => arguments.invariants.push(value()?),
-                "--keep" => arguments.keep = Some(value()?),
-                "--attempts" => arguments.attempts = Some(number(&value()?)?),
-                "--name" => arguments.file_name = Some(value()?),
-                "--story" => arguments.description = Some(value()?),
-                "--twice" | "--hashes" | "--ledger" | "--until-failure" => arguments.flags.push(word.clone()),
-                name if !name.starts_with('-') && arguments.name.is_empty() => {
-                    arguments.name = name.to_string()
-                }
-                other => return Err(format!("unexpected argument: {other}\n\n{USAGE}")),
-            }
-        }
-        if arguments.name.is_empty() { Err(USAGE.to_string()) } else { Ok(arguments) }
-    }
-
-    fn flag(&self, name: &str) -> bool {
-        self.flags.iter().any(|flag| flag == name)
-    }
-}
-
-fn number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{text:?} is not a number"))
 }
 
 fn run(arguments: Arguments) -> Result<(), String> {
@@ -120,12 +48,12 @@ fn run(arguments: Arguments) -> Result<(), String> {
         let sum = many::run(distribution, &plan)?;
         failed += sum.failed.len();
         println!("{}", summary(name, &sum));
-        if arguments.flag("--ledger") {
-            ledger::add(name, &sum)?;
+        if arguments.ledger {
+            coverage::record(name, &sum)?;
         }
     }
     if matches!(arguments.name.as_str(), "all" | "regressions") {
-        failed += regressions::run(arguments.flag("--twice"))?;
+        failed += regressions::run(arguments.twice)?;
     }
     if failed > 0 { Err(format!("{failed} seeds failed")) } else { Ok(()) }
 }
@@ -142,11 +70,11 @@ fn plan(arguments: &Arguments) -> Plan {
         seeds,
         minutes: arguments.minutes,
         jobs: arguments.jobs.unwrap_or(cores),
-        twice: arguments.flag("--twice"),
-        hashes: arguments.flag("--hashes"),
+        twice: arguments.twice,
+        hashes: arguments.hashes,
         until: arguments.invariants.clone(),
-        until_failure: arguments.flag("--until-failure"),
-        keep: PathBuf::from(arguments.keep.as_deref().unwrap_or("target/simulate")),
+        until_failure: arguments.until_failure,
+        keep: PathBuf::from(&arguments.keep),
     }
 }
 

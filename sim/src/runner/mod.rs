@@ -1,8 +1,9 @@
 //! Runs scenarios outside of any simulation: one seed, or many in child processes.
 
+mod arguments;
 mod command;
+mod coverage;
 mod history;
-mod ledger;
 mod many;
 mod one;
 mod regressions;

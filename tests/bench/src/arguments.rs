@@ -1,45 +1,98 @@
-//! Parses `--name value` options, and a command to start after `--`.
+//! The command line: a measurement, `--name value` options, and a command to start after `--`.
 
-use std::collections::BTreeMap;
+use clap::builder::PossibleValue;
+use clap::{Arg, ArgMatches, Command};
 use std::str::FromStr;
+
+const MEASUREMENTS: &[(&str, &str)] = &[
+    ("produce", "producer throughput"),
+    ("consume", "consumer throughput from a topic that `produce` filled"),
+    ("latency", "time from scheduled send to receipt, at a fixed rate"),
+    ("null-latency", "`latency` against a broker that only appends, fsyncs and responds"),
+    ("connections", "broker memory with thousands of idle and waiting connections"),
+    ("start", "time from exec to the first acknowledged message, and idle memory"),
+    ("ceiling", "`produce` against librdkafka's in-process mock broker"),
+    ("ready", "waits until a cluster is up and has its partitions"),
+    ("failover", "time from kill -9 of the active controller to a created topic"),
+    ("moved", "time from kill -9 of a node until its partitions have new leaders"),
+    ("idle", "cost of an idle cluster"),
+    ("replicated", "`produce` to a topic with three replicas"),
+    ("lost", "longest gap in acknowledgements when the leader is killed or suspended"),
+    ("rejoined", "time until a restarted node is back in every ISR"),
+    ("led", "time until a restarted node leads all its partitions"),
+    ("null", "one thread that only receives, appends and fsyncs"),
+];
+
+/// Every measurement accepts all options, ignores those that it does not use, and has its own defaults.
+const OPTIONS: &[(&str, &str)] = &[
+    ("acks", "the producer's acks"),
+    ("beside", "PID,… of processes that do not count as background load"),
+    ("broker-pid", "the broker process whose CPU time and memory are measured"),
+    ("brokers", "the bootstrap servers"),
+    ("bytes", "bytes to write"),
+    ("client", "a program to run as the producer"),
+    ("codec", "the compression type"),
+    ("count", "number of messages or connections"),
+    ("dir", "directory for the files of the null broker"),
+    ("duty", "what the null broker does with the bytes that it receives"),
+    ("idempotence", "the producer's enable.idempotence"),
+    ("linger-ms", "the producer's linger.ms"),
+    ("nodes", "ID=ADDRESS=PID,… of the cluster"),
+    ("partitions", "partitions per topic"),
+    ("rate", "messages per second"),
+    ("replicas", "the replication factor"),
+    ("seconds", "duration of the measurement"),
+    ("signal", "the signal to send to the leader"),
+    ("size", "bytes per message"),
+    ("topic", "the topic name"),
+    ("topics", "number of topics"),
+    ("warmup", "messages to send before measuring"),
+    ("writers", "number of writers"),
+];
 
 /// The parsed command line.
 pub(crate) struct Arguments {
-    options: BTreeMap<String, String>,
+    matches: ArgMatches,
     /// The words after `--`.
     pub(crate) command: Vec<String>,
 }
 
 impl Arguments {
-    pub(crate) fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
-        let mut options = BTreeMap::new();
-        while let Some(word) = words.next() {
-            if word == "--" {
-                break;
-            }
-            let name = word.strip_prefix("--").ok_or_else(|| format!("{word:?} is not an option"))?;
-            let value = words.next().ok_or_else(|| format!("--{name} requires a value"))?;
-            options.insert(name.to_string(), value);
-        }
-        Ok(Arguments { options, command: words.collect() })
+    /// Parses the process's arguments.
+    pub(crate) fn parse() -> Result<Arguments, clap::Error> {
+        let measurements = MEASUREMENTS.iter().map(|&(name, help)| PossibleValue::new(name).help(help));
+        let option = |&(name, help): &(&'static str, &'static str)| {
+            Arg::new(name).long(name).value_name("VALUE").allow_hyphen_values(true).help(help)
+        };
+        let matches = Command::new("tidemark-bench")
+            .about("Makes one measurement and prints it as one line of JSON")
+            .args_override_self(true)
+            .arg(Arg::new("MEASUREMENT").required(true).value_parser(measurements.collect::<Vec<_>>()))
+            .args(OPTIONS.iter().map(option))
+            .arg(Arg::new("COMMAND").num_args(0..).last(true).help("the broker command that `start` runs"))
+            .try_get_matches()?;
+        let command = matches.get_many::<String>("COMMAND").into_iter().flatten().cloned().collect();
+        Ok(Arguments { matches, command })
+    }
+
+    /// The name of the measurement.
+    pub(crate) fn measurement(&self) -> &str {
+        self.matches.get_one::<String>("MEASUREMENT").expect("a required argument")
     }
 
     /// The value of a required option.
     pub(crate) fn text(&self, name: &str) -> Result<&str, String> {
-        self.options.get(name).map(String::as_str).ok_or_else(|| format!("--{name} is missing"))
+        self.matches.get_one::<String>(name).map(String::as_str).ok_or_else(|| format!("--{name} is missing"))
     }
 
     /// The value of an option, or `default`.
     pub(crate) fn or<T: FromStr>(&self, name: &str, default: T) -> Result<T, String> {
-        match self.options.get(name) {
-            None => Ok(default),
-            Some(text) => text.parse().map_err(|_| format!("invalid value for --{name}: {text:?}")),
-        }
+        Ok(self.maybe(name)?.unwrap_or(default))
     }
 
     /// The value of an option, if it was given.
     pub(crate) fn maybe<T: FromStr>(&self, name: &str) -> Result<Option<T>, String> {
-        let Some(text) = self.options.get(name) else { return Ok(None) };
+        let Some(text) = self.matches.get_one::<String>(name) else { return Ok(None) };
         text.parse().map(Some).map_err(|_| format!("invalid value for --{name}: {text:?}"))
     }
 }

@@ -42,8 +42,7 @@ const SUITES: &[Suite] = &[
 ];
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match Options::read(&arguments, SUITES).and_then(|options| run(&options)) {
+    match Options::read().and_then(|options| run(&options)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             eprintln!("{why}");
@@ -54,7 +53,7 @@ fn main() -> ExitCode {
 
 fn run(options: &Options) -> Result<(), String> {
     let mut failed = Vec::new();
-    for suite in &options.suites {
+    for suite in options.suites() {
         println!("\n── {} ──", suite.name);
         if let Err(why) = measure(suite, options) {
             println!("{why}");

@@ -1,59 +1,51 @@
-//! Parses the command line.
+//! Parses the command line. The doc comments of `Options` are the text of `--help`.
 
+use crate::SUITES;
 use crate::suite::Suite;
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
 
-/// The suites to run and the run options.
+/// Runs the clients' own test suites on Apache Kafka and on Tidemark, and compares the results.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask conformance suites", args_override_self = true)]
 pub(crate) struct Options {
-    /// The named suites, or all of them if none is named.
-    pub(crate) suites: Vec<&'static Suite>,
-    /// Runs only the cases whose name contains this text, without saving results.
+    /// The suites to run [default: all]
+    #[arg(value_name = "SUITE", value_parser = PossibleValuesParser::new(SUITES.iter().map(|suite| suite.name)))]
+    names: Vec<String>,
+    /// Run the cases whose name contains TEXT once on each broker, without saving results
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
     pub(crate) only: Option<String>,
-    /// The required number of runs on Apache Kafka.
+    /// Number of runs on Apache Kafka
+    #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) rounds: u32,
-    /// Whether to discard the saved Apache Kafka results.
+    /// Discard the saved Apache Kafka results
+    #[arg(long, alias = "anew")]
     pub(crate) discard_saved: bool,
-    /// The commit of the binary under test.
+    /// The commit of the binary under test, which is saved with the results
+    #[arg(long, default_value = "?", hide_default_value = true)]
     pub(crate) commit: String,
 }
 
 impl Options {
-    /// Parses the arguments after the program name. An error includes the correct usage.
-    pub(crate) fn read(arguments: &[String], known: &'static [Suite]) -> Result<Options, String> {
-        let mut options = Options {
-            suites: Vec::new(),
-            only: None,
-            rounds: 3,
-            discard_saved: false,
-            commit: "?".to_string(),
-        };
-        let mut words = arguments.iter();
-        while let Some(word) = words.next() {
-            let mut value = || words.next().cloned().ok_or_else(|| format!("{word} requires a value"));
-            match word.as_str() {
-                "--only" => options.only = Some(value()?),
-                "--rounds" => options.rounds = value()?.parse().map_err(|_| "--rounds requires a number")?,
-                "--commit" => options.commit = value()?,
-                "--anew" => options.discard_saved = true,
-                name => {
-                    let suite = known.iter().find(|suite| suite.name == name);
-                    options.suites.push(suite.ok_or_else(|| usage(name, known))?);
-                }
+    /// Parses the process's arguments. For `--help`, prints the help and exits with code 0.
+    pub(crate) fn read() -> Result<Options, String> {
+        Options::try_parse().map_err(|error| {
+            if !error.use_stderr() {
+                error.exit();
             }
+            error.to_string().trim_end().to_string()
+        })
+    }
+
+    /// The named suites in the given order, or all of them if none is named.
+    pub(crate) fn suites(&self) -> Vec<&'static Suite> {
+        if self.names.is_empty() {
+            return SUITES.iter().collect();
         }
-        if options.suites.is_empty() {
-            options.suites = known.iter().collect();
-        }
-        Ok(options)
+        self.names.iter().filter_map(|name| SUITES.iter().find(|suite| suite.name == name)).collect()
     }
 }
 
-fn usage(wrong: &str, known: &[Suite]) -> String {
-    let names: Vec<&str> = known.iter().map(|suite| suite.name).collect();
-    format!(
-        "unknown suite {wrong:?}\n\nusage: cargo xtask conformance suites [SUITE…] [--rounds N] \
-         [--anew] [--only TEXT]\n\nsuites: {}\n--rounds: number of runs on Apache Kafka (default \
-         3)\n--anew: discard the saved Apache Kafka results\n--only: run the cases whose name contains \
-         TEXT once on each broker, without saving results",
-        names.join(" ")
-    )
-}
+#[cfg(test)]
+#[path = "options_test.rs"]
+mod tests;

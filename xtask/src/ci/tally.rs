@@ -1,20 +1,27 @@
-//! Counts passed and failed checks for the summary line, which people and programs read.
+//! Counts passed, failed and skipped checks for the summary line, which people and programs read.
 
 use std::fmt;
 
 /// Counts of checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Tally {
+pub(crate) struct Tally {
     pub passed: u64,
     pub failed: u64,
+    pub skipped: u64,
 }
 
 impl Tally {
-    pub(super) fn count(&mut self, passed: bool) {
-        match passed {
-            true => self.passed += 1,
-            false => self.failed += 1,
+    /// Completes the counts of a stage that began at `before`. A stage without tests counts as one check.
+    pub(super) fn end_stage(&mut self, before: Tally, succeeded: bool, skipped: u64) {
+        if *self != before {
+            // The test runner reported the skipped tests as passed.
+            self.passed -= skipped.min(self.passed - before.passed);
+        } else if !succeeded {
+            self.failed += 1;
+        } else if skipped == 0 {
+            self.passed += 1;
         }
+        self.skipped += skipped;
     }
 
     /// Adds the counts from a test runner's summary line (`test result: ok. 18 passed; 0 failed; ...`).
@@ -39,7 +46,7 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} passed, {} failed", self.passed, self.failed)
+        write!(f, "{} passed, {} failed, {} skipped", self.passed, self.failed, self.skipped)
     }
 }
 

@@ -12,6 +12,17 @@ fn reads_the_lines_of_the_test_runner() {
     tally.read(
         "test result: FAILED. 3 passed; 2 failed; 0 ignored; 0 measured; 0 filtered out; finished in 1.25s",
     );
-    tally.count(true);
-    assert_eq!(tally.to_string(), "22 passed, 2 failed");
+    tally.end_stage(tally, true, 0);
+    assert_eq!(tally.to_string(), "22 passed, 2 failed, 0 skipped");
+}
+
+#[test]
+fn skipped_checks_do_not_count_as_passed() {
+    let mut tally = Tally::default();
+    tally.read("test result: ok. 5 passed; 0 failed; 0 ignored");
+    tally.end_stage(Tally::default(), true, 2);
+    assert_eq!(tally.to_string(), "3 passed, 0 failed, 2 skipped");
+    tally.end_stage(tally, true, 1);
+    tally.end_stage(tally, false, 0);
+    assert_eq!(tally.to_string(), "3 passed, 1 failed, 3 skipped");
 }

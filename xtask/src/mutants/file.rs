@@ -1,7 +1,4 @@
-//! Parses mutant files, which use a subset of TOML: `key = "text"`, `key = 123`, and multi-line `'''`
-//! literals.
-//!
-//! It uses no TOML library, because one would take longer to build than the rest of xtask.
+//! Parses the TOML files in `scenarios/mutants`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -36,13 +33,6 @@ impl Mutant {
             1 => Ok(text.replacen(&self.find, &self.replace, 1)),
             count => Err(format!("the text to replace occurs {count} times in {}", self.file)),
         }
-    }
-
-    /// Whether `other` has the same edit, scenario and invariant, so that its result also holds for this
-    /// mutant.
-    pub(crate) fn is_equivalent(&self, other: &Mutant) -> bool {
-        let edits = (&self.find, &self.replace) == (&other.find, &other.replace);
-        edits && (&self.scenario, &self.invariant) == (&other.scenario, &other.invariant)
     }
 }
 
@@ -93,44 +83,15 @@ pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
     }
 }
 
+/// The file's values as text. All are strings or integers.
 fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
-    let mut keys = BTreeMap::new();
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        if line.trim().is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let (key, value) = line.split_once('=').ok_or_else(|| format!("expected key = value: {line}"))?;
-        let value = value.trim();
-        let value = if let Some(rest) = value.strip_prefix("'''") {
-            multiline(rest, &mut lines)?
-        } else if let Some(rest) = value.strip_prefix('"') {
-            rest.strip_suffix('"').ok_or_else(|| format!("unterminated string: {line}"))?.to_string()
-        } else {
-            value.to_string()
-        };
-        keys.insert(key.trim().to_string(), value);
-    }
-    Ok(keys)
-}
-
-/// Parses a multi-line literal. A newline directly after the opening delimiter is dropped.
-fn multiline<'a>(rest: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result<String, String> {
-    if let Some(whole) = rest.strip_suffix("'''") {
-        return Ok(whole.to_string());
-    }
-    let mut parts = Vec::new();
-    if !rest.is_empty() {
-        parts.push(rest.to_string());
-    }
-    for line in lines {
-        if let Some(last) = line.strip_suffix("'''") {
-            parts.push(last.to_string());
-            return Ok(parts.join("\n"));
-        }
-        parts.push(line.to_string());
-    }
-    Err("unterminated ''' string".to_string())
+    let table = text.parse::<toml::Table>().map_err(|error| error.to_string())?;
+    let entry = |(key, value)| match value {
+        toml::Value::String(text) => Ok((key, text)),
+        toml::Value::Integer(number) => Ok((key, number.to_string())),
+        _ => Err(format!("{key} must be a string or an integer")),
+    };
+    table.into_iter().map(entry).collect()
 }
 
 #[cfg(test)]

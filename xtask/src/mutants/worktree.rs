@@ -90,6 +90,7 @@ fn parse_result(text: &str, mutant: &Mutant) -> MutantResult {
         return MutantResult::Killed { seed: seed.to_string(), seeds, regression: None };
     }
     let other = text.lines().find(|line| line.starts_with("  ") && line.contains('('));
-    let other = other.map_or("nothing fired".to_string(), |line| format!("only this fired:{line}"));
+    let other =
+        other.map_or("no invariant failed".to_string(), |line| format!("another invariant failed:{line}"));
     MutantResult::Survived(format!("{} seeds of {}; {other}", mutant.seeds_max, mutant.scenario))
 }

@@ -139,7 +139,7 @@ pub(crate) fn packages() -> impl Iterator<Item = &'static str> {
 }
 
 /// The output of `cargo metadata` for the workspace.
-pub(super) fn metadata() -> Result<Value, String> {
+pub(crate) fn metadata() -> Result<Value, String> {
     let output = cargo::command(&["metadata", "--format-version=1", "--no-deps"])
         .output()
         .map_err(|e| format!("cargo metadata: {e}"))?;

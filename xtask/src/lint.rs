@@ -1,0 +1,133 @@
+//! The `lint` stage of `cargo xtask ci`: lints the Python, JavaScript and Go files.
+//!
+//! It leaves out the files in `.ci/lint/exempt.txt`. It installs a linter under `target` only if a file needs
+//! that linter.
+
+use crate::cargo::run_command;
+use crate::{Outcome, cargo, git, python};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::Command;
+
+const EXEMPT: &str = ".ci/lint/exempt.txt";
+
+/// ESLint 9 is the last major version that runs on Debian 12's Node.js.
+const ESLINT_PACKAGES: &[&str] = &["eslint@9.39.1", "@eslint/js@9.39.1", "globals@16.5.0"];
+
+const ESLINT_CONFIG: &str = r#"import js from "@eslint/js";
+import globals from "globals";
+export default [js.configs.recommended, { languageOptions: { globals: { ...globals.node, ...globals.browser } } }];
+"#;
+
+struct Language {
+    name: &'static str,
+    extensions: &'static [&'static str],
+    /// The program that installs or contains the linters.
+    toolchain: &'static str,
+    lint: fn(&[&str]) -> Outcome,
+}
+
+const LANGUAGES: &[Language] = &[
+    Language { name: "Python", extensions: &[".py"], toolchain: "python3", lint: lint_python },
+    Language { name: "JavaScript", extensions: &[".js", ".mjs", ".cjs"], toolchain: "npm", lint: eslint },
+    Language { name: "Go", extensions: &[".go"], toolchain: "go", lint: lint_go },
+];
+
+/// Lints every language, and calls `skip` with the reason for each language whose toolchain is missing.
+pub(crate) fn run(mut skip: impl FnMut(String)) -> Outcome {
+    let exempt = std::fs::read_to_string(cargo::root().join(EXEMPT));
+    let (exempt, all) = (exempt.map_err(|why| format!("{EXEMPT}: {why}"))?, git::files()?);
+    let mut outcome = Ok(());
+    for Language { name, extensions, toolchain, lint } in LANGUAGES {
+        let files = select(&all, &exempt, extensions);
+        println!("{name} files: {}", files.len());
+        if files.is_empty() {
+            continue;
+        }
+        match Command::new(toolchain).arg("--help").output() {
+            Ok(_) => outcome = outcome.and(lint(&files)),
+            Err(why) => skip(format!("{name}: cannot run {toolchain}: {why}")),
+        }
+    }
+    outcome
+}
+
+/// The files that have one of the extensions and are not a line of `exempt`.
+fn select<'a>(all: &'a [String], exempt: &str, extensions: &[&str]) -> Vec<&'a str> {
+    let files = all.iter().map(String::as_str).filter(|path| exempt.lines().all(|line| line != *path));
+    files.filter(|path| extensions.iter().any(|extension| path.ends_with(extension))).collect()
+}
+
+fn lint_python(files: &[&str]) -> Outcome {
+    let python = python::environment(".ci/lint/requirements.txt", "lint-venv")?;
+    let mut outcome = run_command(in_root(&python).args(["-m", "ruff", "check", "--no-cache"]).args(files));
+    let sources: Vec<&str> = files.iter().copied().filter(|path| !is_python_test(path)).collect();
+    // mypy rejects two modules with the same name, so it checks one directory at a time.
+    for files in by_directory(&sources).values() {
+        let mut mypy = in_root(&python);
+        mypy.args(["-m", "mypy", "--check-untyped-defs", "--disable-error-code=import-untyped"]);
+        // Scripts import the Kafka clients, and the exempt modules in tests/clients.
+        mypy.arg("--python-executable").arg(python::with_clients()?);
+        mypy.arg("--follow-imports=silent").env("MYPYPATH", "tests/clients");
+        mypy.arg("--cache-dir").arg(cargo::target_dir().join("mypy"));
+        outcome = outcome.and(run_command(mypy.args(files)));
+    }
+    outcome
+}
+
+/// Whether pytest would load the file.
+fn is_python_test(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    name.starts_with("test_") || name.ends_with("_test.py") || name == "conftest.py"
+}
+
+fn eslint(files: &[&str]) -> Outcome {
+    let home = cargo::target_dir().join("lint-eslint");
+    let (config, installed) = (home.join("eslint.config.mjs"), home.join("installed.txt"));
+    let failed = |why| format!("{}: {why}", home.display());
+    std::fs::create_dir_all(&home).and_then(|()| std::fs::write(&config, ESLINT_CONFIG)).map_err(failed)?;
+    // installed.txt is written last, so it marks a complete installation of those versions.
+    let wanted = ESLINT_PACKAGES.join("\n");
+    if std::fs::read_to_string(&installed).ok().as_ref() != Some(&wanted) {
+        let mut npm = Command::new("npm");
+        npm.args(["install", "--loglevel=error", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix"]);
+        run_command(npm.arg(&home).args(ESLINT_PACKAGES))?;
+        std::fs::write(&installed, wanted).map_err(failed)?;
+    }
+    let mut eslint = in_root(&home.join("node_modules/.bin/eslint"));
+    run_command(eslint.args(["--max-warnings=0", "--config"]).arg(config).args(files))
+}
+
+fn lint_go(files: &[&str]) -> Outcome {
+    let output = in_root(Path::new("gofmt")).arg("-l").args(files).output();
+    let output = output.map_err(|why| format!("gofmt: {why}"))?;
+    // gofmt exits with 0 when it lists unformatted files.
+    if !output.status.success() || !output.stdout.is_empty() {
+        let report = [output.stdout, output.stderr].concat();
+        return Err(format!("gofmt rejects {}", String::from_utf8_lossy(&report).trim_end()));
+    }
+    by_directory(files).keys().try_for_each(|directory| {
+        run_command(Command::new("go").args(["vet", "."]).current_dir(cargo::root().join(directory)))
+    })
+}
+
+fn by_directory<'a>(files: &[&'a str]) -> BTreeMap<&'a str, Vec<&'a str>> {
+    let mut directories: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for file in files {
+        directories
+            .entry(file.rsplit_once('/').map_or("", |(directory, _)| directory))
+            .or_default()
+            .push(file);
+    }
+    directories
+}
+
+fn in_root(program: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(cargo::root());
+    command
+}
+
+#[cfg(test)]
+#[path = "lint_test.rs"]
+mod tests;

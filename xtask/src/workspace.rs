@@ -1,0 +1,111 @@
+//! The workspace's packages and their test programs, for `cargo xtask check` and `cargo xtask docs`.
+//!
+//! Every build here selects the same packages in the dev profile. Selecting only the changed packages would
+//! resolve different features each time and recompile their dependencies. Cargo does not rebuild the
+//! packages that a change does not affect, and the callers run only the programs that they need.
+
+use crate::cargo;
+use crate::tidy::layers;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The load generator. It compiles a C library, and only `cargo xtask bench` needs it.
+pub(crate) const BENCH: &str = "tidemark-bench";
+
+/// Cargo's arguments for all other packages.
+pub(crate) const EXCLUDE_BENCH: &[&str] = &["--workspace", "--exclude", BENCH];
+
+/// A member of the workspace.
+#[derive(Debug, Default)]
+pub(crate) struct Package {
+    pub name: String,
+    /// Relative to the root.
+    pub directory: PathBuf,
+    pub dependencies: Vec<String>,
+    pub dev_dependencies: Vec<String>,
+    /// The names of the test programs in its `tests` directory.
+    pub integration_tests: Vec<String>,
+}
+
+/// A compiled test program.
+pub(crate) struct TestProgram<'a> {
+    pub package: &'a Package,
+    /// The name of the cargo target.
+    pub target: String,
+    executable: PathBuf,
+}
+
+impl TestProgram<'_> {
+    /// A command that runs the program in its package's directory, as `cargo test` does.
+    pub(crate) fn command(&self) -> Command {
+        let directory = cargo::root().join(&self.package.directory);
+        let mut command = Command::new(&self.executable);
+        command.arg("--quiet").env("CARGO_MANIFEST_DIR", &directory).current_dir(directory);
+        command
+    }
+}
+
+/// All members of the workspace.
+pub(crate) fn packages() -> Result<Vec<Package>, String> {
+    let metadata = layers::metadata()?;
+    let root = Path::new(metadata["workspace_root"].as_str().unwrap_or_default());
+    let package = |package: &Value| {
+        let directory = manifest_dir(package);
+        Package {
+            name: package["name"].as_str().unwrap_or_default().to_string(),
+            directory: directory.strip_prefix(root).unwrap_or(directory).to_path_buf(),
+            dependencies: names(&package["dependencies"], |dependency| dependency["kind"] != "dev"),
+            dev_dependencies: names(&package["dependencies"], |dependency| dependency["kind"] == "dev"),
+            integration_tests: names(&package["targets"], |target| target["kind"][0] == "test"),
+        }
+    };
+    Ok(metadata["packages"].as_array().into_iter().flatten().map(package).collect())
+}
+
+/// The innermost package that contains a path, which is relative to the root.
+pub(crate) fn owner<'a>(packages: &'a [Package], path: &Path) -> Option<&'a Package> {
+    let containing = packages.iter().filter(|package| path.starts_with(&package.directory));
+    containing.max_by_key(|package| package.directory.components().count())
+}
+
+/// Builds all unit tests and the named integration tests.
+pub(crate) fn build_tests<'a>(
+    packages: &'a [Package],
+    integration_tests: &[&str],
+) -> Result<Vec<TestProgram<'a>>, String> {
+    let mut command = cargo::command(&["test", "--no-run", "--locked", "--quiet", "--lib", "--bins"]);
+    command.args(EXCLUDE_BENCH).args(integration_tests.iter().flat_map(|name| ["--test", name]));
+    command.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
+    let output = command.output().map_err(|why| format!("cargo test: {why}"))?;
+    if !output.status.success() {
+        return Err("cannot build the tests".to_string());
+    }
+    let mut programs = Vec::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        let message: Value = serde_json::from_str(line).map_err(|why| format!("cargo test: {why}"))?;
+        let Some(executable) = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)
+        else {
+            continue;
+        };
+        let directory = manifest_dir(&message);
+        let package = packages.iter().find(|package| cargo::root().join(&package.directory) == directory);
+        programs.push(TestProgram {
+            package: package.ok_or_else(|| format!("{executable} belongs to no package"))?,
+            target: message["target"]["name"].as_str().unwrap_or_default().to_string(),
+            executable: executable.into(),
+        });
+    }
+    programs.sort_by(|a, b| (&a.package.name, &a.target).cmp(&(&b.package.name, &b.target)));
+    Ok(programs)
+}
+
+fn manifest_dir(value: &Value) -> &Path {
+    value["manifest_path"].as_str().and_then(|path| Path::new(path).parent()).unwrap_or(Path::new(""))
+}
+
+/// The `name` of each matching element of a JSON array.
+fn names(array: &Value, matches: impl Fn(&Value) -> bool) -> Vec<String> {
+    let matching = array.as_array().into_iter().flatten().filter(|element| matches(element));
+    matching.filter_map(|element| Some(element["name"].as_str()?.to_string())).collect()
+}
