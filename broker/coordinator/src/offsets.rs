@@ -88,7 +88,7 @@ impl Group {
             leader_epoch: epoch,
             metadata: offset.metadata.clone(),
             commit_timestamp: context.wall.0,
-            expire_timestamp: expire_timestamp,
+            expire_timestamp,
             topic_id: topic,
         };
         let key = self.offset_key(&offset.topic, offset.partition.0);

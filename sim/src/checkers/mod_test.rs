@@ -10,7 +10,7 @@ fn checkers_that_match_events_receive_them() {
     for RegisteredChecker { checker, wants_events: heeds_events } in all.checkers {
         let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/checkers")).unwrap();
         let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{}.rs", checker.name())));
-        let file = files.find(|file| file.exists()).expect(checker.name());
+        let file = files.find(|file| file.exists()).expect("each checker has a file of its name");
         let matches_events = std::fs::read_to_string(file).unwrap().contains("Seen::Event");
         assert_eq!(heeds_events, matches_events, "{}", checker.name());
     }
