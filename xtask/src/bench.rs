@@ -20,19 +20,57 @@ mod rows;
 mod run;
 mod sample;
 
-use crate::{Outcome, cargo};
+use crate::{Outcome, arguments, cargo};
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
 use kafka::Kafka;
-use rows::ROWS;
+use rows::{ROWS, Row};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
-/// The parsed command line.
+/// The measurements of the runtime's disk costs, which are not rows of the table.
+const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
+
+/// Compares the release binary with Apache Kafka, and updates docs/benchmarks.md and the README.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask bench", args_override_self = true)]
 struct Options {
-    rows: Vec<&'static rows::Row>,
-    /// Overrides the number of pairs for every row.
-    pairs: Option<usize>,
-    /// Divides every row's load, for a quick trial of the procedure.
-    quick: u64,
-    peer: bool,
+    /// Rows to measure, all by default. sync-many and inline-write measure disk costs and must stand alone
+    #[arg(value_name = "ROW")]
+    #[arg(value_parser = PossibleValuesParser::new(ROWS.iter().map(|row| row.name).chain(DISK_COSTS)))]
+    names: Vec<String>,
+    /// Number of pairs for every row
+    #[arg(long, value_name = "N")]
+    pairs: Option<NonZeroUsize>,
+    /// Run a tenth of the load and one pair, and write no page
+    #[arg(long)]
+    quick: bool,
+    /// Measure only Tidemark
+    #[arg(long)]
+    no_peer: bool,
+}
+
+impl Options {
+    fn parse_arguments(args: &[String]) -> Result<Options, String> {
+        let mut options: Options = arguments::parse(args)?;
+        // Both options set the number of pairs, and the later one wins.
+        let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
+        if last.is_some_and(|word| word == "--quick") {
+            options.pairs = Some(NonZeroUsize::MIN);
+        }
+        Ok(options)
+    }
+
+    /// The selected rows, in the order given.
+    fn rows(&self) -> Result<Vec<&'static Row>, String> {
+        if self.names.is_empty() {
+            return Ok(ROWS.iter().collect());
+        }
+        let find = |name: &String| {
+            ROWS.iter().find(|row| row.name == name).ok_or_else(|| format!("{name} takes no other argument"))
+        };
+        self.names.iter().map(find).collect()
+    }
 }
 
 /// The programs that a run needs.
@@ -51,21 +89,23 @@ struct Programs {
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let [measure] = args
-        && ["sync-many", "inline-write"].contains(&measure.as_str())
+        && DISK_COSTS.contains(&measure.as_str())
     {
         return disk_costs(measure);
     }
-    let options = options(args)?;
+    let options = Options::parse_arguments(args)?;
+    let rows = options.rows()?;
+    let load_divisor = if options.quick { 10 } else { 1 };
     let programs = prepare(&options)?;
     let mut failed = Vec::new();
-    for row in &options.rows {
+    for row in rows {
         println!("\n── {} ──", row.name);
-        let pairs = options.pairs.unwrap_or(row.load.pairs());
-        match run::row(row, &programs, pairs, options.quick) {
+        let pairs = options.pairs.map_or(row.load.pairs(), NonZeroUsize::get);
+        match run::row(row, &programs, pairs, load_divisor) {
             Ok(measured) => {
                 let lines = report::lines(row, &measured, &programs.commit);
                 print!("{}", report::terminal(&lines));
-                if options.quick == 1 {
+                if !options.quick {
                     page::record(row.name, &lines, &setup(&programs))?;
                 }
             }
@@ -77,39 +117,6 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let _ = std::fs::remove_dir_all(&programs.scratch);
     if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(" "))) }
-}
-
-fn options(args: &[String]) -> Result<Options, String> {
-    let mut options = Options { rows: Vec::new(), pairs: None, quick: 1, peer: true };
-    let mut words = args.iter();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--pairs" => {
-                let count = words.next().and_then(|count| count.parse().ok()).filter(|count| *count > 0);
-                options.pairs = Some(count.ok_or("--pairs requires a positive number")?);
-            }
-            "--quick" => (options.quick, options.pairs) = (10, Some(1)),
-            "--no-peer" => options.peer = false,
-            name => {
-                let row = ROWS.iter().find(|row| row.name == name);
-                options.rows.push(row.ok_or_else(|| usage(name))?);
-            }
-        }
-    }
-    if options.rows.is_empty() {
-        options.rows = ROWS.iter().collect();
-    }
-    Ok(options)
-}
-
-fn usage(wrong: &str) -> String {
-    let rows: Vec<&str> = ROWS.iter().map(|row| row.name).collect();
-    format!(
-        "unknown row {wrong:?}\n\nusage: cargo xtask bench [ROW…] [--pairs N] [--no-peer] \
-         [--quick]\n       cargo xtask bench sync-many | inline-write\n\nrows: {}\n--quick: a tenth of \
-         the load, one pair, nothing written to docs/benchmarks.md",
-        rows.join(" ")
-    )
 }
 
 /// Describes the machine and the Kafka version for the results table.
@@ -133,8 +140,8 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let release = cargo::target_dir().join("release");
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
-    let kafka = if options.peer { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
-    if options.peer && kafka.is_none() {
+    let kafka = if options.no_peer { None } else { Kafka::find(&cargo::target_dir().join("peer")) };
+    if !options.no_peer && kafka.is_none() {
         println!("measuring only Tidemark: Apache Kafka needs a JDK (17 or later) and Maven");
     }
     Ok(Programs {
@@ -154,3 +161,7 @@ fn disk_costs(measure: &str) -> Outcome {
     let ran = cargo::command(&words).arg(&dir).status().map_err(|error| error.to_string())?;
     if ran.success() { Ok(()) } else { Err(format!("{measure} failed")) }
 }
+
+#[cfg(test)]
+#[path = "bench_test.rs"]
+mod tests;
