@@ -1,4 +1,4 @@
-//! Deprecated aliases for names that c6f19e4 exported. The documentation hides them.
+//! Deprecated aliases for names that release c6f19e4 exported. The documentation hides them.
 
 use crate::checkers::{Context, TopicPartition};
 use crate::disk::{DiskControl, DiskParams, NextFailure};

@@ -47,11 +47,15 @@ impl Broker {
 
     /// Like [`Broker::start`], for tests that control the process. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_own(settings: &[&str]) -> Option<Broker> {
+        (!Broker::skips_own()).then(|| Broker::start(settings))
+    }
+
+    /// Whether a test that controls the broker process cannot run. If so, reports the test as skipped.
+    pub fn skips_own() -> bool {
         if peer().is_some() {
             crate::skip::report("this test controls the broker process, and TIDEMARK_PEER is set");
-            return None;
         }
-        Some(Broker::start(settings))
+        peer().is_some()
     }
 
     /// Starts a cluster of combined broker and controller nodes, with IDs from 1. `{id}` in a setting is

@@ -56,7 +56,7 @@ fn topics_are_created_described_listed_and_deleted() {
     assert!(lines[0].contains("PartitionCount: 3\tReplicationFactor: 1\tConfigs: retention.ms=1000"));
     assert!(lines[3].contains("Partition: 2\tLeader: 1\tReplicas: 1\tIsr: 1"), "{described}");
     assert_eq!(run_ok(address, &["topics", "delete", "tide"], "").text(), "deleted topic tide\n");
-    assert!(run_failing(address, &["topics", "delete", "tide"], "").contains("there is no topic"));
+    assert!(run_failing(address, &["topics", "delete", "tide"], "").contains("does not exist"));
     run_ok(address, &["topics", "delete", "tide", "--if-exists"], "");
     assert_eq!(run_ok(address, &["topics", "list"], "").text(), "ebb\n");
 }
@@ -333,7 +333,7 @@ fn line_without_key_does_not_lose_earlier_lines() {
     let output = run(&mut tidemark(address, &produce), b"a:1\nb:2\nwithout\nc:3\n");
     assert!(!output.success);
     assert!(
-        output.stderr.contains("line 3: there is no key separator in it; 2 records were delivered\n"),
+        output.stderr.contains("line 3: the key separator is missing; 2 records were delivered\n"),
         "{}",
         output.stderr
     );
@@ -382,8 +382,8 @@ fn producer_with_full_buffer_stops_on_second_signal() {
     feeder.join().expect("the writer thread ends when the producer exits");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(ended && output.status.code() == Some(6), "{stderr}");
-    assert!(stderr.contains("records 1 are told as delivered, 0 as not"), "{stderr}");
-    assert!(stderr.contains("that had been read were not sent; a second signal"), "{stderr}");
+    assert!(stderr.contains("records, 1 were delivered, 0 were not"), "{stderr}");
+    assert!(stderr.contains("were read but not sent; interrupted by a second signal"), "{stderr}");
 }
 
 /// A command that waits silently would look hung.
@@ -397,7 +397,7 @@ fn command_reports_unresponsive_broker() {
         let output = run(&mut tidemark(&address, &[command, "tide"]), b"");
         assert!(
             !output.success
-                && output.stderr.starts_with(&format!("no broker answers at {address}: waiting\n")),
+                && output.stderr.starts_with(&format!("waiting for a broker to respond at {address}\n")),
             "{}",
             output.stderr
         );

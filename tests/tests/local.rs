@@ -108,7 +108,7 @@ fn topic_works(addresses: &str, topic: &str) {
 
 #[test]
 fn cluster_survives_node_kill_and_leaves_no_processes() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() || kcat("", &[]).is_none() {
+    if tidemark_tests::Broker::skips_own() || kcat("", &[]).is_none() {
         return;
     }
     let mut local = LocalCluster::start(directory(), &["--nodes", "3", "--port", "0"]);
@@ -146,7 +146,7 @@ fn cluster_survives_node_kill_and_leaves_no_processes() {
 
 #[test]
 fn nodes_exit_when_parent_is_killed() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let mut local = LocalCluster::start(directory(), &["--nodes", "1", "--port", "0"]);
@@ -161,7 +161,7 @@ fn nodes_exit_when_parent_is_killed() {
 
 #[test]
 fn node_startup_failure_stops_all_nodes() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", "0"]);
@@ -177,7 +177,7 @@ fn node_startup_failure_stops_all_nodes() {
 
 #[test]
 fn port_in_use_is_reported_before_any_node_starts() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let taken = std::net::TcpListener::bind(("127.0.0.1", 0)).expect("a port");
@@ -189,7 +189,7 @@ fn port_in_use_is_reported_before_any_node_starts() {
 
 #[test]
 fn restart_with_different_node_count_is_rejected() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let mut local =

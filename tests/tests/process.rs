@@ -68,7 +68,7 @@ fn tls_or_sasl_client_is_logged_once() {
 /// Kafka's start script takes the file as a positional argument.
 #[test]
 fn positional_config_file_suggests_config_flag() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let dir = directory();
@@ -80,7 +80,7 @@ fn positional_config_file_suggests_config_flag() {
 
 #[test]
 fn mistyped_log_level_is_reported() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let output = run(Command::new(binary()).arg("random-uuid").env("TIDEMARK_LOG", "debgu"), b"");

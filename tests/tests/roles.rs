@@ -71,7 +71,7 @@ fn http_get(port: u16, path: &str) -> String {
 
 #[test]
 fn separate_controller_and_broker_serve_clients() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() || kcat("", &[]).is_none() {
+    if tidemark_tests::Broker::skips_own() || kcat("", &[]).is_none() {
         return;
     }
     let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));
@@ -114,7 +114,7 @@ fn separate_controller_and_broker_serve_clients() {
 
 #[test]
 fn broker_without_controller_logs_it_and_is_not_ready() {
-    if std::env::var_os("TIDEMARK_PEER").is_some() {
+    if tidemark_tests::Broker::skips_own() {
         return;
     }
     let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));

@@ -46,7 +46,11 @@ fn a_latin1_file_with_a_provider_and_security_defaults_is_accepted() {
     std::fs::write(dir.path().join("server.properties"), file).unwrap();
     let output = format(dir.path(), &["-c", "server.properties"], &[("DATA_DIR", "data")]).expect("format");
     assert!(dir.path().join("data/meta.properties").exists());
-    assert!(output.stderr.contains("ignored: security.protocol, ssl.client.auth"), "{}", output.stderr);
+    assert!(
+        output.stderr.contains("ignoring unsupported Kafka settings: security.protocol, ssl.client.auth"),
+        "{}",
+        output.stderr
+    );
 }
 
 #[test]
@@ -124,7 +128,7 @@ fn a_topic_config_without_effect_is_reported_by_the_command_and_the_broker() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let output =
         client(&broker, &["topics", "create", "t", "--set", "preallocate=true"], b"").expect("create");
-    assert!(output.stderr.contains("stores and ignores: preallocate"), "{}", output.stderr);
+    assert!(output.stderr.contains("but ignores them: preallocate"), "{}", output.stderr);
     wait_until("the broker warns", || broker.output().contains("stored and ignored: preallocate (topic t)"));
 }
 

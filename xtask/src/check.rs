@@ -21,7 +21,7 @@ const SCENARIOS: &[&str] = &[
     "power_loss_under_load",
     "controller_failover_storm",
     "new_leader_after_crash",
-    "zombies_commit_nothing",
+    "stale_members_cannot_commit",
 ];
 const SEEDS: &str = "0..2";
 

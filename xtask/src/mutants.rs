@@ -112,13 +112,15 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 
 /// The mutants that the options select.
 fn wanted<'a>(mutants: &'a [Mutant], options: &Options, root: &Path) -> Result<Vec<&'a Mutant>, String> {
-    if let Some(unknown) = options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
+    if let Some(unknown) =
+        options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.names().any(|name| name == *id)))
+    {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         return Err(format!("unknown mutant {unknown}; mutants: {}", ids.join(", ")));
     }
     let table = results::read(root)?;
     let is_wanted = |mutant: &&Mutant| {
-        (options.ids.is_empty() || options.ids.contains(&mutant.id))
+        (options.ids.is_empty() || mutant.names().any(|name| options.ids.contains(name)))
             && !(options.missing && results::is_current(&table, mutant))
     };
     Ok(mutants.iter().filter(is_wanted).collect())

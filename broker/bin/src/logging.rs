@@ -106,6 +106,16 @@ fn changed(levels: &Targets, wanted: &[(&str, Option<LogLevel>)]) -> Targets {
     let mut named: BTreeMap<String, LevelFilter> =
         levels.iter().map(|(name, level)| (name.to_owned(), level)).collect();
     for (name, level) in wanted {
+        // Drop the levels that an old name has set below this one, so that the latest change applies.
+        let is_implied = |named: &BTreeMap<String, LevelFilter>, module: &str| {
+            named.keys().any(|old| old_names::moved_modules(old).any(|moved| moved == module))
+        };
+        let implied: Vec<String> = named
+            .keys()
+            .filter(|module| !name.is_empty() && module.starts_with(name) && is_implied(&named, module))
+            .cloned()
+            .collect();
+        named.retain(|module, _| !implied.contains(module));
         for name in old_names::moved_modules(name).chain([(*name).to_owned()]) {
             match level.map(filter) {
                 level if name.is_empty() => root = level.unwrap_or(root),

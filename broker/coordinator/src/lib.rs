@@ -38,7 +38,7 @@ pub use settings::Settings;
 #[doc(hidden)]
 pub use deprecated::*;
 #[cfg(test)]
-#[path = "consumer_test.rs"]
+#[path = "consumer_fixture_test.rs"]
 mod consumer;
 
 #[cfg(test)]

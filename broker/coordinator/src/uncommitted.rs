@@ -27,7 +27,7 @@ pub(crate) struct Uncommitted {
     appended: usize,
     /// How many of those records are committed. Invariant: at most `appended`.
     committed: usize,
-    /// The offset changes of the uncommitted records, oldest first. Bound: [`CHANGES_MAX`].
+    /// The offset changes of the uncommitted records, oldest first. Size limit: [`CHANGES_MAX`].
     changes: VecDeque<OffsetChange>,
     /// Number of records that must be committed before all remaining changes are tracked again.
     untracked_until: usize,

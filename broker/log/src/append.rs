@@ -3,7 +3,7 @@
 use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
 use crate::segment::{ActiveSegment, remove_files, remove_segment};
-use crate::{Log, rewrite};
+use crate::{Log, recovery_rewrite};
 use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
@@ -160,7 +160,8 @@ impl<D: Disk> Log<D> {
             // durable.
             let indexes = [names::OFFSET_INDEX, names::TIME_INDEX];
             remove_files(&self.disk, &self.dir, self.active.base, &indexes).await?;
-            self.active.file = rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?;
+            self.active.file =
+                recovery_rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?;
             self.active.sync_unreliable = false;
             self.durability.file_created();
         }

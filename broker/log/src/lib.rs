@@ -27,9 +27,9 @@ pub mod partition_metadata;
 pub mod producers;
 mod read;
 mod recovery;
+mod recovery_rewrite;
 mod reset;
 mod retention;
-mod rewrite;
 mod scan;
 mod search;
 mod segment;
@@ -71,7 +71,7 @@ mod golden;
 #[path = "log_test.rs"]
 mod log_tests;
 #[cfg(test)]
-#[path = "memory_disk_test.rs"]
+#[path = "memory_disk_fixture_test.rs"]
 mod memory_disk;
 #[cfg(test)]
 #[path = "model_prop.rs"]

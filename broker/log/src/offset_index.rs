@@ -18,7 +18,7 @@ impl IndexEntry for OffsetEntry {
     const SUFFIX: &'static str = crate::names::OFFSET_INDEX;
 
     fn encode(&self, base: Offset, out: &mut Vec<u8>) {
-        let relative = i32::try_from(self.offset.0 - base.0).expect("the segment was rolled in time");
+        let relative = i32::try_from(self.offset.0 - base.0).expect("the relative offset fits in an i32");
         let position = i32::try_from(self.position).expect("a segment is less than 2 GiB");
         out.extend(relative.to_be_bytes());
         out.extend(position.to_be_bytes());

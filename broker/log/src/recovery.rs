@@ -26,13 +26,13 @@ use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::open::{ListedSegment, without_records};
 use crate::producers::files::ProducerState;
+use crate::recovery_rewrite::RecoveredSegment;
 use crate::reset::OldFiles;
-use crate::rewrite::{self, RecoveredSegment};
 use crate::segment::{ActiveSegment, Indexes, SealedSegment, remove_files, remove_segment};
 use crate::staged_files::StagedFiles;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, reset};
+use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, recovery_rewrite, reset};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::BTreeSet;
@@ -249,11 +249,18 @@ impl<'a, D: Disk> Repair<'a, D> {
         let suffix = validated.suffix_base;
         if let Some(suffix_base) = suffix {
             let staged = &mut self.staged;
-            let new = rewrite::copy_suffix(self.disk, self.dir, self.config, &validated, suffix_base, staged)
-                .await?;
+            let new = recovery_rewrite::copy_suffix(
+                self.disk,
+                self.dir,
+                self.config,
+                &validated,
+                suffix_base,
+                staged,
+            )
+            .await?;
             self.rewritten += new.size;
             if validated.trusted > 0 {
-                rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
+                recovery_rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
                 self.kept.push(RecoveredSegment {
                     base: validated.base,
                     size: validated.trusted,
@@ -265,7 +272,7 @@ impl<'a, D: Disk> Repair<'a, D> {
             return Ok(());
         }
         if validated.size > validated.trusted {
-            rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
+            recovery_rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
         }
         self.kept.push(RecoveredSegment {
             base: validated.base,
@@ -395,7 +402,7 @@ async fn rebuild_indexes<D: Disk>(
         return Err(OpenError::Damaged { path, position: validated.valid, flaw: defect });
     }
     if validated.size > validated.valid {
-        rewrite::truncate_to_trusted(disk, dir, &validated).await?;
+        recovery_rewrite::truncate_to_trusted(disk, dir, &validated).await?;
     }
     Ok(store_indexes(disk, dir, segment.base, validated.valid, validated.indexes, staged).await?)
 }
@@ -411,7 +418,9 @@ async fn store_indexes<D: Disk>(
 ) -> Result<SealedSegment, DiskError> {
     indexes.complete();
     let (offsets, times) = (indexes.offsets.tail(), indexes.times.tail());
-    rewrite::replace_index(disk, dir, base, encode_all(base, offsets), names::OFFSET_INDEX, staged).await?;
-    rewrite::replace_index(disk, dir, base, encode_all(base, times), names::TIME_INDEX, staged).await?;
+    recovery_rewrite::replace_index(disk, dir, base, encode_all(base, offsets), names::OFFSET_INDEX, staged)
+        .await?;
+    recovery_rewrite::replace_index(disk, dir, base, encode_all(base, times), names::TIME_INDEX, staged)
+        .await?;
     Ok(SealedSegment { base, size, offset_entries: offsets.len() as u32, time_entries: times.len() as u32 })
 }

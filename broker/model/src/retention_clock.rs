@@ -33,9 +33,9 @@ impl RetentionClock {
         let downtime_ms = u64::try_from(wall.0.saturating_sub(last.0)).unwrap_or(0);
         let until = now + CONFIRM_AFTER.min(Duration::from_millis(downtime_ms));
         let pending_jump = Some((ahead(now, wall), until));
-        let mut calendar = RetentionClock { accepted_skew_ms: Some(ahead(now, last)), pending_jump };
-        calendar.read(now, wall);
-        calendar
+        let mut clock = RetentionClock { accepted_skew_ms: Some(ahead(now, last)), pending_jump };
+        clock.read(now, wall);
+        clock
     }
 
     /// Returns the time to use for retention. Call it periodically: the confirmation period starts when a

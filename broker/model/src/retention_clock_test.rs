@@ -8,54 +8,51 @@ const DAY: i64 = 24 * HOUR as i64;
 
 /// Reads the clock after `after_ms`, with the wall clock `ahead_ms` ahead of the true time. Returns how far
 /// the result is ahead of the true time.
-fn read(calendar: &mut RetentionClock, after_ms: u64, ahead_ms: i64) -> i64 {
+fn read(clock: &mut RetentionClock, after_ms: u64, ahead_ms: i64) -> i64 {
     let right = 1_700_000_000_000 + after_ms as i64;
     let now = Instant::default() + Duration::from_millis(after_ms);
-    calendar.read(now, Timestamp(right + ahead_ms)).0 - right
+    clock.read(now, Timestamp(right + ahead_ms)).0 - right
 }
 
 #[test]
 fn reverted_forward_jump_is_ignored() {
-    let mut calendar = RetentionClock::default();
-    assert_eq!(read(&mut calendar, 0, 0), 0);
+    let mut clock = RetentionClock::default();
+    assert_eq!(read(&mut clock, 0, 0), 0);
     for after in [5, 10, 50] {
-        assert_eq!(
-            (read(&mut calendar, after * MINUTE, 30 * DAY), calendar.has_unconfirmed_jump()),
-            (0, true)
-        );
+        assert_eq!((read(&mut clock, after * MINUTE, 30 * DAY), clock.has_unconfirmed_jump()), (0, true));
     }
-    assert_eq!((read(&mut calendar, HOUR, 0), calendar.has_unconfirmed_jump()), (0, false));
-    assert_eq!(read(&mut calendar, 2 * HOUR, 30 * DAY), 0, "a second jump is also ignored at first");
+    assert_eq!((read(&mut clock, HOUR, 0), clock.has_unconfirmed_jump()), (0, false));
+    assert_eq!(read(&mut clock, 2 * HOUR, 30 * DAY), 0, "a second jump is also ignored at first");
 }
 
 #[test]
 fn persistent_forward_jump_is_accepted_after_an_hour() {
-    let mut calendar = RetentionClock::default();
-    read(&mut calendar, 0, 0);
-    assert_eq!(read(&mut calendar, MINUTE, DAY), 0);
-    assert_eq!(read(&mut calendar, HOUR, DAY), 0);
-    assert_eq!(read(&mut calendar, HOUR + MINUTE, DAY), DAY);
+    let mut clock = RetentionClock::default();
+    read(&mut clock, 0, 0);
+    assert_eq!(read(&mut clock, MINUTE, DAY), 0);
+    assert_eq!(read(&mut clock, HOUR, DAY), 0);
+    assert_eq!(read(&mut clock, HOUR + MINUTE, DAY), DAY);
     // A further jump needs its own confirmation.
-    assert_eq!(read(&mut calendar, 2 * HOUR, 2 * DAY), DAY);
+    assert_eq!(read(&mut clock, 2 * HOUR, 2 * DAY), DAY);
 }
 
 #[test]
 fn further_jump_restarts_the_confirmation_period() {
-    let mut calendar = RetentionClock::default();
-    read(&mut calendar, 0, 0);
-    assert_eq!(read(&mut calendar, 0, 2 * HOUR as i64), 0);
-    assert_eq!(read(&mut calendar, 59 * MINUTE, 30 * DAY), 0);
-    assert_eq!(read(&mut calendar, HOUR, 30 * DAY), 0);
-    assert_eq!(read(&mut calendar, HOUR + 59 * MINUTE, 30 * DAY), 30 * DAY);
+    let mut clock = RetentionClock::default();
+    read(&mut clock, 0, 0);
+    assert_eq!(read(&mut clock, 0, 2 * HOUR as i64), 0);
+    assert_eq!(read(&mut clock, 59 * MINUTE, 30 * DAY), 0);
+    assert_eq!(read(&mut clock, HOUR, 30 * DAY), 0);
+    assert_eq!(read(&mut clock, HOUR + 59 * MINUTE, 30 * DAY), 30 * DAY);
 }
 
 #[test]
 fn small_steps_and_backward_jumps_are_accepted_immediately() {
-    let mut calendar = RetentionClock::default();
-    read(&mut calendar, 0, 0);
-    assert_eq!(read(&mut calendar, MINUTE, 500), 500);
-    assert_eq!(read(&mut calendar, MINUTE, -DAY), -DAY);
-    assert_eq!(read(&mut calendar, 2 * MINUTE, 0), -DAY, "returning to the true time is now a forward jump");
+    let mut clock = RetentionClock::default();
+    read(&mut clock, 0, 0);
+    assert_eq!(read(&mut clock, MINUTE, 500), 500);
+    assert_eq!(read(&mut clock, MINUTE, -DAY), -DAY);
+    assert_eq!(read(&mut clock, 2 * MINUTE, 0), -DAY, "returning to the true time is now a forward jump");
 }
 
 /// The clock of a process that starts with the wall clock `ahead_ms` past the last recorded time.
@@ -66,23 +63,23 @@ fn resumed(ahead_ms: i64) -> RetentionClock {
 
 #[test]
 fn forward_jump_at_startup_is_accepted_after_an_hour() {
-    let mut calendar = resumed(30 * DAY);
-    assert!(calendar.has_unconfirmed_jump());
-    assert_eq!(read(&mut calendar, 59 * MINUTE, 30 * DAY), 0);
-    assert_eq!((read(&mut calendar, HOUR, 30 * DAY), calendar.has_unconfirmed_jump()), (30 * DAY, false));
-    let mut calendar = resumed(30 * DAY);
-    assert_eq!(read(&mut calendar, 5 * MINUTE, 500), 500, "the wall clock was corrected");
+    let mut clock = resumed(30 * DAY);
+    assert!(clock.has_unconfirmed_jump());
+    assert_eq!(read(&mut clock, 59 * MINUTE, 30 * DAY), 0);
+    assert_eq!((read(&mut clock, HOUR, 30 * DAY), clock.has_unconfirmed_jump()), (30 * DAY, false));
+    let mut clock = resumed(30 * DAY);
+    assert_eq!(read(&mut clock, 5 * MINUTE, 500), 500, "the wall clock was corrected");
 }
 
 #[test]
 fn confirmation_period_at_startup_is_at_most_the_downtime() {
     let away = 10 * MINUTE;
-    let mut calendar = resumed(away as i64);
-    assert_eq!(read(&mut calendar, away - 1, away as i64), 0);
-    assert_eq!(read(&mut calendar, away, away as i64), away as i64);
+    let mut clock = resumed(away as i64);
+    assert_eq!(read(&mut clock, away - 1, away as i64), 0);
+    assert_eq!(read(&mut clock, away, away as i64), away as i64);
     for ahead in [500, 0, -DAY] {
-        let mut calendar = resumed(ahead);
-        assert_eq!((calendar.has_unconfirmed_jump(), read(&mut calendar, 0, ahead)), (false, ahead));
+        let mut clock = resumed(ahead);
+        assert_eq!((clock.has_unconfirmed_jump(), read(&mut clock, 0, ahead)), (false, ahead));
     }
     let wall = Timestamp(1_700_000_000_000);
     assert!(

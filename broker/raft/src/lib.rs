@@ -38,7 +38,7 @@ pub use voters::{ReplicaKey, Voters};
 #[doc(hidden)]
 pub use deprecated::*;
 #[cfg(test)]
-#[path = "cluster_test.rs"]
+#[path = "cluster_fixture_test.rs"]
 mod cluster;
 #[cfg(test)]
 #[path = "failover_test.rs"]

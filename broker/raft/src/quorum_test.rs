@@ -6,13 +6,11 @@
 use super::*;
 use crate::Timeouts;
 use crate::effect::Failure;
-use crate::log_view::EpochStart;
-use crate::log_view::{EpochEnd, SnapshotId};
+use crate::log_view::{EpochEnd, EpochStart, SnapshotId};
 use crate::message::{Batches, Fetch, FetchSnapshot, Records, SnapshotPiece, Vote};
 use crate::voters::Voters;
 use bytes::Bytes;
-use model::{DirectoryId, Uuid};
-use model::{DurableEnd, LogEnd};
+use model::{DirectoryId, DurableEnd, LogEnd, Uuid};
 
 const TRANSCRIPTS: &[(&str, &str)] = &[
     ("alone", include_str!("../testdata/alone.txt")),

@@ -1,8 +1,8 @@
 //! What all checkers know about a run: its topics, their durability, and the restarts of its nodes.
 
 use super::support::allowed_starts::AllowedStarts;
+use super::support::page_cache_loss::Exposure;
 use crate::checkers::Operation;
-use crate::checkers::support::exposure::Exposure;
 use crate::history::Call;
 use model::{Offset, PartitionKey, TopicId};
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,6 +4,8 @@
 //! stops the run or hides another checker's violations. [`Checkers`] pairs invocations with completions for
 //! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
 //! losses have occurred.
+//!
+//! `docs/internals/simulator.md` lists the invariants by number.
 
 pub(crate) mod context;
 pub(crate) mod durability;

@@ -7,7 +7,7 @@ use super::connection::Connection;
 use std::collections::VecDeque;
 use std::ops::Index;
 
-/// See the file's header.
+/// The open connections of the network.
 pub(super) struct Connections {
     /// Connections by ID, starting at `first`. A removed connection leaves `None`; the front slot is always
     /// occupied.

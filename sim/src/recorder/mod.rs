@@ -20,7 +20,7 @@ use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use triggers::Triggers;
 
-/// See the file's header. Shared by everything in the harness.
+/// The history, the checkers and the fault triggers of one run. Shared by everything in the harness.
 pub struct Recorder {
     world: World,
     inner: Mutex<Inner>,

@@ -20,8 +20,16 @@ fn scenarios_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios")
 }
 
-/// The distribution of this name.
+/// The distribution with this name or former name.
 fn distribution(name: &str) -> Result<Distribution, String> {
+    read(name).or_else(|error| {
+        let mut all = names().into_iter().filter_map(|name| read(&name).ok());
+        all.find(|distribution| distribution.former_name.as_deref() == Some(name)).ok_or(error)
+    })
+}
+
+/// Reads `scenarios/{name}.toml`.
+fn read(name: &str) -> Result<Distribution, String> {
     let path = scenarios_dir().join(format!("{name}.toml"));
     let text = std::fs::read_to_string(&path)
         .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;

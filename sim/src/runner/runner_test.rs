@@ -10,3 +10,12 @@ fn all_selects_every_non_heavy_scenario() {
     assert_eq!(all, light);
     assert!(heavy.contains(&"a_hundred_brokers".to_string()), "{heavy:?}");
 }
+
+#[test]
+fn former_name_selects_the_renamed_scenario_and_keeps_its_seeds() {
+    let renamed = distribution("killed_as_it_registers").unwrap();
+    assert_eq!(renamed.name, "broker_killed_during_registration");
+    let mut before = renamed.clone();
+    before.name = before.former_name.take().unwrap();
+    assert_eq!(before.sample(3).faults, renamed.sample(3).faults);
+}

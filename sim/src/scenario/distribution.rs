@@ -5,8 +5,8 @@
 //! range `[low, high]` or a single value. Where both small and large values matter, it is sampled
 //! log-uniformly. Each part samples from its own named stream.
 
+use super::environment::Rough;
 use super::fault_distribution::{FaultDistribution, TargetSampler};
-use super::rough::Rough;
 use super::stalls::Stalls;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
@@ -22,6 +22,9 @@ use std::collections::BTreeMap;
 pub struct Distribution {
     /// The file's name, which states the tested property in snake case.
     pub name: String,
+    /// The name under which an earlier release had this scenario. Commands accept it, and it keys the random
+    /// streams, so a seed gives the same run as before.
+    pub former_name: Option<String>,
     /// The tested property, in words.
     pub claim: String,
     /// Whether a seed takes minutes of CPU time. A heavy scenario runs only by name, not with `all`.
@@ -176,7 +179,8 @@ impl Distribution {
 
     /// Samples the scenario of a seed. It depends only on the distribution and the seed.
     pub fn sample(&self, seed: u64) -> Scenario {
-        let stream = |part: &str| Stream::new(seed, &format!("scenario/{}/{part}", self.name));
+        let key = self.former_name.as_ref().unwrap_or(&self.name);
+        let stream = |part: &str| Stream::new(seed, &format!("scenario/{key}/{part}"));
         let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
         let brokers: Vec<i32> = (1..=count as i32).collect();
         let duration_ms = 1000 * self.duration_s.sample(&mut stream("duration"));

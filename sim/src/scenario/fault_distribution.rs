@@ -11,8 +11,8 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 pub(super) struct FaultDistribution {
     /// Percentage of seeds that have this kind of fault.
-    #[serde(default = "always")]
-    on_percent: u32,
+    #[serde(default = "always", alias = "on_percent")]
+    enabled_percent: u32,
     #[serde(default = "range::<1, 3>")]
     count: Range,
     action: ActionDistribution,
@@ -144,7 +144,7 @@ impl FaultDistribution {
         duration_ms: u64,
         into: &mut Vec<Fault>,
     ) {
-        if !stream.chance(self.on_percent * PERCENT) {
+        if !stream.chance(self.enabled_percent * PERCENT) {
             return;
         }
         let mut same = None;
@@ -209,7 +209,7 @@ impl FaultDistribution {
         let then = self.then.iter().map(|dependent| ("then", dependent));
         let meanwhile = self.meanwhile.iter().map(|dependent| ("meanwhile", dependent));
         for (n, (how, dependent)) in then.enumerate().chain(meanwhile.enumerate()) {
-            if stream.chance(dependent.on_percent * PERCENT) {
+            if stream.chance(dependent.enabled_percent * PERCENT) {
                 let name = format!("{parent}.{how}{n}");
                 let mut trigger = dependent.event_trigger(stream, 0);
                 if let Trigger::Event { since, during, .. } = &mut trigger {

@@ -12,41 +12,52 @@ pub(crate) struct Load {
     per_s: Range,
     producers: Range,
     /// Idempotent producers, which retry.
-    writers: Range,
+    #[serde(alias = "writers")]
+    idempotent_producers: Range,
     /// Idempotent producers that also resend a batch after many later batches have been written.
-    repeaters: Range,
+    #[serde(alias = "repeaters")]
+    duplicate_producers: Range,
     /// Consumers that follow their partitions' leaders.
-    readers: Range,
+    #[serde(alias = "readers")]
+    client_consumers: Range,
     /// Consumers that must detect the truncation of records they have read.
-    witnesses: Range,
+    #[serde(alias = "witnesses")]
+    truncation_detectors: Range,
     /// Members of consumer groups, and how many groups they share.
     members: Range,
     groups: Range,
     /// Mean time for which a member runs normally.
     member_life_ms: Range,
     /// Clients that fetch groups' committed offsets.
-    overseers: Range,
+    #[serde(alias = "overseers")]
+    offset_monitors: Range,
     /// Clients that commit for groups that they have left.
-    stragglers: Range,
+    #[serde(alias = "stragglers")]
+    zombie_committers: Range,
     /// Clients that commit offsets for topics that they delete and recreate.
-    renewers: Range,
+    #[serde(alias = "renewers")]
+    topic_recreators: Range,
     consumers: Range,
     /// Percentage of consumers that fetch from any replica.
     any_replica_percent: u32,
     listers: Range,
-    creators: Range,
+    #[serde(alias = "creators")]
+    topic_admins: Range,
     /// Clients that delete records.
     deleters: Range,
     /// Clients that reassign partitions.
-    movers: Range,
+    #[serde(alias = "movers")]
+    reassigners: Range,
     /// Clients that change topic configs.
-    tuners: Range,
+    #[serde(alias = "tuners")]
+    config_admins: Range,
     hostile: Range,
     batch_records: Range,
     value_bytes: Range,
     timeout_ms: Range,
     /// An idempotent producer's delivery timeout. Its request timeout is half of this.
-    delivery_ms: Range,
+    #[serde(alias = "delivery_ms")]
+    delivery_timeout_ms: Range,
     /// Percentage of seeds in which producers sometimes send invalid batches.
     broken_percent: u32,
     /// Maximum number of topics per creator; `creator_gap_ms` is the mean time between its operations.
@@ -63,28 +74,28 @@ impl Default for Load {
         Load {
             per_s: Range(100, 100),
             producers: Range(1, 4),
-            writers: Range(0, 0),
-            repeaters: Range(0, 0),
-            readers: Range(0, 0),
-            witnesses: Range(0, 0),
+            idempotent_producers: Range(0, 0),
+            duplicate_producers: Range(0, 0),
+            client_consumers: Range(0, 0),
+            truncation_detectors: Range(0, 0),
             members: Range(0, 0),
             groups: Range(1, 2),
             member_life_ms: Range(1_000, 20_000),
-            overseers: Range(0, 0),
-            stragglers: Range(0, 0),
-            renewers: Range(0, 0),
+            offset_monitors: Range(0, 0),
+            zombie_committers: Range(0, 0),
+            topic_recreators: Range(0, 0),
             consumers: Range(1, 4),
             any_replica_percent: 0,
             listers: Range(0, 1),
-            creators: Range(0, 1),
+            topic_admins: Range(0, 1),
             deleters: Range(0, 0),
-            movers: Range(0, 0),
-            tuners: Range(0, 0),
+            reassigners: Range(0, 0),
+            config_admins: Range(0, 0),
             hostile: Range(0, 0),
             batch_records: Range(1, 30),
             value_bytes: Range(1, 2000),
             timeout_ms: Range(500, 10_000),
-            delivery_ms: Range(1_000, 10_000),
+            delivery_timeout_ms: Range(1_000, 10_000),
             broken_percent: 40,
             creator_topics: Range(1, 10),
             creator_gap_ms: Range(500, 3000),
@@ -102,22 +113,22 @@ impl Load {
             ("p", self.producers.sample(&mut counts)),
             ("c", self.consumers.sample(&mut counts)),
             ("l", self.listers.sample(&mut counts)),
-            ("n", self.creators.sample(&mut counts)),
+            ("n", self.topic_admins.sample(&mut counts)),
             ("h", self.hostile.sample(&mut counts)),
         ];
         let broken = counts.chance(self.broken_percent * PERCENT);
-        kinds.push(("w", self.writers.sample(&mut counts)));
-        kinds.push(("r", self.readers.sample(&mut counts)));
-        kinds.push(("a", self.repeaters.sample(&mut counts)));
+        kinds.push(("w", self.idempotent_producers.sample(&mut counts)));
+        kinds.push(("r", self.client_consumers.sample(&mut counts)));
+        kinds.push(("a", self.duplicate_producers.sample(&mut counts)));
         kinds.push(("m", self.members.sample(&mut counts)));
-        kinds.push(("o", self.overseers.sample(&mut counts)));
-        kinds.push(("s", self.stragglers.sample(&mut counts)));
+        kinds.push(("o", self.offset_monitors.sample(&mut counts)));
+        kinds.push(("s", self.zombie_committers.sample(&mut counts)));
         let groups = self.groups.sample(&mut counts).max(1) as u32;
         kinds.push(("d", self.deleters.sample(&mut counts)));
-        kinds.push(("v", self.movers.sample(&mut counts)));
-        kinds.push(("g", self.tuners.sample(&mut counts)));
-        kinds.push(("e", self.witnesses.sample(&mut counts)));
-        kinds.push(("k", self.renewers.sample(&mut counts)));
+        kinds.push(("v", self.reassigners.sample(&mut counts)));
+        kinds.push(("g", self.config_admins.sample(&mut counts)));
+        kinds.push(("e", self.truncation_detectors.sample(&mut counts)));
+        kinds.push(("k", self.topic_recreators.sample(&mut counts)));
         // Producers and consumers share the configured load. The other clients are comparatively slow.
         let busy = (kinds[0].1 + kinds[1].1 + kinds[5].1 + kinds[6].1).max(1);
         let gap_us = 1_000_000 * busy / per_s;
@@ -174,7 +185,7 @@ impl Load {
                 value_bytes: self.value_bytes.sample_log(own) as u32,
                 codec: [Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd]
                     [own.index(6)],
-                delivery_ms: self.delivery_ms.sample_log(own),
+                delivery_ms: self.delivery_timeout_ms.sample_log(own),
             },
             "a" => ClientKind::Repeater {
                 number: REPEATERS_FROM + number,
@@ -229,9 +240,7 @@ impl Load {
             },
         }
     }
-}
 
-impl Load {
     fn member(&self, group: u32, own: &mut Stream) -> ClientKind {
         let session_ms = Range(500, 6_000).sample_log(own);
         ClientKind::Member {
@@ -247,8 +256,9 @@ impl Load {
     }
 }
 
-/// First producer number of writers, which keeps their values distinct from those of other producers.
+/// First producer number of idempotent producers, which keeps their values distinct from those of other
+/// producers.
 const WRITERS_FROM: u32 = 1_000;
 
-/// First producer number of repeaters.
+/// First producer number of duplicate producers.
 const REPEATERS_FROM: u32 = 2_000;

@@ -9,10 +9,10 @@
 //! or an event, never by their position in a list.
 
 pub mod distribution;
+mod environment;
 pub mod fault;
 mod fault_distribution;
 pub(crate) mod load;
-mod rough;
 mod stalls;
 pub mod workload;
 

@@ -18,7 +18,7 @@ const BYTES_MAX: usize = 4 << 20;
 /// Offset and value.
 type Record = (i64, Value);
 
-/// See the file's header.
+/// The batches that the producers of one run have built.
 #[derive(Default)]
 pub struct Batches {
     cache: Mutex<BatchCache>,

@@ -8,6 +8,8 @@ use std::path::Path;
 pub(crate) struct Mutant {
     /// The file's name without `.toml`.
     pub(crate) id: String,
+    /// The id that an earlier release used. Commands accept it, and a stored regression may have it.
+    pub(crate) former_name: Option<String>,
     /// The origin of the bug.
     pub(crate) source: String,
     /// The file to edit, relative to the root.
@@ -27,6 +29,11 @@ pub(crate) struct Mutant {
 }
 
 impl Mutant {
+    /// The id, then the former name.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.id).chain(&self.former_name)
+    }
+
     /// Returns `text` with the edit applied.
     pub(crate) fn apply(&self, text: &str) -> Result<String, String> {
         match text.matches(self.find.as_str()).count() {
@@ -57,6 +64,7 @@ pub(crate) fn all(folder: &Path) -> Result<Vec<Mutant>, String> {
 pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
     let mut keys = keys(text)?;
     let not_applicable = keys.remove("not_applicable");
+    let former_name = keys.remove("former_name");
     let optional = not_applicable.is_some();
     let mut take = |key: &str| match keys.remove(key) {
         Some(value) => Ok(value),
@@ -65,6 +73,7 @@ pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
     };
     let mutant = Mutant {
         id: id.to_string(),
+        former_name,
         source: take("source")?,
         file: take("file")?,
         find: take("find")?,

@@ -4,6 +4,7 @@ use super::*;
 
 fn mutant(id: &str) -> Mutant {
     Mutant {
+        former_name: None,
         id: id.to_string(),
         source: "own".to_string(),
         file: "x.rs".to_string(),

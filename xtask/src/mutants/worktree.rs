@@ -40,7 +40,9 @@ impl Worktree {
     fn run(&self, mutant: &Mutant) -> Result<MutantResult, String> {
         let binary = simulate::build(&self.tree, &self.target, "mutants", self.cores)?;
         let result = self.search_seeds(mutant, &binary)?;
-        let regression = self.tree.join(format!("scenarios/regressions/{}.json", mutant.id));
+        let mut paths =
+            mutant.names().map(|name| self.tree.join(format!("scenarios/regressions/{name}.json")));
+        let regression = paths.find(|path| path.is_file()).unwrap_or_default();
         match result {
             MutantResult::Killed { seed, seeds, .. } if regression.is_file() => {
                 let regression = Some(detects(mutant, &binary, &regression)?);

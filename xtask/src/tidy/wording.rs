@@ -43,7 +43,10 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     let checks_words = !EXEMPT.iter().any(|path| file.path.ends_with(path));
     let (mut violations, mut in_diagram) = (Vec::new(), false);
     for (index, line) in file.text.lines().enumerate() {
-        if checks_words && let Some((word, instead)) = retired_word(line) {
+        if checks_words
+            && !line.starts_with("former_name = ")
+            && let Some((word, instead)) = retired_word(line)
+        {
             violations.push(Violation::new(
                 &file.path,
                 index + 1,

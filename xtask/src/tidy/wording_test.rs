@@ -20,8 +20,8 @@ fn retired_word_is_found_in_prose_and_in_names() {
 
 #[test]
 fn released_name_is_accepted_but_does_not_excuse_its_line() {
-    assert_eq!(lines("scenarios/a.toml", "name = \"nobody_vouches_for_what_has_rotted\""), [0; 0]);
-    assert_eq!(lines("scenarios/a.toml", "# nobody runs nobody_vouches_for_what_has_rotted"), [1]);
+    assert_eq!(lines("scenarios/a.toml", "former_name = \"whoever_joins\""), [0; 0]);
+    assert_eq!(lines("broker/a.rs", "config.patience\nconfig.patience + nobody"), [2]);
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Logger names are module paths. This maps the paths of c6f19e4 to the modules that now hold their code.
+//! Logger names are module paths. This maps the paths of release c6f19e4 to the modules that now hold their
+//! code.
 
 const SERVER: &str = "tidemark_server::";
 

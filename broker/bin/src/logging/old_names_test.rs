@@ -1,4 +1,4 @@
-//! Tests that the logger names of c6f19e4 still set the level of the same code.
+//! Tests that the logger names of release c6f19e4 still set the level of the same code.
 
 use super::*;
 use crate::logging::{changed, level, levels};
@@ -33,4 +33,12 @@ fn old_name_can_be_set_described_and_deleted_at_run_time() {
     assert_eq!([old, current].map(|name| level(&set, name)), [LogLevel::Trace; 2]);
     let deleted = changed(&set, &[(old, None)]);
     assert_eq!([old, current].map(|name| level(&deleted, name)), [LogLevel::Info; 2]);
+}
+
+#[test]
+fn current_name_overrides_the_level_that_an_old_name_set_earlier() {
+    let old = changed(&levels(""), &[("tidemark_server::groups", Some(LogLevel::Trace))]);
+    let current = changed(&old, &[("tidemark_server::coordinator_runtime", Some(LogLevel::Error))]);
+    let module = "tidemark_server::coordinator_runtime::event_loop";
+    assert_eq!([&old, &current].map(|levels| level(levels, module)), [LogLevel::Trace, LogLevel::Error]);
 }

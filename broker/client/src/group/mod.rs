@@ -27,7 +27,7 @@ mod coordinator;
 mod handle;
 mod membership;
 #[cfg(test)]
-#[path = "model_test.rs"]
+#[path = "model_fixture_test.rs"]
 mod model;
 mod requests;
 mod task;

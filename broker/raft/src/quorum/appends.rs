@@ -3,12 +3,8 @@
 use crate::effect::Effect;
 use crate::log_view::EpochStart;
 use crate::quorum::Quorum;
-use crate::role::FetchState;
-use crate::role::Follower;
-use crate::role::Role;
-use model::DurableEnd;
-use model::LogEnd;
-use model::Offset;
+use crate::role::{FetchState, Follower, Role};
+use model::{DurableEnd, LogEnd, Offset};
 
 impl Quorum {
     pub(crate) fn appended(&mut self, end: LogEnd, effects: &mut Vec<Effect>) {

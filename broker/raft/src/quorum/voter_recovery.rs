@@ -1,8 +1,7 @@
 //! The state of a voter that lost its disk, until it has contacted enough other voters to vote again.
 
 use crate::effect::RequestId;
-use model::BrokerId;
-use model::Instant;
+use model::{BrokerId, Instant};
 use std::collections::BTreeSet;
 
 /// The state of a voter that started without a `quorum-state` file. It may be new, or its disk may have been

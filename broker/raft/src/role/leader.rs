@@ -22,7 +22,7 @@ pub(crate) struct Leader {
     granting: Vec<BrokerId>,
     /// The progress of the other voters that have fetched in this epoch.
     voters: BTreeMap<BrokerId, Progress>,
-    /// The progress of the observers. Bound: `OBSERVERS_MAX`.
+    /// The progress of the observers. Size limit: `OBSERVERS_MAX`.
     observers: BTreeMap<ReplicaKey, Progress>,
     /// When the leader resigns unless a majority has fetched. `None` if it is the only voter.
     pub(crate) check_quorum: Option<Instant>,

@@ -52,7 +52,7 @@ pub struct LocalReplicas<R: Runtime> {
     pub(crate) brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
     /// `producer.id.expiration.ms`, as last sent to the shards.
     pub(crate) producer_expiration_ms: u64,
-    /// Removed partitions whose directories may still exist. Bound: the partitions that this broker had.
+    /// Removed partitions whose directories may still exist. Size limit: the partitions that this broker had.
     pub(crate) pending_deletion: BTreeMap<PartitionName, TopicId>,
     /// The per-topic counters that the shards update.
     pub(crate) traffic: TopicStatsRegistry,

@@ -40,7 +40,7 @@ pub struct MetadataPublisher<R: Runtime> {
     /// All records below this offset are applied. Inside a metadata transaction it is ahead of the published
     /// image.
     applied: Offset,
-    /// Pending waits, by offset and arrival order. Bound: the requests in progress.
+    /// Pending waits, by offset and arrival order. Size limit: the requests in progress.
     waiting: BTreeMap<(Offset, u64), oneshot::Sender<()>>,
     next_wait_id: u64,
 }

@@ -41,7 +41,7 @@ const LOAD_BACKOFF: Duration = Duration::from_millis(50);
 /// Maximum backoff after a failed load.
 const LOAD_BACKOFF_MAX: Duration = Duration::from_secs(5);
 
-/// See the module.
+/// The state of a coordinator's task that outlives a reload.
 pub struct EventLoop<R, C> {
     rt: R,
     coordinator: C,
@@ -56,10 +56,10 @@ struct Stopped;
 
 /// The requests and appends that are in progress on one loaded state.
 struct InFlight<Response> {
-    /// Requests to which the coordinator has not responded. Bound: [`WAITING_MAX`] plus one batch.
+    /// Requests to which the coordinator has not responded. Size limit: [`WAITING_MAX`] plus one batch.
     waiting: BTreeMap<Token, Responder<Response>>,
     next_token: Token,
-    /// In commit order. Bound: [`UNCOMMITTED_MAX`], plus the appends that timers cause.
+    /// In commit order. Size limit: [`UNCOMMITTED_MAX`], plus the appends that timers cause.
     uncommitted: VecDeque<UncommittedAppend<Response>>,
 }
 

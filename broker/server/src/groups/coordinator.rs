@@ -19,7 +19,7 @@ pub(super) struct GroupCoordinator<R> {
     settings: Settings,
     image: Arc<Snapshot<ClusterImage>>,
     memory: Arc<GroupMemory>,
-    /// Deleted topics whose offsets the groups still hold. Bound: the topics that have existed.
+    /// Deleted topics whose offsets the groups still hold. Size limit: the topics that have existed.
     deleted_topics: Topics,
     /// The time of the next search for offsets of deleted topics.
     next_topic_check: Instant,

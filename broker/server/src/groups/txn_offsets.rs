@@ -23,7 +23,7 @@ pub(super) struct TxnOffsets {
     /// For each key that has been buffered: the offset of its last effective record, or `None` if that
     /// precedes the buffered ones. Empty when no transaction is open.
     last_effective: BTreeMap<Bytes, Option<Offset>>,
-    /// The number of records in `open`. Bound: [`BUFFERED_MAX`].
+    /// The number of records in `open`. Size limit: [`BUFFERED_MAX`].
     buffered: usize,
     /// The number of records that were skipped because the buffer was full.
     pub(super) skipped: usize,

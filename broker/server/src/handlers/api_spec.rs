@@ -80,7 +80,9 @@ pub enum PendingMemory {
     RequestAndResponse,
 }
 
-/// An operation on a type of resource. Where Kafka checks several, this is the one that every request needs.
+/// The operation and resource type that Kafka usually requires of a client on a broker listener. A Fetch from
+/// a node needs ClusterAction instead, DescribeCluster on a controller listener needs Alter, and Write on any
+/// topic also allows InitProducerId.
 #[derive(Clone, Copy, Debug)]
 #[allow(dead_code, reason = "see `ApiSpec::acl`")]
 pub enum Acl {

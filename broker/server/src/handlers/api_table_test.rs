@@ -57,7 +57,7 @@ fn page() -> String {
     let mut page = String::from(
         "# APIs\n\n<!-- Generated from broker/server/src/handlers/api_table.rs by `cargo xtask docs`. -->\n\n\
          The tables give the versions that each type of listener serves. A broker sends a *forwarded* request to the\n\
-         active controller. Tidemark has no authorizer: the last column is the main ACL that Kafka would require.\n\
+         active controller. Tidemark has no authorizer: the last column is the usual ACL that Kafka requires of a client.\n\
          [Compatibility](compatibility.md) lists the differences from Kafka.\n\n\
          | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
     );

@@ -4,7 +4,8 @@
 //!   Any other request, an envelope included, gets UNKNOWN_SERVER_ERROR. A request that cannot be parsed gets
 //!   INVALID_REQUEST.
 //! * A node that is not the active controller returns NOT_CONTROLLER, and the broker tries another one.
-//! * The controller has no authorizer, so it accepts any principal, and an envelope without one.
+//! * The controller has no authorizer, so it accepts any principal, and an envelope without one. Mutation
+//!   quotas apply to that principal.
 
 use super::common::response::LENGTH_LEN;
 use super::common::{EncodedResponse, ListenerType, Outcome, RequestContext, RequestError, encode};
@@ -24,29 +25,25 @@ pub(super) async fn apply(
     request_ctx: RequestContext,
     request: EnvelopeRequest,
 ) -> Result<Outcome, RequestError> {
-    let response = match open(
-        context,
-        origin(&request_ctx, &request),
-        request_ctx.arrived,
-        request.request_data,
-    )
-    .await
-    {
-        Ok(frame) => EnvelopeResponse { response_data: Some(frame), error_code: 0 },
-        Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
-    };
+    let response =
+        match open(context, origin(request_ctx.peer, &request), request_ctx.arrived, request.request_data)
+            .await
+        {
+            Ok(frame) => EnvelopeResponse { response_data: Some(frame), error_code: 0 },
+            Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
+        };
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// The client that sent the request to the forwarding broker.
-fn origin(envelope: &RequestContext, request: &EnvelopeRequest) -> Origin {
+fn origin(broker: IpAddr, request: &EnvelopeRequest) -> Origin {
     let principal = request.request_principal.clone().and_then(Principal::decode);
     let address = &request.client_host_address[..];
     let peer =
         <[u8; 4]>::try_from(address).map(IpAddr::from).or(<[u8; 16]>::try_from(address).map(IpAddr::from));
     Origin {
         principal: principal.unwrap_or(Principal::Anonymous),
-        peer: peer.unwrap_or(envelope.peer),
+        peer: peer.unwrap_or(broker),
         listener_type: ListenerType::Controller,
         listener: 0,
     }
@@ -90,3 +87,7 @@ fn without_length(parts: &[Bytes]) -> Bytes {
     parts.iter().for_each(|part| frame.extend_from_slice(part));
     frame.freeze().slice(LENGTH_LEN..)
 }
+
+#[cfg(test)]
+#[path = "envelope_test.rs"]
+mod tests;

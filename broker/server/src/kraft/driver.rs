@@ -94,7 +94,7 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     /// Notifies the unclean recovery task that partitions have no leader.
     pub(super) leaderless: Arc<Notify>,
-    /// Raft requests that await a response. Bound: one delayed fetch for each replica.
+    /// Raft requests that await a response. Size limit: one delayed fetch for each replica.
     pub(super) raft_requests: BTreeMap<Token, PendingRaftRequest>,
     pub(super) next_token: u64,
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,

@@ -77,7 +77,7 @@ impl<R: Runtime> KraftDriver<R> {
                     self.snapshot_policy.resigned();
                 }
                 Effect::WriteSnapshot(piece) => {
-                    if let Some(input) = self.write_piece(piece).await? {
+                    if let Some(input) = self.write_chunk(piece).await? {
                         effects.extend(self.step(input));
                     }
                 }

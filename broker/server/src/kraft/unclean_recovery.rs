@@ -61,7 +61,7 @@ pub(super) struct UncleanRecoveryManager<R: Runtime> {
     listener: String,
     client_id: String,
     metadata: Handle,
-    /// Deadline of each partition that needs recovery. Bound: the leaderless partitions.
+    /// Deadline of each partition that needs recovery. Size limit: the leaderless partitions.
     deadlines: BTreeMap<PartitionKey, Instant>,
 }
 

@@ -12,7 +12,7 @@ const SWEEP_THRESHOLD: usize = 1024;
 #[derive(Debug)]
 pub struct IpPermit(#[expect(dead_code, reason = "only its reference count is used")] Arc<()>);
 
-/// The connection count of each address. Bound: twice the number of connected addresses, or
+/// The connection count of each address. Size limit: twice the number of connected addresses, or
 /// [`SWEEP_THRESHOLD`] if that is larger.
 #[derive(Debug, Default)]
 pub struct ConnectionsPerIp {

@@ -29,7 +29,7 @@ struct Bucket {
     full_at: Instant,
 }
 
-/// All buckets. Bound: the entities that were charged within a window or are still throttled.
+/// All buckets. Size limit: the entities that were charged within a window or are still throttled.
 pub(crate) struct Buckets {
     window: Duration,
     /// The maximum throttle time.

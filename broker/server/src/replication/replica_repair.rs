@@ -14,7 +14,7 @@
 //!
 //! **A repair loses no record that the other replicas have.** It does remove one copy. If all others fail
 //! before the new copy is complete, as page caches do in a power loss, acknowledged records remain only in
-//! the quarantined log (see the scenario `failing_disks_beside_sound_ones`). A log is quarantined only after
+//! the quarantined log (see the scenario `disk_failures_on_some_replicas`). A log is quarantined only after
 //! the controller has committed its removal:
 //!
 //! * The controller does so only if another replica with all committed records can lead: one in the ISR or
@@ -93,7 +93,7 @@ struct ReplicaRepairer<R: Runtime> {
     shards: Shards,
     dir_failure: LogDirFailure,
     channel: ControllerChannel<R>,
-    /// Bound: the local partitions.
+    /// Size limit: the local partitions.
     repairs: BTreeMap<PartitionKey, Repair>,
 }
 

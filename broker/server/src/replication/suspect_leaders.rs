@@ -30,7 +30,7 @@ pub type ContactLostAt = Arc<Snapshot<Option<Instant>>>;
 /// Contact state of all leaders that this broker fetches from. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct SuspectLeaders {
-    /// Bound: the brokers that this broker has ever followed.
+    /// Size limit: the brokers that this broker has ever followed.
     leaders: Arc<Snapshot<BTreeMap<BrokerId, ContactLostAt>>>,
 }
 

@@ -34,7 +34,7 @@ impl Shards {
         let mut measured = Vec::new();
         for shard in 0..self.count() {
             let (reply, response) = oneshot::channel();
-            self.send(shard, Message::Measure(reply)).await;
+            self.send(shard, Message::GetLogStats(reply)).await;
             // A stopped shard reports nothing.
             measured.extend(response.await.unwrap_or_default());
         }

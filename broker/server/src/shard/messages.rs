@@ -36,9 +36,9 @@ pub enum Message {
     /// List the active producers.
     DescribeProducers(DescribeProducers),
     /// Report the size and offsets of the open logs.
-    Measure(oneshot::Sender<Vec<LogStats>>),
+    GetLogStats(oneshot::Sender<Vec<LogStats>>),
     /// List the logs that may need compaction.
-    Dirty(oneshot::Sender<Vec<DirtyLog>>),
+    ListDirtyLogs(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.
     Clean {
         /// The partition.

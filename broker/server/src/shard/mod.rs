@@ -100,8 +100,8 @@ pub struct Shard<R: Runtime> {
     cleaning: CompactionState<R::Disk>,
     /// The latest deadline of a delayed DeleteRecords request; `None` if there is none.
     deleting_until: Option<Instant>,
-    openings: OpenQueue<R>,
-    leaving: PendingRemovals,
+    open_queue: OpenQueue<R>,
+    pending_removals: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
     corrupt: BTreeSet<PartitionKey>,
     checkpoints: Checkpoints,
@@ -109,7 +109,7 @@ pub struct Shard<R: Runtime> {
     others: ShardHandles,
     /// Time of the next check for lagging followers.
     next_tick: Instant,
-    /// The partitions to check then; all others are idle. Bound: the shard's partitions.
+    /// The partitions to check then; all others are idle. Size limit: the shard's partitions.
     needs_tick: BTreeSet<PartitionKey>,
     producer_expiry: ProducerExpiry,
     high_watermark_schedule: HighWatermarkSchedule,
@@ -174,8 +174,8 @@ impl<R: Runtime> Shard<R> {
             retention,
             cleaning: CompactionState::new(),
             deleting_until: None,
-            openings: OpenQueue::new(),
-            leaving: PendingRemovals::new(),
+            open_queue: OpenQueue::new(),
+            pending_removals: PendingRemovals::new(),
             corrupt: BTreeSet::new(),
             checkpoints,
             dir_failure,
@@ -199,7 +199,7 @@ impl<R: Runtime> Shard<R> {
             tokio::select! { biased;
                 outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
                 outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
-                outcome = self.openings.done(), if self.openings.in_progress() => self.opened(outcome),
+                outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
                 found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
                 request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
                 taken = inbox.recv_many(&mut drained, DRAIN_MAX) => {
@@ -215,7 +215,9 @@ impl<R: Runtime> Shard<R> {
                     Message::Produce(produce) => {
                         // Append a request that has a request quota on its own, so that its client is not
                         // charged for other clients' batches.
-                        if produce.timed || run.last().is_some_and(|before| before.timed) {
+                        if produce.has_request_quota
+                            || run.last().is_some_and(|before| before.has_request_quota)
+                        {
                             self.produce(std::mem::take(&mut run)).await;
                         }
                         run.push(produce);
@@ -252,7 +254,7 @@ impl<R: Runtime> Shard<R> {
 
     /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
-        let waiting = [self.purgatory.next_deadline(), self.openings.next_try(), self.tick_due()];
+        let waiting = [self.purgatory.next_deadline(), self.open_queue.next_try(), self.tick_due()];
         let kept = [self.tail.due(), self.recovery_points.due()];
         let log_starts = self
             .log_starts
@@ -272,11 +274,11 @@ impl<R: Runtime> Shard<R> {
             Message::ListOffsets(list) => self.list_offsets(list),
             Message::DeleteRecords(delete) => self.delete_records(delete),
             Message::DescribeProducers(describe) => self.describe_producers(describe),
-            Message::Measure(reply) => {
+            Message::GetLogStats(reply) => {
                 // The caller may have stopped waiting.
                 let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
             }
-            Message::Dirty(reply) => drop(reply.send(self.dirty())),
+            Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, *settings, rate));
             }
@@ -298,9 +300,9 @@ impl<R: Runtime> Shard<R> {
     /// Starts opening the logs that are due.
     fn start_openings(&mut self, now: Instant) {
         if self.dir_failure.has_failed() {
-            self.openings.fail_queued(ErrorCode::KafkaStorageError);
+            self.open_queue.fail_queued(ErrorCode::KafkaStorageError);
         } else {
-            self.openings.start(&self.rt, &self.checkpoints, now);
+            self.open_queue.start(&self.rt, &self.checkpoints, now);
         }
     }
 
@@ -356,11 +358,11 @@ impl<R: Runtime> Shard<R> {
     /// if any log was never opened and recovered.
     async fn stop(&mut self) -> bool {
         // Number of logs that the next start must recover.
-        let mut unclean = self.openings.fail_queued(ErrorCode::NotLeaderOrFollower);
-        while self.openings.in_progress() {
-            let outcome = self.openings.done().await;
+        let mut unclean = self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
+        while self.open_queue.in_progress() {
+            let outcome = self.open_queue.done().await;
             self.opened(outcome);
-            unclean += self.openings.fail_queued(ErrorCode::NotLeaderOrFollower);
+            unclean += self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
         }
         // Fsync all appends first, so that their requests get responses.
         self.start_sync(self.rt.now());

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 /// Sender through which shards assign partitions to fetchers. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct AssignmentSender {
-    /// Bound: see [`super::fetcher`].
+    /// Size limit: see [`super::fetcher`].
     assignments: mpsc::UnboundedSender<FetchAssignment>,
 }
 
@@ -34,7 +34,7 @@ impl AssignmentSender {
     }
 }
 
-/// Sender through which shards submit proposals. Cheap to clone. Bound: one pending proposal for each
+/// Sender through which shards submit proposals. Cheap to clone. Size limit: one pending proposal for each
 /// partition.
 #[derive(Clone, Debug)]
 pub struct ProposalSender {

@@ -10,6 +10,6 @@ pub(crate) mod node_client;
 pub(crate) mod principal;
 pub(crate) mod request_memory;
 #[cfg(test)]
-#[path = "image_test.rs"]
+#[path = "image_fixture_test.rs"]
 pub(crate) mod test_image;
 pub(crate) mod topic_stats;

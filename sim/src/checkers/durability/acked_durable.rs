@@ -1,4 +1,4 @@
-//! I1: every acknowledged record is still present, at the acknowledged offset.
+//! Invariant I1: every acknowledged record is still present, at the acknowledged offset.
 //!
 //! Checked at each read-back (`ReadAll` ... `ReadDone`): after the faults have healed, and again after a
 //! power loss on all machines. In a durable topic, acks=1 and acks=all are permanent guarantees (equivalent
@@ -19,7 +19,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `acked_durable` checker.
 #[derive(Default)]
 pub struct AckedDurable {
     /// Per partition and value: the acknowledged offset, if any, and the era in which the record was sent.

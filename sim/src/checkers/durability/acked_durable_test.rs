@@ -8,7 +8,7 @@ fn record_lost_in_power_loss_is_reported() {
         .acked(1, &[1, 2], 0)
         .power_lost()
         .read_all(1, &[(0, 1)])
-        .fires(&["acked_durable"]);
+        .assert_violations(&["acked_durable"]);
 }
 
 #[test]
@@ -17,17 +17,25 @@ fn record_missing_at_its_offset_is_reported() {
         .acked(1, &[1], 0)
         .acked(1, &[2], 1)
         .read_all(1, &[(0, 1)])
-        .fires(&["acked_durable"]);
+        .assert_violations(&["acked_durable"]);
 }
 
 #[test]
 fn complete_read_back_passes() {
-    HistoryBuilder::topic(true).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1), (1, 2)]).fires(&[]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[1, 2], 0)
+        .power_lost()
+        .read_all(1, &[(0, 1), (1, 2)])
+        .assert_violations(&[]);
 }
 
 #[test]
 fn page_cache_topic_may_lose_records_acked_before_power_loss() {
-    HistoryBuilder::topic(false).acked(1, &[1, 2], 0).power_lost().read_all(1, &[(0, 1)]).fires(&[]);
+    HistoryBuilder::topic(false)
+        .acked(1, &[1, 2], 0)
+        .power_lost()
+        .read_all(1, &[(0, 1)])
+        .assert_violations(&[]);
 }
 
 #[test]
@@ -37,7 +45,7 @@ fn page_cache_topic_must_keep_records_acked_after_power_loss() {
         .acked(1, &[1, 2], 0)
         .note(crate::history::Note::Killed { broker: 1 })
         .read_all(1, &[(0, 1)])
-        .fires(&["acked_durable"]);
+        .assert_violations(&["acked_durable"]);
 }
 
 #[test]
@@ -47,7 +55,7 @@ fn unread_partition_is_reported_as_lost() {
         .acked(1, &[1], 0)
         .note(Note::ReadAll { round: 1 })
         .note(Note::ReadDone { round: 1 })
-        .fires(&["acked_durable"]);
+        .assert_violations(&["acked_durable"]);
 }
 
 #[test]
@@ -58,9 +66,9 @@ fn missing_topic_or_partition_is_reported() {
         let step = Step::Ok { reply: Reply::Topics { topics } };
         HistoryBuilder::topic(true).note(Note::ReadAll { round: 1 }).done("reader-1", Call::Metadata, step)
     };
-    listed(&[("t", 2)]).fires(&[]);
-    listed(&[]).fires(&["acked_durable"]);
-    listed(&[("t", 1)]).fires(&["acked_durable"]);
+    listed(&[("t", 2)]).assert_violations(&[]);
+    listed(&[]).assert_violations(&["acked_durable"]);
+    listed(&[("t", 1)]).assert_violations(&["acked_durable"]);
 }
 
 #[test]
@@ -74,11 +82,11 @@ fn deleted_topic_must_not_be_listed() {
             .done("reader-1", Call::Metadata, Step::Ok { reply: Reply::Topics { topics } })
     };
     let deleted = || Step::Ok { reply: Reply::Done };
-    after(deleted(), &[]).fires(&[]);
-    after(deleted(), &[("t", 2)]).fires(&["acked_durable"]);
+    after(deleted(), &[]).assert_violations(&[]);
+    after(deleted(), &[("t", 2)]).assert_violations(&["acked_durable"]);
     let unknown = || Step::Info { error: "no answer".into() };
-    after(unknown(), &[]).fires(&[]);
-    after(unknown(), &[("t", 2)]).fires(&[]);
+    after(unknown(), &[]).assert_violations(&[]);
+    after(unknown(), &[("t", 2)]).assert_violations(&[]);
 }
 
 #[test]
@@ -88,7 +96,7 @@ fn lost_record_is_reported_when_its_offset_is_reused() {
         .power_lost()
         .acked(1, &[2], 0)
         .read_all(1, &[(0, 2)])
-        .fires(&["one_record", "acked_durable"]);
+        .assert_violations(&["one_record", "acked_durable"]);
 }
 
 #[test]
@@ -97,19 +105,19 @@ fn record_acked_without_offset_must_be_present_at_some_offset() {
         .acked(1, &[2], 0)
         .acked(1, &[1], -1)
         .read_all(1, &[(0, 2), (1, 1)])
-        .fires(&[]);
+        .assert_violations(&[]);
     HistoryBuilder::topic(true)
         .acked(1, &[2], 0)
         .acked(1, &[1], -1)
         .read_all(1, &[(0, 2)])
-        .fires(&["acked_durable"]);
+        .assert_violations(&["acked_durable"]);
 }
 
 #[test]
 fn duplicate_must_be_at_first_acked_offset() {
     let both = || HistoryBuilder::topic(true).acked(1, &[1], 0).acked(1, &[1], -1);
-    both().read_all(1, &[(0, 1)]).fires(&[]);
-    both().read_all(1, &[(1, 1)]).fires(&["acked_offset", "acked_durable"]);
+    both().read_all(1, &[(0, 1)]).assert_violations(&[]);
+    both().read_all(1, &[(1, 1)]).assert_violations(&["acked_offset", "acked_durable"]);
 }
 
 #[test]
@@ -123,10 +131,10 @@ fn only_readers_of_current_read_back_count() {
             .read(clients[1], 1, &[(1, 2)], 2)
             .note(Note::ReadDone { round: 1 })
     };
-    read_by(["reader-1.1", "reader-1.2"]).fires(&[]);
-    read_by(["reader-1", "reader-1.50"]).fires(&[]);
-    read_by(["reader-1", "reader-11.1"]).fires(&["acked_durable"]);
-    read_by(["reader-1", "c1"]).fires(&["acked_durable"]);
+    read_by(["reader-1.1", "reader-1.2"]).assert_violations(&[]);
+    read_by(["reader-1", "reader-1.50"]).assert_violations(&[]);
+    read_by(["reader-1", "reader-11.1"]).assert_violations(&["acked_durable"]);
+    read_by(["reader-1", "c1"]).assert_violations(&["acked_durable"]);
 }
 
 #[test]
@@ -137,7 +145,7 @@ fn records_removed_by_delete_records_may_be_missing() {
         let unknown = Step::Info { error: "no response".into() };
         HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0).done("d1", call, unknown)
     };
-    deleted(2).read_all(1, &[(2, 3)]).fires(&[]);
-    deleted(2).read_all(1, &[(0, 1), (1, 2), (2, 3)]).fires(&[]);
-    deleted(1).read_all(1, &[(2, 3)]).fires(&["acked_durable"]);
+    deleted(2).read_all(1, &[(2, 3)]).assert_violations(&[]);
+    deleted(2).read_all(1, &[(0, 1), (1, 2), (2, 3)]).assert_violations(&[]);
+    deleted(1).read_all(1, &[(2, 3)]).assert_violations(&["acked_durable"]);
 }

@@ -1,4 +1,4 @@
-//! I3: a record is stored at its acknowledged offset, and a value that is sent once is stored once.
+//! Invariant I3: a record is stored at its acknowledged offset, and a value that is sent once is stored once.
 //!
 //! Non-idempotent producers never resend a value, and idempotent producers resend it with the same sequence
 //! number. So a value at two offsets is a duplicate created by a broker, or by a client with a sequence bug.
@@ -9,7 +9,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply, Value};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `acked_offset` checker.
 #[derive(Default)]
 pub struct AckedOffset {
     /// Per value: the partition's number, the offset, and whether it was first seen as acknowledged or as

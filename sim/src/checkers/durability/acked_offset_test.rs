@@ -4,7 +4,10 @@ use crate::checkers::support::history_builder::HistoryBuilder;
 
 #[test]
 fn record_at_other_than_acked_offset_is_reported() {
-    HistoryBuilder::topic(true).acked(1, &[1, 2], 0).read("c1", 3, &[(3, 2)], 4).fires(&["acked_offset"]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[1, 2], 0)
+        .read("c1", 3, &[(3, 2)], 4)
+        .assert_violations(&["acked_offset"]);
 }
 
 #[test]
@@ -12,7 +15,7 @@ fn duplicate_is_reported() {
     HistoryBuilder::topic(true)
         .acked(1, &[1], -1)
         .read("c1", 0, &[(0, 1), (1, 1)], 2)
-        .fires(&["acked_offset"]);
+        .assert_violations(&["acked_offset"]);
 }
 
 #[test]
@@ -21,5 +24,5 @@ fn reading_same_offset_twice_passes() {
         .acked(1, &[1], 0)
         .read("c1", 0, &[(0, 1)], 1)
         .read("c2", 0, &[(0, 1)], 1)
-        .fires(&[]);
+        .assert_violations(&[]);
 }

@@ -12,7 +12,7 @@ use ::runtime::{Acks, Event};
 use model::{Offset, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `acked_synced` checker.
 #[derive(Default)]
 pub struct AckedSynced {
     /// Per broker and partition: the durable end offset reported by the current incarnation.

@@ -9,18 +9,21 @@ const LEADS: Event = Event::BecameLeader { partition: T0, epoch: LeaderEpoch(0) 
 
 #[test]
 fn acknowledging_unsynced_records_is_reported() {
-    HistoryBuilder::topic(true).event(synced(3)).event(acknowledged(2, 3)).fires(&[]);
-    HistoryBuilder::topic(true).event(synced(3)).event(acknowledged(3, 4)).fires(&["acked_synced"]);
+    HistoryBuilder::topic(true).event(synced(3)).event(acknowledged(2, 3)).assert_violations(&[]);
+    HistoryBuilder::topic(true)
+        .event(synced(3))
+        .event(acknowledged(3, 4))
+        .assert_violations(&["acked_synced"]);
     HistoryBuilder::topic(true)
         .event(LEADS)
         .event(synced(3))
         .event(high_watermark(4))
-        .fires(&["acked_synced"]);
+        .assert_violations(&["acked_synced"]);
 }
 
 #[test]
 fn follower_high_watermark_may_exceed_synced_offset() {
-    HistoryBuilder::topic(true).event(synced(3)).event(high_watermark(4)).fires(&[]);
+    HistoryBuilder::topic(true).event(synced(3)).event(high_watermark(4)).assert_violations(&[]);
 }
 
 #[test]
@@ -30,10 +33,10 @@ fn fsyncs_of_earlier_incarnation_do_not_count() {
         .note(Note::Killed { broker: 1 })
         .event(LEADS)
         .event(high_watermark(3))
-        .fires(&["acked_synced"]);
+        .assert_violations(&["acked_synced"]);
 }
 
 #[test]
 fn page_cache_topic_is_not_checked() {
-    HistoryBuilder::topic(false).event(acknowledged(3, 4)).fires(&[]);
+    HistoryBuilder::topic(false).event(acknowledged(3, 4)).assert_violations(&[]);
 }

@@ -1,4 +1,4 @@
-//! I22: a definite error means that nothing was applied.
+//! Invariant I22: a definite error means that nothing was applied.
 //!
 //! The client that writes the history decides which errors are definite (`history::definite`). A record whose
 //! send failed definitely must never be read, before or after the error arrived. This includes a broker
@@ -12,7 +12,7 @@ use crate::history::{Call, Reply, Value};
 use ::runtime::Event;
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `definite_error` checker.
 #[derive(Default)]
 pub struct DefiniteError {
     failed: ByValue<String>,

@@ -6,7 +6,10 @@ use crate::history::Step;
 
 #[test]
 fn reading_rejected_record_is_reported() {
-    HistoryBuilder::topic(true).rejected(1, &[1]).read("c1", 0, &[(0, 1)], 1).fires(&["definite_error"]);
+    HistoryBuilder::topic(true)
+        .rejected(1, &[1])
+        .read("c1", 0, &[(0, 1)], 1)
+        .assert_violations(&["definite_error"]);
 }
 
 #[test]
@@ -14,14 +17,20 @@ fn rejecting_record_after_it_was_read_is_reported() {
     let mut builder = HistoryBuilder::topic(true);
     let op = builder.begin("p1", produce(1, &[1]));
     let fail = Step::Fail { error: "INVALID_RECORD".into() };
-    builder.read("c1", 0, &[(0, 1)], 1).finish("p1", op, fail).fires(&["definite_error"]);
+    builder.read("c1", 0, &[(0, 1)], 1).finish("p1", op, fail).assert_violations(&["definite_error"]);
 }
 
 #[test]
 fn record_with_unknown_outcome_may_be_present_or_absent() {
     let info = || Step::Info { error: "timed out".into() };
-    HistoryBuilder::topic(true).done("p1", produce(1, &[1]), info()).read("c1", 0, &[(0, 1)], 1).fires(&[]);
-    HistoryBuilder::topic(true).done("p1", produce(1, &[1]), info()).read("c1", 0, &[], 0).fires(&[]);
+    HistoryBuilder::topic(true)
+        .done("p1", produce(1, &[1]), info())
+        .read("c1", 0, &[(0, 1)], 1)
+        .assert_violations(&[]);
+    HistoryBuilder::topic(true)
+        .done("p1", produce(1, &[1]), info())
+        .read("c1", 0, &[], 0)
+        .assert_violations(&[]);
 }
 
 #[test]
@@ -30,7 +39,7 @@ fn rejecting_retry_of_written_batch_is_reported() {
         .acked(1, &[1], 0)
         .rejected(1, &[1])
         .read("c1", 0, &[(0, 1)], 1)
-        .fires(&["definite_error"]);
+        .assert_violations(&["definite_error"]);
 }
 
 #[test]
@@ -40,14 +49,14 @@ fn retry_may_be_rejected_after_log_is_reopened() {
         .event(recovered(0, 1))
         .rejected(1, &[1])
         .read("c1", 0, &[(0, 1)], 1)
-        .fires(&[]);
+        .assert_violations(&[]);
     // The first attempt came after the log was reopened.
     HistoryBuilder::topic(true)
         .event(recovered(0, 0))
         .acked(1, &[1], 0)
         .rejected(1, &[1])
         .read("c1", 0, &[(0, 1)], 1)
-        .fires(&["definite_error"]);
+        .assert_violations(&["definite_error"]);
     // The rejected request is not a retry.
     let mut builder = HistoryBuilder::topic(true);
     let op = builder.begin("p1", produce(1, &[1]));
@@ -55,5 +64,5 @@ fn retry_may_be_rejected_after_log_is_reopened() {
         .event(recovered(0, 0))
         .finish("p1", op, Step::Fail { error: "INVALID_RECORD".into() })
         .read("c1", 0, &[(0, 1)], 1)
-        .fires(&["definite_error"]);
+        .assert_violations(&["definite_error"]);
 }

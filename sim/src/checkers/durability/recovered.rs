@@ -1,4 +1,4 @@
-//! I19: the state that a broker recovers equals a replay of its disk.
+//! Invariant I19: the state that a broker recovers equals a replay of its disk.
 //!
 //! Before a broker starts, the simulator parses its disk batch by batch, and the `Recovered` event must match
 //! the result. After a clean shutdown, every other file must be consistent with the segments: offset indexes,
@@ -34,7 +34,7 @@ pub struct InconsistentFile {
     pub why: String,
 }
 
-/// See the file's header.
+/// The state of the `recovered` checker.
 #[derive(Default)]
 pub struct Recovered {
     /// Each log's start and end offsets on disk.

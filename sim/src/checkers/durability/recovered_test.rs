@@ -24,19 +24,19 @@ fn disk(start: i64, end: i64) -> HistoryBuilder {
 
 #[test]
 fn recovery_matching_disk_passes() {
-    disk(0, 7).event(recovered(0, 7)).fires(&[]);
+    disk(0, 7).event(recovered(0, 7)).assert_violations(&[]);
 }
 
 #[test]
 fn recovery_differing_from_disk_is_reported() {
-    disk(0, 7).event(recovered(0, 6)).fires(&["recovered"]);
-    disk(0, 7).event(recovered(0, 8)).fires(&["recovered"]);
-    disk(0, 7).event(recovered(1, 7)).fires(&["recovered"]);
+    disk(0, 7).event(recovered(0, 6)).assert_violations(&["recovered"]);
+    disk(0, 7).event(recovered(0, 8)).assert_violations(&["recovered"]);
+    disk(0, 7).event(recovered(1, 7)).assert_violations(&["recovered"]);
 }
 
 #[test]
 fn new_log_is_not_checked() {
-    HistoryBuilder::topic(true).event(recovered(0, 0)).fires(&[]);
+    HistoryBuilder::topic(true).event(recovered(0, 0)).assert_violations(&[]);
 }
 
 #[test]
@@ -45,5 +45,5 @@ fn inconsistent_file_is_reported() {
         [InconsistentFile { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
     HistoryBuilder::topic(true)
         .seen(&Seen::Scrubbed { broker: 1, rubbish: &inconsistent })
-        .fires(&["recovered"]);
+        .assert_violations(&["recovered"]);
 }

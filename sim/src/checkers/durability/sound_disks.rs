@@ -1,5 +1,5 @@
-//! I27: a broker's log directory fails only if its disk does. On a full disk, operations are rejected or
-//! wait, and the process keeps running.
+//! Invariant I27: a broker's log directory fails only if its disk does. On a full disk, operations are
+//! rejected or wait, and the process keeps running.
 //!
 //! The check applies only to scenarios without disk failures or ignored fsyncs. In the others, it is unknown
 //! which errors a broker has seen.
@@ -8,7 +8,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use ::runtime::{Event, OfflineReason};
 
-/// See the file's header.
+/// The state of the `sound_disks` checker.
 pub struct SoundDisks {
     /// Whether the scenario is free of disk failures.
     sound: bool,

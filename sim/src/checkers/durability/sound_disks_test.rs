@@ -18,6 +18,8 @@ fn log_dir_failure_on_healthy_disk_is_reported() {
         (false, OfflineReason::WriteFailed, &[]),
     ] {
         let event = Event::Fenced(fence);
-        HistoryBuilder::on_disks(sound).seen(&Seen::Event { broker: 1, event: &event }).fires(fires);
+        HistoryBuilder::on_disks(sound)
+            .seen(&Seen::Event { broker: 1, event: &event })
+            .assert_violations(fires);
     }
 }

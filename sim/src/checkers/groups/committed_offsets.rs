@@ -1,4 +1,5 @@
-//! I17: a group resumes from its latest acknowledged commit, or from a later commit whose outcome is unknown.
+//! Invariant I17: a group resumes from its latest acknowledged commit, or from a later commit whose outcome
+//! is unknown.
 //!
 //! Commits and offset fetches are ordered by generation where possible, because the coordinator assigns
 //! generations: a member's commit precedes every commit and fetch of another member in a later generation.
@@ -34,7 +35,7 @@ struct OffsetFetch<'a> {
     started: u64,
 }
 
-/// See the file's header.
+/// The state of the `committed_offsets` checker.
 pub struct CommittedOffsets {
     /// Whether non-members must also receive the latest offset.
     calm: bool,

@@ -1,4 +1,5 @@
-//! I16: in each generation of a group, a partition has at most one owner, and a former owner cannot commit.
+//! Invariant I16: in each generation of a group, a partition has at most one owner, and a former owner cannot
+//! commit.
 //!
 //! A member loses a partition when another member is assigned it in a later generation, and loses all
 //! partitions when it leaves. Its later commits must be rejected, because they would move the group's offset
@@ -9,7 +10,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::Call;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `owners` checker.
 #[derive(Default)]
 pub struct Owners {
     /// The owner, by group, generation and partition.

@@ -14,13 +14,13 @@ fn partition_may_move_between_members() {
         .done("m1", commit(1, 0), done())
         .done("m1", assignment(2, &[0]), done())
         .done("m2", assignment(2, &[1]), done())
-        .fires(&[]);
+        .assert_violations(&[]);
 }
 
 #[test]
 fn two_owners_in_one_generation_are_reported() {
     let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
-    builder.done("m2", assignment(1, &[0, 1]), done()).fires(&["owners"]);
+    builder.done("m2", assignment(1, &[0, 1]), done()).assert_violations(&["owners"]);
 }
 
 #[test]
@@ -29,22 +29,24 @@ fn commit_by_former_owner_is_reported() {
         let builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
         builder.done("m2", assignment(2, &[0]), done())
     };
-    zombie().done("m1", commit(1, 0), done()).fires(&["owners"]);
-    zombie().done("m1", commit(1, 0), Step::Fail { error: "ILLEGAL_GENERATION".into() }).fires(&[]);
+    zombie().done("m1", commit(1, 0), done()).assert_violations(&["owners"]);
+    zombie()
+        .done("m1", commit(1, 0), Step::Fail { error: "ILLEGAL_GENERATION".into() })
+        .assert_violations(&[]);
     // A commit with an unknown outcome is not a violation.
-    zombie().done("m1", commit(1, 0), Step::Info { error: "no answer".into() }).fires(&[]);
+    zombie().done("m1", commit(1, 0), Step::Info { error: "no answer".into() }).assert_violations(&[]);
 }
 
 #[test]
 fn commit_sent_before_reassignment_may_succeed() {
     let mut builder = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
     let op = builder.begin("m1", commit(1, 0));
-    builder.done("m2", assignment(2, &[0]), done()).finish("m1", op, done()).fires(&[]);
+    builder.done("m2", assignment(2, &[0]), done()).finish("m1", op, done()).assert_violations(&[]);
 }
 
 #[test]
 fn commit_after_leaving_group_is_reported() {
     let leave = Call::LeaveGroup { group: "g".into(), generation: 1 };
     let left = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done()).done("m1", leave, done());
-    left.done("m1", commit(1, 0), done()).fires(&["owners"]);
+    left.done("m1", commit(1, 0), done()).assert_violations(&["owners"]);
 }

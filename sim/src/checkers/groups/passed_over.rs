@@ -10,7 +10,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `passed_over` checker.
 #[derive(Default)]
 pub struct PassedOver {
     /// The group for which each member reads each partition.

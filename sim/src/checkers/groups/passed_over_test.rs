@@ -11,11 +11,11 @@ fn read() -> HistoryBuilder {
 
 #[test]
 fn rereading_records_passes() {
-    read().group_reads("m2", 2, 1, &[(1, 2), (2, 3)]).fires(&[]);
+    read().group_reads("m2", 2, 1, &[(1, 2), (2, 3)]).assert_violations(&[]);
 }
 
 #[test]
 fn skipped_record_is_reported() {
     let further = read().done("m1", commit(1, 3), Step::Ok { reply: Reply::Done });
-    further.group_reads("m2", 2, 3, &[]).fires(&["passed_over"]);
+    further.group_reads("m2", 2, 3, &[]).assert_violations(&["passed_over"]);
 }

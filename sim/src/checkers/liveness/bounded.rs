@@ -1,4 +1,4 @@
-//! I24: memory, descriptors, tasks and disk stay within the scenario's budget.
+//! Invariant I24: memory, descriptors, tasks and disk stay within the scenario's budget.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -30,7 +30,7 @@ impl Usage {
     }
 }
 
-/// See the file's header.
+/// The state of the `bounded` checker.
 pub struct Bounded {
     budget: Usage,
 }

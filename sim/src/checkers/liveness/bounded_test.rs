@@ -7,11 +7,13 @@ use crate::checkers::{Seen, Usage};
 fn exceeding_any_limit_is_reported() {
     let fine = Usage { memory_bytes: 10, descriptors: 10, tasks: 10, disk_bytes: 10 };
     let fires = |usage: Usage, expected: &[&str]| {
-        HistoryBuilder::topic(true).seen(&Seen::Usage { broker: 1, usage: &usage }).fires(expected);
+        HistoryBuilder::topic(true)
+            .seen(&Seen::Usage { broker: 1, usage: &usage })
+            .assert_violations(expected);
     };
-    fires(fine, &[]);
-    fires(Usage { memory_bytes: 11, ..fine }, &["bounded"]);
-    fires(Usage { descriptors: 11, ..fine }, &["bounded"]);
-    fires(Usage { tasks: 11, ..fine }, &["bounded"]);
-    fires(Usage { disk_bytes: 11, ..fine }, &["bounded"]);
+    assert_violations(fine, &[]);
+    assert_violations(Usage { memory_bytes: 11, ..fine }, &["bounded"]);
+    assert_violations(Usage { descriptors: 11, ..fine }, &["bounded"]);
+    assert_violations(Usage { tasks: 11, ..fine }, &["bounded"]);
+    assert_violations(Usage { disk_bytes: 11, ..fine }, &["bounded"]);
 }

@@ -1,4 +1,4 @@
-//! I30: a healthy client's requests are served within its latency limit, whatever other clients do.
+//! Invariant I30: a healthy client's requests are served within its latency limit, whatever other clients do.
 //!
 //! Only probes report their latency. Scenarios have probes only where no fault can delay a request.
 
@@ -20,7 +20,7 @@ pub struct Probed<'a> {
     pub served: bool,
 }
 
-/// See the file's header.
+/// The state of the `isolation` checker.
 pub struct Isolation;
 
 impl Checker for Isolation {

@@ -7,9 +7,9 @@ use crate::checkers::{Probed, Seen};
 fn a_request_must_be_served_within_the_limit() {
     let fine = Probed { client: "q1", request: "fetch", took_ms: 1000, limit_ms: 1000, served: true };
     let fires = |probed: Probed<'_>, expected: &[&str]| {
-        HistoryBuilder::topic(true).seen(&Seen::Probed(&probed)).fires(expected);
+        HistoryBuilder::topic(true).seen(&Seen::Probed(&probed)).assert_violations(expected);
     };
-    fires(fine, &[]);
-    fires(Probed { took_ms: 1001, ..fine }, &["isolation"]);
-    fires(Probed { took_ms: 1, served: false, ..fine }, &["isolation"]);
+    assert_violations(fine, &[]);
+    assert_violations(Probed { took_ms: 1001, ..fine }, &["isolation"]);
+    assert_violations(Probed { took_ms: 1, served: false, ..fine }, &["isolation"]);
 }

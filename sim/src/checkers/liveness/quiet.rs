@@ -1,4 +1,4 @@
-//! I23: after all faults have healed, the cluster recovers within the scenario's time limit.
+//! Invariant I23: after all faults have healed, the cluster recovers within the scenario's time limit.
 //!
 //! The harness waits for brokers to start, for partitions to be read to their end and for clean shutdowns.
 //! This checker reports the steps that timed out.
@@ -6,7 +6,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 
-/// See the file's header.
+/// The state of the `quiet` checker.
 pub struct Quiet;
 
 impl Checker for Quiet {

@@ -1,4 +1,4 @@
-//! I21: a consumer gets `OFFSET_OUT_OF_RANGE` only for an offset that is really out of range.
+//! Invariant I21: a consumer gets `OFFSET_OUT_OF_RANGE` only for an offset that is really out of range.
 //!
 //! The error makes a consumer reset its position, often to the earliest offset. So a broker must not return
 //! it for an offset at or below one that a client has read or seen as the high watermark, unless those
@@ -10,7 +10,7 @@ use crate::history::{Call, Reply};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `in_range` checker.
 #[derive(Default)]
 pub struct InRange {
     /// Per partition: the topic's era, and the highest offset known to be committed in it.

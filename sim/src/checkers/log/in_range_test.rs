@@ -13,32 +13,34 @@ fn read() -> HistoryBuilder {
 
 #[test]
 fn out_of_range_for_committed_offset_is_reported() {
-    out_of_range(read(), 3).fires(&["in_range"]);
-    out_of_range(read(), 0).fires(&["in_range"]);
+    out_of_range(read(), 3).assert_violations(&["in_range"]);
+    out_of_range(read(), 0).assert_violations(&["in_range"]);
 }
 
 #[test]
 fn out_of_range_for_unobserved_offset_passes() {
-    out_of_range(read(), 4).fires(&[]);
-    out_of_range(HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0), 1).fires(&[]);
+    out_of_range(read(), 4).assert_violations(&[]);
+    out_of_range(HistoryBuilder::topic(true).acked(1, &[1, 2, 3], 0), 1).assert_violations(&[]);
 }
 
 #[test]
 fn other_errors_are_ignored() {
-    read().done("c2", fetch(1), Step::Info { error: "NotLeaderOrFollower (6)".into() }).fires(&[]);
+    read()
+        .done("c2", fetch(1), Step::Info { error: "NotLeaderOrFollower (6)".into() })
+        .assert_violations(&[]);
 }
 
 #[test]
 fn out_of_range_after_page_cache_loss_passes() {
     let page_cache =
         || HistoryBuilder::topic(false).acked(1, &[1, 2, 3], 0).read("c1", 0, &[(0, 1), (1, 2)], 3);
-    out_of_range(page_cache(), 2).fires(&["in_range"]);
-    out_of_range(page_cache().power_lost(), 2).fires(&[]);
+    out_of_range(page_cache(), 2).assert_violations(&["in_range"]);
+    out_of_range(page_cache().power_lost(), 2).assert_violations(&[]);
 }
 
 #[test]
 fn out_of_range_after_topic_deletion_passes() {
     let deleted =
         read().done("admin", Call::DeleteTopic { topic: "t".into() }, Step::Info { error: "?".into() });
-    out_of_range(deleted, 1).fires(&[]);
+    out_of_range(deleted, 1).assert_violations(&[]);
 }

@@ -1,5 +1,5 @@
-//! I28: a log start offset advances only past records that are committed and eligible for deletion. Once a
-//! broker has reported it, it moves back only if the log is truncated or recreated.
+//! Invariant I28: a log start offset advances only past records that are committed and eligible for deletion.
+//! Once a broker has reported it, it moves back only if the log is truncated or recreated.
 //!
 //! `allowed_starts` decides which records are eligible. A broker persists the offset before it reports it, so
 //! a crash never brings deleted records back.
@@ -12,7 +12,7 @@ use ::runtime::Event;
 use model::{Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `log_starts` checker.
 #[derive(Default)]
 pub struct LogStarts {
     /// The log start offset that each broker has reported.

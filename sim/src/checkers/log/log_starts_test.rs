@@ -19,16 +19,19 @@ fn advance_log_start(builder: HistoryBuilder, start: i64) -> HistoryBuilder {
 
 #[test]
 fn deleting_ineligible_records_is_reported() {
-    advance_log_start(deleted(5), 5).fires(&[]);
-    advance_log_start(deleted(5), 6).fires(&["log_starts"]);
-    advance_log_start(deleted(12), 12).fires(&["log_starts"]);
+    advance_log_start(deleted(5), 5).assert_violations(&[]);
+    advance_log_start(deleted(5), 6).assert_violations(&["log_starts"]);
+    advance_log_start(deleted(12), 12).assert_violations(&["log_starts"]);
 }
 
 #[test]
 fn log_start_offset_moving_back_is_reported() {
-    advance_log_start(deleted(5), 5).event(recovered(5, 9)).fires(&[]);
-    advance_log_start(deleted(5), 5).event(recovered(4, 9)).fires(&["log_starts"]);
+    advance_log_start(deleted(5), 5).event(recovered(5, 9)).assert_violations(&[]);
+    advance_log_start(deleted(5), 5).event(recovered(4, 9)).assert_violations(&["log_starts"]);
     let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
-    advance_log_start(deleted(5), 5).event(truncation).event(recovered(3, 3)).fires(&[]);
-    advance_log_start(deleted(5), 5).note(Note::Wiped { broker: 1 }).event(recovered(0, 0)).fires(&[]);
+    advance_log_start(deleted(5), 5).event(truncation).event(recovered(3, 3)).assert_violations(&[]);
+    advance_log_start(deleted(5), 5)
+        .note(Note::Wiped { broker: 1 })
+        .event(recovered(0, 0))
+        .assert_violations(&[]);
 }

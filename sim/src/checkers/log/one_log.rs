@@ -20,7 +20,7 @@ struct PollBoundary {
     after: Record,
 }
 
-/// See the file's header.
+/// The state of the `one_log` checker.
 #[derive(Default)]
 pub struct OneLog {
     /// For each epoch-validating consumer and partition: the last record read since its seek.

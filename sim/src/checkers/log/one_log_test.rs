@@ -12,22 +12,22 @@ const SURVIVING: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
 
 #[test]
 fn continuing_after_truncated_record_is_reported() {
-    truncated(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&["one_log"]);
+    truncated(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).assert_violations(&["one_log"]);
 }
 
 #[test]
 fn seeking_to_truncation_point_passes() {
     let read = truncated(true).assigned("e1", 1, true).read("e1", 1, &[(1, 3)], 3);
-    read.read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
+    read.read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).assert_violations(&[]);
 }
 
 #[test]
 fn consumer_without_epoch_validation_is_not_checked() {
-    truncated(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).fires(&[]);
+    truncated(false).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).assert_violations(&[]);
 }
 
 #[test]
 fn boundary_is_not_checked_if_later_record_is_also_lost() {
     let read = truncated(true).read("e1", 2, &[(2, 4)], 3);
-    read.power_lost().acked(1, &[5], 1).read_all(1, &[(0, 1), (1, 5)]).fires(&[]);
+    read.power_lost().acked(1, &[5], 1).read_all(1, &[(0, 1), (1, 5)]).assert_violations(&[]);
 }

@@ -1,5 +1,5 @@
-//! I2: an offset of a partition always holds the same record, across acknowledgements and polls, and every
-//! record that is read was sent by a producer.
+//! Invariant I2: an offset of a partition always holds the same record, across acknowledgements and polls,
+//! and every record that is read was sent by a producer.
 //!
 //! A page-cache topic that loses its tail in a power loss reuses the lost offsets. So a value observed in an
 //! earlier era is replaced once a new value is observed at that offset. In a replicated topic, a deposed and
@@ -19,7 +19,7 @@ struct Known {
     earlier: Option<Value>,
 }
 
-/// See the file's header.
+/// The state of the `one_record` checker.
 #[derive(Default)]
 pub struct OneRecord {
     /// By partition and offset.

@@ -1,4 +1,4 @@
-//! I4: per producer and partition, acknowledged batches are in the log in send order.
+//! Invariant I4: per producer and partition, acknowledged batches are in the log in send order.
 //!
 //! An idempotent producer ensures this with sequence numbers. A non-idempotent producer uses one connection
 //! at a time and never resends a batch that may have been applied, and a broker handles a connection's
@@ -19,7 +19,7 @@ struct Sent {
     era: u32,
 }
 
-/// See the file's header.
+/// The state of the `order` checker.
 #[derive(Default)]
 pub struct Order {
     sends: BTreeMap<(u32, TopicPartition), Sends>,

@@ -1,4 +1,4 @@
-//! I21: the records that a consumer polls are contiguous and ascending, and match their checksums.
+//! Invariant I21: the records that a consumer polls are contiguous and ascending, and match their checksums.
 //!
 //! A manually assigned consumer fetches the offset after the last one it received. Except in compacted
 //! topics, a gap is a violation because records were skipped. `Assign` resets the position.
@@ -8,7 +8,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `polls` checker.
 #[derive(Default)]
 pub struct Polls {
     next: BTreeMap<(String, TopicPartition), i64>,

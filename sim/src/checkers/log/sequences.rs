@@ -24,7 +24,7 @@ pub struct Sequenced {
     pub last: i32,
 }
 
-/// See the file's header.
+/// The state of the `sequences` checker.
 #[derive(Default)]
 pub struct Sequences;
 

@@ -21,7 +21,7 @@ fn log(batches: &[(i64, i16, i32, i32)], fires: &[&str]) {
     let end = LogEnd(Offset(sequenced.len() as i64));
     let logs = BTreeMap::from([(T0, Replayed { start: Offset::ZERO, end, batches: Vec::new(), sequenced })]);
     let seen = Seen::Replayed { broker: 1, logs: &logs, metadata: &Metadata::default() };
-    HistoryBuilder::with(Checkers::only(Sequences)).created(true, 1).seen(&seen).fires(fires);
+    HistoryBuilder::with(Checkers::only(Sequences)).created(true, 1).seen(&seen).assert_violations(fires);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! I18: a tombstone is kept for `delete.retention.ms`, a deleted value does not outlive its tombstone, and a
-//! key disappears only if it was deleted.
+//! Invariant I18: a tombstone is kept for `delete.retention.ms`, a deleted value does not outlive its
+//! tombstone, and a key disappears only if it was deleted.
 //!
 //! Checked at each read-back, for the keys that are written once and then deleted ([`Value::tombstone`]). I1
 //! (`acked_durable`) checks that the last record of every other key is kept.
@@ -10,7 +10,7 @@ use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `tombstones` checker.
 #[derive(Default)]
 pub struct Tombstones {
     /// `delete.retention.ms` in nanoseconds, of topics that set it.

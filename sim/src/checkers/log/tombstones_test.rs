@@ -34,19 +34,19 @@ fn history(acked: &[(i64, Value)], seconds: u64, present: &[(i64, Value)]) -> Hi
 
 #[test]
 fn tombstone_must_be_kept_for_delete_retention() {
-    history(&[WRITTEN, DELETED], 9, &[WRITTEN, DELETED]).fires(&[]);
-    history(&[WRITTEN, DELETED], 9, &[DELETED]).fires(&[]);
-    history(&[WRITTEN, DELETED], 9, &[]).fires(&["tombstones"]);
-    history(&[WRITTEN, DELETED], 11, &[]).fires(&[]);
+    history(&[WRITTEN, DELETED], 9, &[WRITTEN, DELETED]).assert_violations(&[]);
+    history(&[WRITTEN, DELETED], 9, &[DELETED]).assert_violations(&[]);
+    history(&[WRITTEN, DELETED], 9, &[]).assert_violations(&["tombstones"]);
+    history(&[WRITTEN, DELETED], 11, &[]).assert_violations(&[]);
 }
 
 #[test]
 fn deleted_value_must_not_outlive_tombstone() {
-    history(&[WRITTEN, DELETED], 11, &[WRITTEN]).fires(&["tombstones"]);
+    history(&[WRITTEN, DELETED], 11, &[WRITTEN]).assert_violations(&["tombstones"]);
 }
 
 #[test]
 fn key_without_tombstone_must_be_kept() {
-    history(&[WRITTEN], 11, &[WRITTEN]).fires(&[]);
-    history(&[WRITTEN], 11, &[]).fires(&["tombstones"]);
+    history(&[WRITTEN], 11, &[WRITTEN]).assert_violations(&[]);
+    history(&[WRITTEN], 11, &[]).assert_violations(&["tombstones"]);
 }

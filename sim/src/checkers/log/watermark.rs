@@ -1,5 +1,5 @@
-//! I9: no record at or above the high watermark is served, and the high watermark that a client sees never
-//! decreases.
+//! Invariant I9: no record at or above the high watermark is served, and the high watermark that a client
+//! sees never decreases.
 //!
 //! Checked both in the history and in broker events. Within one incarnation, a broker's high watermark never
 //! decreases and no response exceeds it. In a page-cache topic, a power loss may discard committed records
@@ -14,7 +14,7 @@ use ::runtime::Event;
 use model::{Offset, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `watermark` checker.
 #[derive(Default)]
 pub struct Watermark {
     /// Per client and partition: the highest high watermark received, and its era.

@@ -10,23 +10,30 @@ use model::Offset;
 
 #[test]
 fn record_beyond_high_watermark_is_reported() {
-    HistoryBuilder::topic(true).acked(1, &[1], 0).read("c1", 0, &[(0, 1)], 0).fires(&["watermark"]);
+    HistoryBuilder::topic(true)
+        .acked(1, &[1], 0)
+        .read("c1", 0, &[(0, 1)], 0)
+        .assert_violations(&["watermark"]);
 }
 
 #[test]
 fn decreasing_high_watermark_is_reported() {
-    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c1", 0, &[], 4).fires(&["watermark"]);
+    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c1", 0, &[], 4).assert_violations(&["watermark"]);
     HistoryBuilder::topic(true)
         .read("c1", 0, &[], 5)
         .power_lost()
         .read("c1", 0, &[], 4)
-        .fires(&["watermark"]);
+        .assert_violations(&["watermark"]);
 }
 
 #[test]
 fn clients_and_eras_are_tracked_separately() {
-    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c2", 0, &[], 4).fires(&[]);
-    HistoryBuilder::topic(false).read("c1", 0, &[], 5).power_lost().read("c1", 0, &[], 4).fires(&[]);
+    HistoryBuilder::topic(true).read("c1", 0, &[], 5).read("c2", 0, &[], 4).assert_violations(&[]);
+    HistoryBuilder::topic(false)
+        .read("c1", 0, &[], 5)
+        .power_lost()
+        .read("c1", 0, &[], 4)
+        .assert_violations(&[]);
 }
 
 #[test]
@@ -34,10 +41,10 @@ fn serving_beyond_own_high_watermark_is_reported() {
     let served =
         |to, hw| Event::Served { partition: T0, from: Offset(0), to: Offset(to), high_watermark: Offset(hw) };
     let base = || HistoryBuilder::topic(true).event(synced(9)).event(high_watermark(5));
-    base().event(served(5, 5)).fires(&[]);
-    base().event(served(6, 5)).fires(&["watermark"]);
-    base().event(served(6, 6)).fires(&["watermark"]);
-    base().event(high_watermark(4)).fires(&["watermark"]);
+    base().event(served(5, 5)).assert_violations(&[]);
+    base().event(served(6, 5)).assert_violations(&["watermark"]);
+    base().event(served(6, 6)).assert_violations(&["watermark"]);
+    base().event(high_watermark(4)).assert_violations(&["watermark"]);
 }
 
 #[test]
@@ -50,9 +57,9 @@ fn follower_high_watermark_may_decrease_after_leader_loses_page_cache() {
         }
         builder.seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
     };
-    goes_back(false, true).fires(&[]);
-    goes_back(false, false).fires(&["watermark"]);
-    goes_back(true, true).fires(&["watermark"]);
+    goes_back(false, true).assert_violations(&[]);
+    goes_back(false, false).assert_violations(&["watermark"]);
+    goes_back(true, true).assert_violations(&["watermark"]);
 }
 
 #[test]
@@ -60,5 +67,5 @@ fn high_watermark_may_decrease_after_reassignment() {
     let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers: None };
     let moved =
         HistoryBuilder::topic(true).read("c1", 0, &[], 5).done("v1", call, Step::Ok { reply: Reply::Done });
-    moved.read("c1", 0, &[], 4).fires(&[]);
+    moved.read("c1", 0, &[], 4).assert_violations(&[]);
 }

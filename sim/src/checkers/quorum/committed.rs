@@ -1,5 +1,6 @@
-//! I14: committed metadata is identical on every broker, never changes, and is durable on a majority before
-//! any broker treats it as committed (Kafka's MajorityReachedHighWatermark and ConsistentCommittedData).
+//! Invariant I14: committed metadata is identical on every broker, never changes, and is durable on a
+//! majority before any broker treats it as committed (Kafka's MajorityReachedHighWatermark and
+//! ConsistentCommittedData).
 //!
 //! The checker keeps a model of each broker's log: the offsets, epoch and CRC of each batch. Events update
 //! the model. When a process starts, the model is replaced with what the simulator reads from the disk,
@@ -46,7 +47,7 @@ struct Log {
     disk: Vec<Batch>,
 }
 
-/// See the file's header.
+/// The state of the `committed` checker.
 pub struct Committed {
     /// Size of a majority of the voters.
     majority: usize,

@@ -76,32 +76,32 @@ impl Quorum {
     }
 
     #[track_caller]
-    fn fires(self, checkers: &[&str]) {
-        self.0.fires(checkers);
+    fn assert_violations(self, checkers: &[&str]) {
+        self.0.assert_violations(checkers);
     }
 }
 
 #[test]
 fn commit_durable_on_majority_passes() {
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1).synced(2, 1);
-    quorum.committed(1, 1).committed(2, 1).fires(&[]);
+    quorum.committed(1, 1).committed(2, 1).assert_violations(&[]);
 }
 
 #[test]
 fn commit_durable_on_minority_is_reported() {
-    Quorum::new().appended(1, 0, 1).synced(1, 1).committed(1, 1).fires(&["committed"]);
+    Quorum::new().appended(1, 0, 1).synced(1, 1).committed(1, 1).assert_violations(&["committed"]);
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1);
-    quorum.committed(1, 1).fires(&["committed"]);
+    quorum.committed(1, 1).assert_violations(&["committed"]);
     // Broker 2 has a different batch at that offset.
     let quorum = Quorum::new().appended(1, 0, 2).synced(1, 1).appended(2, 0, 1).synced(2, 1);
-    quorum.committed(1, 1).fires(&["committed"]);
+    quorum.committed(1, 1).assert_violations(&["committed"]);
 }
 
 #[test]
 fn overwritten_committed_record_is_reported() {
     let quorum = Quorum::new().appended(1, 0, 1).synced(1, 1).appended(2, 0, 1).synced(2, 1).committed(1, 1);
     let quorum = quorum.appended(3, 0, 2).synced(3, 1).truncate(2, 0).appended(2, 0, 2).synced(2, 1);
-    quorum.committed(3, 1).fires(&["committed"]);
+    quorum.committed(3, 1).assert_violations(&["committed"]);
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn restarted_process_has_only_its_recovered_log() {
     let quorum = Quorum::new().appended(1, 0, 1).appended(1, 1, 1).recovered(1, 0, &[1]);
     let quorum = quorum.appended(2, 0, 1).synced(2, 1).committed(2, 1).appended(1, 1, 2).synced(1, 2);
     let quorum = quorum.appended(2, 1, 2).synced(2, 2);
-    quorum.committed(1, 2).fires(&[]);
+    quorum.committed(1, 2).assert_violations(&[]);
 }
 
 #[test]
@@ -119,23 +119,28 @@ fn snapshot_replaces_committed_prefix() {
     let quorum = quorum.seen(1, trimmed(2)).recovered(1, 2, &[2]).committed(1, 3);
     // The broker that installed the snapshot counts toward later majorities.
     let quorum = quorum.appended(3, 3, 2).synced(3, 4).appended(1, 3, 2).synced(1, 4).committed(1, 4);
-    quorum.recovered(3, 3, &[2]).committed(3, 4).fires(&[]);
+    quorum.recovered(3, 3, &[2]).committed(3, 4).assert_violations(&[]);
     // The process was killed before it could report that it had installed the snapshot.
     let quorum = Quorum::new().agreed(&[1, 1, 2]).appended(3, 0, 1).recovered(3, 3, &[]);
-    quorum.committed(3, 3).fires(&[]);
-    Quorum::new().agreed(&[1, 1]).seen(1, trimmed(3)).fires(&["committed"]);
+    quorum.committed(3, 3).assert_violations(&[]);
+    Quorum::new().agreed(&[1, 1]).seen(1, trimmed(3)).assert_violations(&["committed"]);
 }
 
 #[test]
 fn snapshot_of_uncommitted_records_is_reported() {
-    Quorum::new().agreed(&[1, 1]).appended(1, 2, 1).taken(1, 3, 1).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).taken(1, 2, 2).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).installed(3, 3, 1).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).recovered(3, 3, &[]).fires(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).appended(1, 2, 1).taken(1, 3, 1).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).taken(1, 2, 2).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).installed(3, 3, 1).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).recovered(3, 3, &[]).assert_violations(&["committed"]);
     // Installing a snapshot discards the previous log.
     let quorum =
         Quorum::new().agreed(&[1, 1]).appended(3, 0, 1).appended(3, 1, 1).appended(3, 2, 1).synced(3, 3);
-    quorum.installed(3, 2, 1).appended(1, 2, 1).synced(1, 3).committed(1, 3).fires(&["committed"]);
+    quorum
+        .installed(3, 2, 1)
+        .appended(1, 2, 1)
+        .synced(1, 3)
+        .committed(1, 3)
+        .assert_violations(&["committed"]);
 }
 
 #[test]
@@ -143,36 +148,41 @@ fn recovery_includes_writes_without_events() {
     // Broker 3 has two records on disk and emitted no event for either.
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(3, 2, 2).synced(3, 3);
     // First it is the only broker with them; then its records differ from the majority's.
-    quorum.committed(3, 3).fires(&["committed"]);
+    quorum.committed(3, 3).assert_violations(&["committed"]);
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(1, 1, 1).synced(1, 2);
-    quorum.committed(1, 2).fires(&["committed"]);
+    quorum.committed(1, 2).assert_violations(&["committed"]);
     let quorum = Quorum::new().agreed(&[1]).recovered(3, 0, &[1, 2]).appended(1, 1, 2).synced(1, 2);
-    quorum.committed(1, 2).committed(3, 2).fires(&[]);
+    quorum.committed(1, 2).committed(3, 2).assert_violations(&[]);
 }
 
 #[test]
 fn removal_of_committed_batch_is_reported() {
-    Quorum::new().agreed(&[1, 1]).truncate(2, 1).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1]).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1, 2]).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).installed(2, 1, 1).fires(&["committed"]);
-    Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).truncate(2, 2).recovered(2, 0, &[1, 1]).fires(&[]);
+    Quorum::new().agreed(&[1, 1]).truncate(2, 1).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1]).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).recovered(2, 0, &[1, 2]).assert_violations(&["committed"]);
+    Quorum::new().agreed(&[1, 1]).installed(2, 1, 1).assert_violations(&["committed"]);
+    Quorum::new()
+        .agreed(&[1, 1])
+        .appended(2, 2, 1)
+        .truncate(2, 2)
+        .recovered(2, 0, &[1, 1])
+        .assert_violations(&[]);
     // A power loss may discard batches that were not durable.
     let quorum = Quorum::new().agreed(&[1, 1]).appended(3, 0, 1).appended(3, 1, 1).synced(3, 1);
-    quorum.recovered(3, 0, &[1]).fires(&[]);
+    quorum.recovered(3, 0, &[1]).assert_violations(&[]);
 }
 
 #[test]
 fn wiped_broker_has_empty_log() {
     let wiped = |quorum: Quorum| Quorum(quorum.0.note(Note::Wiped { broker: 2 })).recovered(2, 0, &[]);
-    wiped(Quorum::new().agreed(&[1, 1])).fires(&[]);
+    wiped(Quorum::new().agreed(&[1, 1])).assert_violations(&[]);
     let quorum = wiped(Quorum::new().agreed(&[1, 1])).appended(1, 2, 1).synced(1, 3);
-    quorum.committed(1, 3).fires(&["committed"]);
+    quorum.committed(1, 3).assert_violations(&["committed"]);
     // The leader counts an acknowledgement that it received before the wipe.
     let quorum = wiped(Quorum::new().agreed(&[1, 1]).appended(2, 2, 1).synced(2, 3));
-    quorum.appended(1, 2, 1).synced(1, 3).committed(1, 3).fires(&[]);
+    quorum.appended(1, 2, 1).synced(1, 3).committed(1, 3).assert_violations(&[]);
     // A broker's old and new disks count as one replica.
     let quorum = Quorum::new().agreed(&[1]).appended(2, 1, 1).synced(2, 2);
     let quorum = Quorum(quorum.0.note(Note::Wiped { broker: 2 })).recovered(2, 0, &[1, 1]);
-    quorum.appended(3, 0, 1).appended(3, 1, 1).committed(3, 2).fires(&["committed"]);
+    quorum.appended(3, 0, 1).appended(3, 1, 1).committed(3, 2).assert_violations(&["committed"]);
 }

@@ -1,5 +1,5 @@
-//! I29: a topic's config has the value that was set last. A broker that has applied all acknowledged changes
-//! never returns a value that a later acknowledged change replaced.
+//! Invariant I29: a topic's config has the value that was set last. A broker that has applied all
+//! acknowledged changes never returns a value that a later acknowledged change replaced.
 //!
 //! The checker does not know a topic's initial configs, so it accepts any value until a change is
 //! acknowledged.
@@ -19,7 +19,7 @@ struct Change {
     acknowledged: Option<u64>,
 }
 
-/// See the file's header.
+/// The state of the `configs` checker.
 #[derive(Debug, Default)]
 pub struct Configs {
     /// Changes by topic and config name. Rejected changes are removed.

@@ -30,18 +30,19 @@ fn described(builder: HistoryBuilder, value: Option<&str>) -> HistoryBuilder {
 fn describe_must_return_last_value() {
     let both =
         || HistoryBuilder::topic(true).done("t1", set(Some("1")), done()).done("t2", set(Some("2")), done());
-    described(both(), Some("2")).fires(&[]);
-    described(both(), Some("1")).fires(&["configs"]);
-    described(both(), None).fires(&["configs"]);
+    described(both(), Some("2")).assert_violations(&[]);
+    described(both(), Some("1")).assert_violations(&["configs"]);
+    described(both(), None).assert_violations(&["configs"]);
     let unset = || both().done("t1", set(None), done());
-    described(unset(), None).fires(&[]);
-    described(unset(), Some("2")).fires(&["configs"]);
+    described(unset(), None).assert_violations(&[]);
+    described(unset(), Some("2")).assert_violations(&["configs"]);
 }
 
 #[test]
 fn any_initial_value_passes() {
-    described(HistoryBuilder::topic(true), Some("7")).fires(&[]);
-    described(HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()), Some("7")).fires(&[]);
+    described(HistoryBuilder::topic(true), Some("7")).assert_violations(&[]);
+    described(HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()), Some("7"))
+        .assert_violations(&[]);
 }
 
 #[test]
@@ -49,9 +50,9 @@ fn change_with_unknown_outcome_may_apply_late_or_never() {
     let both = || {
         HistoryBuilder::topic(true).done("t1", set(Some("1")), unknown()).done("t2", set(Some("2")), done())
     };
-    described(both(), Some("1")).fires(&[]);
-    described(both(), Some("2")).fires(&[]);
-    described(both(), Some("3")).fires(&["configs"]);
+    described(both(), Some("1")).assert_violations(&[]);
+    described(both(), Some("2")).assert_violations(&[]);
+    described(both(), Some("3")).assert_violations(&["configs"]);
 }
 
 #[test]
@@ -61,6 +62,6 @@ fn concurrent_changes_may_apply_in_either_order() {
         let (first, second) = (builder.begin("t1", set(Some("1"))), builder.begin("t2", set(Some("2"))));
         builder.finish("t1", first, done()).finish("t2", second, done())
     };
-    described(both(), Some("1")).fires(&[]);
-    described(both(), Some("2")).fires(&[]);
+    described(both(), Some("1")).assert_violations(&[]);
+    described(both(), Some("2")).assert_violations(&[]);
 }

@@ -1,5 +1,5 @@
-//! I15: a node's metadata image equals its latest snapshot plus all later records in its log, regardless of
-//! faults.
+//! Invariant I15: a node's metadata image equals its latest snapshot plus all later records in its log,
+//! regardless of faults.
 //!
 //! A process's snapshots reveal its in-memory image. The only other source of a snapshot is the leader, when
 //! a lagging node fetches one. Disks are inspected at each start, and after a snapshot is taken but before
@@ -18,7 +18,7 @@ use model::{ClusterId, Offset};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `image` checker.
 #[derive(Default)]
 pub struct Image {
     /// The first snapshot seen at each end offset, and its broker.

@@ -33,41 +33,41 @@ fn disk(start: i64, topics: &[u8], snapshots: &[(i64, &[u8])]) -> Metadata {
 }
 
 #[track_caller]
-fn fires(disks: &[Metadata], expected: &[&str]) {
+fn assert_violations(disks: &[Metadata], expected: &[&str]) {
     let builder = HistoryBuilder::with(Checkers::only(Image::default()));
     let seen = (1..).zip(disks).fold(builder, |builder, (broker, metadata)| {
         builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata })
     });
-    seen.fires(expected);
+    seen.assert_violations(expected);
 }
 
 #[test]
 fn snapshot_matching_log_replay_passes() {
-    fires(&[disk(0, &[1, 2, 3], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
-    fires(&[disk(2, &[3, 4], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
+    assert_violations(&[disk(0, &[1, 2, 3], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
+    assert_violations(&[disk(2, &[3, 4], &[(2, &[1, 2]), (3, &[1, 2, 3])])], &[]);
     // A snapshot cannot be verified once the log below it is deleted.
-    fires(&[disk(3, &[4], &[(3, &[1, 3])])], &[]);
+    assert_violations(&[disk(3, &[4], &[(3, &[1, 3])])], &[]);
 }
 
 #[test]
 fn missing_or_extra_records_are_reported() {
-    fires(&[disk(0, &[1, 2, 3], &[(3, &[1, 3])])], &["image"]);
-    fires(&[disk(0, &[1, 2, 3], &[(2, &[1, 2, 3])])], &["image"]);
-    fires(&[disk(2, &[3, 4], &[(2, &[1, 2]), (4, &[1, 2, 4])])], &["image"]);
-    fires(&[disk(2, &[3, 1], &[(2, &[1, 2]), (4, &[1, 2, 3])])], &["image"]);
+    assert_violations(&[disk(0, &[1, 2, 3], &[(3, &[1, 3])])], &["image"]);
+    assert_violations(&[disk(0, &[1, 2, 3], &[(2, &[1, 2, 3])])], &["image"]);
+    assert_violations(&[disk(2, &[3, 4], &[(2, &[1, 2]), (4, &[1, 2, 4])])], &["image"]);
+    assert_violations(&[disk(2, &[3, 1], &[(2, &[1, 2]), (4, &[1, 2, 3])])], &["image"]);
 }
 
 #[test]
 fn different_snapshots_at_same_offset_are_reported() {
     let first = || disk(0, &[1, 2], &[(2, &[1, 2])]);
-    fires(&[first(), disk(2, &[], &[(2, &[1, 2])])], &[]);
-    fires(&[first(), disk(2, &[], &[(2, &[1])])], &["image"]);
-    fires(&[disk(2, &[], &[(2, &[1])]), first()], &["image"]);
+    assert_violations(&[first(), disk(2, &[], &[(2, &[1, 2])])], &[]);
+    assert_violations(&[first(), disk(2, &[], &[(2, &[1])])], &["image"]);
+    assert_violations(&[disk(2, &[], &[(2, &[1])]), first()], &["image"]);
 }
 
 #[test]
 fn snapshot_is_checked_when_taken() {
     let metadata = disk(0, &[1, 2, 3], &[(3, &[1, 3])]);
     let builder = HistoryBuilder::with(Checkers::only(Image::default()));
-    builder.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).fires(&["image"]);
+    builder.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).assert_violations(&["image"]);
 }

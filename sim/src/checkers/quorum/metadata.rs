@@ -4,7 +4,7 @@ use crate::checkers::Batch;
 use model::{LeaderEpoch, Offset};
 use records::metadata::MetadataRecord;
 
-/// See the file's header.
+/// One node's metadata log and snapshots, as read from its disk.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metadata {
     /// The epoch in `quorum-state`; `None` if the file does not exist.

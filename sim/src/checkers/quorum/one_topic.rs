@@ -10,7 +10,7 @@ use crate::history::Call;
 use model::TopicId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `one_topic` checker.
 #[derive(Default)]
 pub struct OneTopic {
     ids: BTreeMap<String, TopicId>,

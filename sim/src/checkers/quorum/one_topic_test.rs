@@ -8,12 +8,12 @@ const OTHER: TopicId = TopicId(Uuid([8; 16]));
 
 #[test]
 fn changed_topic_id_is_reported() {
-    HistoryBuilder::topic(true).with_topic_id(OTHER).fires(&["one_topic"]);
+    HistoryBuilder::topic(true).with_topic_id(OTHER).assert_violations(&["one_topic"]);
 }
 
 #[test]
 fn same_topic_id_seen_again_passes() {
-    HistoryBuilder::topic(true).created(true, 1).fires(&[]);
+    HistoryBuilder::topic(true).created(true, 1).assert_violations(&[]);
 }
 
 #[test]
@@ -21,6 +21,6 @@ fn topic_id_may_change_after_deletion_request() {
     let delete = || Call::DeleteTopic { topic: "t".into() };
     let unknown = Step::Info { error: "timeout".into() };
     for step in [Step::Ok { reply: Reply::Done }, unknown] {
-        HistoryBuilder::topic(true).done("n1", delete(), step).with_topic_id(OTHER).fires(&[]);
+        HistoryBuilder::topic(true).done("n1", delete(), step).with_topic_id(OTHER).assert_violations(&[]);
     }
 }

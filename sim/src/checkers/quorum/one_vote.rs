@@ -1,4 +1,4 @@
-//! I14: a voter votes for at most one candidate per epoch, even across restarts.
+//! Invariant I14: a voter votes for at most one candidate per epoch, even across restarts.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -6,7 +6,7 @@ use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch, PartitionKey};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `one_vote` checker.
 #[derive(Default)]
 pub struct OneVote {
     votes: BTreeMap<(PartitionKey, LeaderEpoch, i32), BrokerId>,

@@ -14,7 +14,7 @@ fn vote(votes: &[(i32, i32)], fires: &[&str]) {
         let event = Event::Voted { partition: T0, epoch, candidate };
         builder = builder.power_lost().seen(&Seen::Event { broker: 1, event: &event });
     }
-    builder.fires(fires);
+    builder.assert_violations(fires);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! I25: the active controller does not fence a broker whose process is running.
+//! Invariant I25: the active controller does not fence a broker whose process is running.
 //!
 //! A refused connection always means that no process is listening. Missed heartbeats may have other causes,
 //! except in calm scenarios, where the only faults are process exits and broken connections. A process that
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 /// close its logs.
 const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
 
-/// See the file's header.
+/// The state of the `only_the_dead` checker.
 pub struct OnlyTheDead {
     /// Whether a broker can be unresponsive only because its process is dead.
     calm: bool,

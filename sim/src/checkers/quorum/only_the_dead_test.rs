@@ -36,7 +36,7 @@ fn fencing_live_broker_is_reported() {
         (false, FencingReason::Silent, &[]),
     ] {
         after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).later(5), sign))
-            .fires(fires);
+            .assert_violations(fires);
     }
 }
 
@@ -44,10 +44,11 @@ fn fencing_live_broker_is_reported() {
 fn fencing_dead_or_stopping_broker_passes() {
     let serving = || serves(HistoryBuilder::topic(true)).later(5);
     let dead = || serving().note(Note::Killed { broker: 1 });
-    after_grace_period(fenced(dead(), FencingReason::Refused)).fires(&[]);
+    after_grace_period(fenced(dead(), FencingReason::Refused)).assert_violations(&[]);
     after_grace_period(fenced(serving(), FencingReason::Refused).later(3).note(Note::Stopped { broker: 1 }))
-        .fires(&[]);
-    after_grace_period(fenced(serves_as(dead(), 8).later(5), FencingReason::Refused)).fires(&[]);
-    after_grace_period(fenced(serving().power_lost(), FencingReason::Silent)).fires(&[]);
-    after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused)).fires(&["only_the_dead"]);
+        .assert_violations(&[]);
+    after_grace_period(fenced(serves_as(dead(), 8).later(5), FencingReason::Refused)).assert_violations(&[]);
+    after_grace_period(fenced(serving().power_lost(), FencingReason::Silent)).assert_violations(&[]);
+    after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused))
+        .assert_violations(&["only_the_dead"]);
 }

@@ -1,5 +1,6 @@
-//! I11: in the metadata quorum, a node's epoch never decreases, and a leader's high watermark is never below
-//! that of an earlier epoch (MonotonicEpoch and MonotonicHighWatermark in Kafka's RaftEventSimulationTest).
+//! Invariant I11: in the metadata quorum, a node's epoch never decreases, and a leader's high watermark is
+//! never below that of an earlier epoch (MonotonicEpoch and MonotonicHighWatermark in Kafka's
+//! RaftEventSimulationTest).
 //!
 //! An epoch that a node has persisted is a lower bound until its disk is replaced. This covers votes,
 //! leaderships and the contents of `quorum-state` at startup. A voter that does not know whether it has ever
@@ -13,7 +14,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, Offset};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `quorum_epochs` checker.
 #[derive(Default)]
 pub struct QuorumEpochs {
     nodes: BTreeMap<i32, Node>,

@@ -42,37 +42,37 @@ fn committed(builder: HistoryBuilder, broker: i32, to: i64) -> HistoryBuilder {
 #[test]
 fn decreasing_epoch_is_reported() {
     let builder = || starts(only_epochs(), 1, Some(3));
-    follows(voted(builder(), 3), 3).fires(&[]);
-    voted(builder(), 2).fires(&["quorum_epochs"]);
-    follows(follows(builder(), 5), 4).fires(&["quorum_epochs"]);
-    leads(voted(builder(), 5), 1, 4).fires(&["quorum_epochs"]);
+    follows(voted(builder(), 3), 3).assert_violations(&[]);
+    voted(builder(), 2).assert_violations(&["quorum_epochs"]);
+    follows(follows(builder(), 5), 4).assert_violations(&["quorum_epochs"]);
+    leads(voted(builder(), 5), 1, 4).assert_violations(&["quorum_epochs"]);
 }
 
 #[test]
 fn epoch_lost_from_disk_is_reported() {
     let builder = || starts(only_epochs(), 1, Some(3));
-    starts(voted(builder(), 5), 1, Some(5)).fires(&[]);
-    starts(voted(builder(), 5), 1, Some(4)).fires(&["quorum_epochs"]);
-    starts(follows(builder(), 5), 1, Some(3)).fires(&["quorum_epochs"]);
-    starts(builder(), 1, None).fires(&["quorum_epochs"]);
+    starts(voted(builder(), 5), 1, Some(5)).assert_violations(&[]);
+    starts(voted(builder(), 5), 1, Some(4)).assert_violations(&["quorum_epochs"]);
+    starts(follows(builder(), 5), 1, Some(3)).assert_violations(&["quorum_epochs"]);
+    starts(builder(), 1, None).assert_violations(&["quorum_epochs"]);
 }
 
 #[test]
 fn node_without_quorum_state_may_lose_epoch() {
     let builder = || starts(only_epochs(), 1, None);
-    starts(follows(builder(), 5), 1, None).fires(&[]);
-    starts(follows(voted(builder(), 5), 6), 1, Some(5)).fires(&["quorum_epochs"]);
-    starts(voted(builder(), 5).note(Note::Wiped { broker: 1 }), 1, None).fires(&[]);
+    starts(follows(builder(), 5), 1, None).assert_violations(&[]);
+    starts(follows(voted(builder(), 5), 6), 1, Some(5)).assert_violations(&["quorum_epochs"]);
+    starts(voted(builder(), 5).note(Note::Wiped { broker: 1 }), 1, None).assert_violations(&[]);
 }
 
 #[test]
 fn decreasing_leader_high_watermark_is_reported() {
     let first = || committed(leads(only_epochs(), 1, 1), 1, 7);
-    committed(leads(first(), 2, 2), 2, 8).fires(&[]);
-    committed(leads(first(), 2, 2), 2, 6).fires(&["quorum_epochs"]);
-    committed(first(), 1, 6).fires(&["quorum_epochs"]);
+    committed(leads(first(), 2, 2), 2, 8).assert_violations(&[]);
+    committed(leads(first(), 2, 2), 2, 6).assert_violations(&["quorum_epochs"]);
+    committed(first(), 1, 6).assert_violations(&["quorum_epochs"]);
     // A follower may lag, and so may a leader that does not yet know that it was replaced.
-    committed(first(), 3, 2).fires(&[]);
+    committed(first(), 3, 2).assert_violations(&[]);
     let both = committed(leads(leads(first(), 3, 2), 2, 3), 2, 9);
-    committed(both, 3, 8).fires(&[]);
+    committed(both, 3, 8).assert_violations(&[]);
 }

@@ -1,5 +1,5 @@
-//! I14: a snapshot covers everything below the metadata log's start offset, and a leader never installs
-//! another node's snapshot (SnapshotAtLogStart and LeaderNeverLoadSnapshot in Kafka's
+//! Invariant I14: a snapshot covers everything below the metadata log's start offset, and a leader never
+//! installs another node's snapshot (SnapshotAtLogStart and LeaderNeverLoadSnapshot in Kafka's
 //! RaftEventSimulationTest).
 //!
 //! A process may die after deleting records but before deleting obsolete snapshots, so at startup only the
@@ -14,7 +14,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, Offset};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `snapshot_below` checker.
 #[derive(Default)]
 pub struct SnapshotBelow {
     leading: BTreeMap<i32, LeaderEpoch>,

@@ -19,11 +19,11 @@ fn starts(start: i64, snapshots: &[i64]) -> HistoryBuilder {
 
 #[test]
 fn log_start_not_covered_by_snapshot_is_reported() {
-    starts(0, &[]).fires(&[]);
-    starts(5, &[3, 5]).fires(&[]);
-    starts(5, &[9]).fires(&[]);
-    starts(5, &[]).fires(&["snapshot_below"]);
-    starts(5, &[3, 4]).fires(&["snapshot_below"]);
+    starts(0, &[]).assert_violations(&[]);
+    starts(5, &[3, 5]).assert_violations(&[]);
+    starts(5, &[9]).assert_violations(&[]);
+    starts(5, &[]).assert_violations(&["snapshot_below"]);
+    starts(5, &[3, 4]).assert_violations(&["snapshot_below"]);
 }
 
 #[test]
@@ -31,9 +31,9 @@ fn leader_installing_snapshot_is_reported() {
     let leads = || only().event(Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(2) });
     let installed =
         || Event::SnapshotInstalled { partition: METADATA, end: Offset(5), epoch: LeaderEpoch(1) };
-    leads().event(installed()).fires(&["snapshot_below"]);
-    leads().note(Note::Killed { broker: 1 }).event(installed()).fires(&[]);
+    leads().event(installed()).assert_violations(&["snapshot_below"]);
+    leads().note(Note::Killed { broker: 1 }).event(installed()).assert_violations(&[]);
     let resigned = Event::Resigned { partition: METADATA, epoch: LeaderEpoch(2) };
-    leads().event(resigned).event(installed()).fires(&[]);
-    only().event(installed()).fires(&[]);
+    leads().event(resigned).event(installed()).assert_violations(&[]);
+    only().event(installed()).assert_violations(&[]);
 }

@@ -1,4 +1,4 @@
-//! I26: a responsive leader of the metadata quorum is not challenged (StableLeadership in Kafka's
+//! Invariant I26: a responsive leader of the metadata quorum is not challenged (StableLeadership in Kafka's
 //! RaftEventSimulationTest).
 //!
 //! Checked in the idle phase, after the faults have healed, the read-back is done and the cluster has
@@ -11,7 +11,7 @@ use crate::checkers::{Checker, Report, Seen};
 use crate::history::Note;
 use ::runtime::Event;
 
-/// See the file's header.
+/// The state of the `stable_leadership` checker.
 #[derive(Default)]
 pub struct StableLeadership {
     idle: bool,

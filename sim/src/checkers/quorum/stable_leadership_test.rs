@@ -19,14 +19,21 @@ fn each() -> [Event; 4] {
 #[test]
 fn leadership_change_in_idle_phase_is_reported() {
     for event in each() {
-        HistoryBuilder::topic(true).note(Note::RestBegins).event(event).fires(&["stable_leadership"]);
+        HistoryBuilder::topic(true)
+            .note(Note::RestBegins)
+            .event(event)
+            .assert_violations(&["stable_leadership"]);
     }
 }
 
 #[test]
 fn leadership_change_outside_idle_phase_passes() {
     for event in each() {
-        HistoryBuilder::topic(true).event(event.clone()).note(Note::RestBegins).fires(&[]);
-        HistoryBuilder::topic(true).note(Note::RestBegins).note(Note::RestEnds).event(event).fires(&[]);
+        HistoryBuilder::topic(true).event(event.clone()).note(Note::RestBegins).assert_violations(&[]);
+        HistoryBuilder::topic(true)
+            .note(Note::RestBegins)
+            .note(Note::RestEnds)
+            .event(event)
+            .assert_violations(&[]);
     }
 }

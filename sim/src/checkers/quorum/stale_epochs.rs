@@ -1,4 +1,4 @@
-//! I20: a node that acts in a stale epoch changes nothing.
+//! Invariant I20: a node that acts in a stale epoch changes nothing.
 //!
 //! * Metadata quorum: a batch is first written by the leader of its epoch, while it is still the leader.
 //!   Other nodes append only what that leader wrote, and each offset is written once per epoch.
@@ -18,7 +18,7 @@ use model::{LeaderEpoch, Offset, Uuid};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `stale_epochs` checker.
 #[derive(Default)]
 pub struct StaleEpochs {
     /// The epoch that each broker leads now.

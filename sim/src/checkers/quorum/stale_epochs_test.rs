@@ -32,26 +32,26 @@ fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> History
 #[test]
 fn followers_may_have_only_batches_written_by_leader() {
     let written = || appended(leads(only(), 1, 3), 1, 3, 7);
-    starts(appended(written(), 2, 3, 7), 2, 3, 7).fires(&[]);
-    appended(written(), 2, 3, 8).fires(&["stale_epochs"]);
-    appended(written(), 1, 3, 8).fires(&["stale_epochs"]);
+    starts(appended(written(), 2, 3, 7), 2, 3, 7).assert_violations(&[]);
+    appended(written(), 2, 3, 8).assert_violations(&["stale_epochs"]);
+    appended(written(), 1, 3, 8).assert_violations(&["stale_epochs"]);
     // The leader died between the write and its event.
     let ended = || leads(only(), 1, 3).note(Note::Killed { broker: 1 });
-    appended(starts(ended(), 1, 3, 7), 2, 3, 7).fires(&[]);
-    starts(ended(), 2, 3, 7).fires(&["stale_epochs"]);
+    appended(starts(ended(), 1, 3, 7), 2, 3, 7).assert_violations(&[]);
+    starts(ended(), 2, 3, 7).assert_violations(&["stale_epochs"]);
 }
 
 #[test]
 fn append_by_former_leader_is_reported() {
     let led = || leads(only(), 1, 3);
     let event = Event::Resigned { partition: METADATA, epoch: LeaderEpoch(3) };
-    appended(emit(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
+    appended(emit(led(), 1, event), 1, 3, 7).assert_violations(&["stale_epochs"]);
     let event = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(4), leader: BrokerId(2) };
-    appended(emit(led(), 1, event), 1, 3, 7).fires(&["stale_epochs"]);
-    appended(led().note(Note::Killed { broker: 1 }), 1, 3, 7).fires(&["stale_epochs"]);
-    appended(led(), 2, 3, 7).fires(&["stale_epochs"]);
-    appended(led(), 1, 4, 7).fires(&["stale_epochs"]);
-    appended(only(), 1, 0, 7).fires(&["stale_epochs"]);
+    appended(emit(led(), 1, event), 1, 3, 7).assert_violations(&["stale_epochs"]);
+    appended(led().note(Note::Killed { broker: 1 }), 1, 3, 7).assert_violations(&["stale_epochs"]);
+    appended(led(), 2, 3, 7).assert_violations(&["stale_epochs"]);
+    appended(led(), 1, 4, 7).assert_violations(&["stale_epochs"]);
+    appended(only(), 1, 0, 7).assert_violations(&["stale_epochs"]);
 }
 
 fn register(epoch: i64) -> MetadataRecord {
@@ -88,7 +88,9 @@ fn log(snapshot: Option<MetadataRecord>, records: Vec<MetadataRecord>, fires: &[
         ..Metadata::default()
     };
     let builder = leads(only(), 1, 3);
-    builder.seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata }).fires(fires);
+    builder
+        .seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata })
+        .assert_violations(fires);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! I12: a leader has every record that a leader of an earlier epoch committed. A broker that learns of its
-//! election late may lack records of later epochs, because it can no longer commit anything.
+//! Invariant I12: a leader has every record that a leader of an earlier epoch committed. A broker that learns
+//! of its election late may lack records of later epochs, because it can no longer commit anything.
 //!
 //! Checked from events: each replica's log end offset and each leader's high watermark. In a page-cache
 //! topic, a power loss may discard committed records. `log_matching` checks the contents at those offsets.
@@ -11,7 +11,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `complete_leader` checker.
 #[derive(Default)]
 pub struct CompleteLeader {
     /// Each replica's log end offset, as reported by the current incarnation.

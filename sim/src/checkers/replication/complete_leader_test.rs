@@ -40,30 +40,30 @@ impl Fixture {
 fn leader_missing_committed_records_is_reported() {
     let begun =
         |end| Fixture::new(true).recovers(1, 5).leads(1, 0).commits(1, 5).recovers(2, end).leads(2, 1);
-    begun(4).0.fires(&["complete_leader"]);
-    begun(5).0.fires(&[]);
-    begun(6).0.fires(&[]);
+    begun(4).0.assert_violations(&["complete_leader"]);
+    begun(5).0.assert_violations(&[]);
+    begun(6).0.assert_violations(&[]);
 }
 
 #[test]
 fn stale_leader_may_lack_records_of_later_epoch() {
     let late =
         |epoch| Fixture::new(true).recovers(1, 5).leads(1, 4).commits(1, 5).recovers(2, 3).leads(2, epoch);
-    late(3).0.fires(&[]);
-    late(5).0.fires(&["complete_leader"]);
+    late(3).0.assert_violations(&[]);
+    late(5).0.assert_violations(&["complete_leader"]);
 }
 
 #[test]
 fn truncation_lowers_tracked_log_end() {
     let begun =
         |end| Fixture::new(true).recovers(1, 5).leads(1, 0).commits(1, 5).recovers(2, 6).truncate(2, end);
-    begun(4).leads(2, 1).0.fires(&["complete_leader"]);
-    begun(5).leads(2, 1).0.fires(&[]);
+    begun(4).leads(2, 1).0.assert_violations(&["complete_leader"]);
+    begun(5).leads(2, 1).0.assert_violations(&[]);
 }
 
 #[test]
 fn follower_high_watermark_is_ignored() {
-    Fixture::new(true).recovers(1, 5).commits(1, 5).recovers(2, 4).leads(2, 1).0.fires(&[]);
+    Fixture::new(true).recovers(1, 5).commits(1, 5).recovers(2, 4).leads(2, 1).0.assert_violations(&[]);
 }
 
 #[test]
@@ -72,6 +72,6 @@ fn power_loss_may_discard_last_page_cache_copy() {
         let fixture =
             Fixture::new(false).recovers(1, 5).leads(1, 0).event(1, in_sync(0, &[member])).commits(1, 5);
         let expected: &[&str] = if fires { &["complete_leader"] } else { &[] };
-        Fixture(fixture.0.power_lost()).recovers(2, 4).leads(2, 1).0.fires(expected);
+        Fixture(fixture.0.power_lost()).recovers(2, 4).leads(2, 1).0.assert_violations(expected);
     }
 }

@@ -1,4 +1,4 @@
-//! I13: every ISR member has all committed records, and has fsynced them if the topic is durable.
+//! Invariant I13: every ISR member has all committed records, and has fsynced them if the topic is durable.
 //!
 //! Leaders report the ISR and the high watermark; each replica reports its log end offset and durable end
 //! offset. A broker that lost power or its disk is exempt, because it leaves the ISR before it returns.
@@ -28,7 +28,7 @@ struct ReplicaOffsets {
     synced: Offset,
 }
 
-/// See the file's header.
+/// The state of the `in_sync` checker.
 #[derive(Default)]
 pub struct InSync {
     replicas: BTreeMap<(i32, PartitionKey), ReplicaOffsets>,

@@ -35,13 +35,13 @@ fn member_missing_committed_records_is_reported() {
         [(true, (5, 5), false), (true, (5, 4), true), (false, (5, 4), false), (false, (4, 4), true)]
     {
         let expected: &[&str] = if fires { &["in_sync"] } else { &[] };
-        commits(reports_isr(fixture(durable, ends), &[1, 2]), 5).fires(expected);
+        commits(reports_isr(fixture(durable, ends), &[1, 2]), 5).assert_violations(expected);
     }
 }
 
 #[test]
 fn replica_outside_isr_may_lack_records() {
-    commits(reports_isr(fixture(true, (0, 0)), &[1]), 5).fires(&[]);
+    commits(reports_isr(fixture(true, (0, 0)), &[1]), 5).assert_violations(&[]);
 }
 
 #[test]
@@ -49,13 +49,13 @@ fn truncation_lowers_tracked_offsets() {
     let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
     let builder =
         reports_isr(fixture(true, (5, 5)), &[1, 2]).seen(&Seen::Event { broker: 2, event: &truncation });
-    commits(builder, 5).fires(&["in_sync"]);
+    commits(builder, 5).assert_violations(&["in_sync"]);
 }
 
 #[test]
 fn member_that_lost_power_is_exempt() {
     let builder = reports_isr(fixture(false, (4, 4)), &[1, 2]).note(Note::PowerLost { broker: 2 });
-    commits(builder, 5).fires(&[]);
+    commits(builder, 5).assert_violations(&[]);
 }
 
 /// The leader knows that the follower has fsynced, but not yet that it is down.
@@ -67,8 +67,8 @@ fn fsynced_records_must_survive_power_loss_unless_disk_ignored_fsync() {
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset::ZERO) };
         commits(builder.seen(&Seen::Event { broker: 2, event: &synced }), 5)
     };
-    back(false).fires(&["in_sync"]);
-    back(true).fires(&[]);
+    back(false).assert_violations(&["in_sync"]);
+    back(true).assert_violations(&[]);
 }
 
 #[test]
@@ -81,14 +81,14 @@ fn member_added_by_controller_must_have_committed_records() {
         let event = Event::IsrWritten { partition: T0, epoch, partition_epoch, members };
         reports_isr(fixture(true, (log, log)), &[1]).seen(&Seen::Event { broker: 3, event: &event })
     };
-    commits(written(5, 0, 1), 5).fires(&[]);
-    commits(written(4, 0, 1), 5).fires(&["in_sync"]);
-    commits(written(4, 0, 1), 4).fires(&[]);
+    commits(written(5, 0, 1), 5).assert_violations(&[]);
+    commits(written(4, 0, 1), 5).assert_violations(&["in_sync"]);
+    commits(written(4, 0, 1), 4).assert_violations(&[]);
     // Broker 2 has since lost power and will leave the ISR.
-    commits(written(4, 0, 1).note(Note::PowerLost { broker: 2 }), 5).fires(&[]);
+    commits(written(4, 0, 1).note(Note::PowerLost { broker: 2 }), 5).assert_violations(&[]);
     // The leader's ISR is at least as recent, or the leader has been replaced.
-    commits(written(4, 0, 0), 5).fires(&[]);
-    commits(written(4, 1, 1), 5).fires(&[]);
+    commits(written(4, 0, 0), 5).assert_violations(&[]);
+    commits(written(4, 1, 1), 5).assert_violations(&[]);
 }
 
 #[test]
@@ -102,10 +102,10 @@ fn isr_from_stale_leader_is_ignored() {
     };
     // Broker 2 lacks a record, but it learns the high watermark only as a follower.
     let late = report_isr(report_isr(fixture(true, (5, 4)), 1, 2, &[1]), 2, 1, &[2]);
-    commit(late, 2).fires(&[]);
+    commit(late, 2).assert_violations(&[]);
     // The leader of the latest epoch is checked against its own ISR.
     let late = report_isr(report_isr(fixture(true, (5, 4)), 1, 2, &[1, 2]), 2, 1, &[2]);
-    commit(late, 1).fires(&["in_sync"]);
+    commit(late, 1).assert_violations(&["in_sync"]);
 }
 
 /// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. Then `broker` emits
@@ -121,10 +121,10 @@ fn after_commit(event: Event, broker: i32, before: Option<Note>) -> HistoryBuild
 #[test]
 fn member_truncating_committed_records_is_reported() {
     let truncation = |to| Event::Truncated { partition: T0, end: LogEnd(Offset(to)) };
-    after_commit(truncation(5), 2, None).fires(&[]);
-    after_commit(truncation(4), 2, None).fires(&["in_sync"]);
-    after_commit(truncation(4), 2, Some(Note::PowerLost { broker: 2 })).fires(&[]);
-    after_commit(truncation(4), 3, None).fires(&[]);
+    after_commit(truncation(5), 2, None).assert_violations(&[]);
+    after_commit(truncation(4), 2, None).assert_violations(&["in_sync"]);
+    after_commit(truncation(4), 2, Some(Note::PowerLost { broker: 2 })).assert_violations(&[]);
+    after_commit(truncation(4), 3, None).assert_violations(&[]);
 }
 
 #[test]
@@ -133,9 +133,9 @@ fn member_missing_records_of_earlier_leader_is_reported() {
         let builder = commits(reports_isr(fixture(true, (log, log)), &[1]), 5);
         builder.event(in_sync(1, members))
     };
-    joined(5, &[1, 2]).fires(&[]);
-    joined(4, &[1]).fires(&[]);
-    joined(4, &[1, 2]).fires(&["in_sync"]);
+    joined(5, &[1, 2]).assert_violations(&[]);
+    joined(4, &[1]).assert_violations(&[]);
+    joined(4, &[1, 2]).assert_violations(&["in_sync"]);
 }
 
 /// Broker 1 leads in epoch 0 and has committed up to 5, with broker 2 in the ISR. The controller starts a new
@@ -157,14 +157,14 @@ fn recreated(members: &[i32]) -> HistoryBuilder {
 
 #[test]
 fn member_recreating_its_log_is_reported() {
-    recreated(&[1, 2]).fires(&["in_sync"]);
-    recreated(&[1]).fires(&[]);
+    recreated(&[1, 2]).assert_violations(&["in_sync"]);
+    recreated(&[1]).assert_violations(&[]);
 }
 
 #[test]
 fn isr_from_before_recreation_refers_to_old_log() {
     // The leader has not yet learned of the new epoch, whose ISR excludes broker 2.
-    commits(recreated(&[1]), 5).fires(&[]);
+    commits(recreated(&[1]), 5).assert_violations(&[]);
     // Broker 2 must not be in the new epoch's ISR.
-    recreated(&[1]).event(in_sync(1, &[1, 2])).fires(&["in_sync"]);
+    recreated(&[1]).event(in_sync(1, &[1, 2])).assert_violations(&["in_sync"]);
 }

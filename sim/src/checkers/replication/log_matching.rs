@@ -1,5 +1,5 @@
-//! I10: replicas that have a batch at the same offset and leader epoch have the same batch, and the same
-//! batches before it.
+//! Invariant I10: replicas that have a batch at the same offset and leader epoch have the same batch, and the
+//! same batches before it.
 //!
 //! Each disk is read whenever a process starts from it. A leader writes each offset once per epoch, so every
 //! replica of that batch copied it, and its prefix, from that leader. Topics with one replica are not
@@ -24,7 +24,7 @@ struct FirstSeen {
     era: u32,
 }
 
-/// See the file's header.
+/// The state of the `log_matching` checker.
 #[derive(Default)]
 pub struct LogMatching {
     seen: BTreeMap<(PartitionKey, Offset, LeaderEpoch), FirstSeen>,

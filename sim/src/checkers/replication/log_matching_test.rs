@@ -28,7 +28,7 @@ fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str
         let metadata = Metadata::default();
         builder = builder.seen(&Seen::Replayed { broker, logs: &logs, metadata: &metadata }).power_lost();
     }
-    builder.fires(fires);
+    builder.assert_violations(fires);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! I11: an epoch has at most one leader, and the epochs in which a broker leads only increase.
+//! Invariant I11: an epoch has at most one leader, and the epochs in which a broker leads only increase.
 //!
 //! The metadata quorum's leader starts every leadership in a new epoch, even after a restart (KAFKA-10527). A
 //! partition's leader may resume the same epoch after a restart, but no other broker may lead in it. A broker
@@ -10,7 +10,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, PartitionKey, TopicId, Uuid};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `one_leader` checker.
 #[derive(Default)]
 pub struct OneLeader {
     /// The leader of each epoch.

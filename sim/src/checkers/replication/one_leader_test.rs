@@ -16,7 +16,7 @@ fn lead(partition: PartitionKey, leaders: &[(i32, i32)], fires: &[&str]) {
         let event = Event::BecameLeader { partition, epoch: LeaderEpoch(*epoch) };
         builder = builder.power_lost().seen(&Seen::Event { broker: *broker, event: &event });
     }
-    builder.fires(fires);
+    builder.assert_violations(fires);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
-/// See the file's header.
+/// The state of the `partition_epochs` checker.
 #[derive(Default)]
 pub struct PartitionEpochs {
     /// The partitions that each broker leads, with the epoch.

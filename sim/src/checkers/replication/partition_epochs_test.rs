@@ -38,22 +38,22 @@ fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> History
 #[test]
 fn followers_may_have_only_batches_written_by_leader() {
     let written = || appended(leads(only(), 1, 3), 1, 3, 5);
-    appended(follows(written(), 2, 3, 1), 2, 3, 5).fires(&[]);
+    appended(follows(written(), 2, 3, 1), 2, 3, 5).assert_violations(&[]);
     // The batch is replicated from a later leader, which got it from this one.
-    appended(follows(leads(written(), 2, 4), 3, 4, 2), 3, 3, 5).fires(&[]);
-    appended(follows(written(), 2, 3, 1), 2, 3, 6).fires(&["partition_epochs"]);
-    appended(follows(written(), 2, 3, 1), 2, 2, 5).fires(&["partition_epochs"]);
+    appended(follows(leads(written(), 2, 4), 3, 4, 2), 3, 3, 5).assert_violations(&[]);
+    appended(follows(written(), 2, 3, 1), 2, 3, 6).assert_violations(&["partition_epochs"]);
+    appended(follows(written(), 2, 3, 1), 2, 2, 5).assert_violations(&["partition_epochs"]);
 }
 
 #[test]
 fn append_outside_own_leader_epoch_is_reported() {
-    appended(leads(leads(only(), 1, 3), 1, 5), 1, 3, 5).fires(&["partition_epochs"]);
-    appended(follows(leads(only(), 1, 3), 1, 4, 2), 1, 3, 5).fires(&["partition_epochs"]);
+    appended(leads(leads(only(), 1, 3), 1, 5), 1, 3, 5).assert_violations(&["partition_epochs"]);
+    appended(follows(leads(only(), 1, 3), 1, 4, 2), 1, 3, 5).assert_violations(&["partition_epochs"]);
 }
 
 #[test]
 fn leader_may_die_between_write_and_event() {
     let ended = || leads(only(), 1, 3).note(Note::Killed { broker: 1 });
-    appended(follows(starts(ended(), 1, 3, 5), 2, 4, 1), 2, 3, 5).fires(&[]);
-    appended(follows(starts(ended(), 2, 3, 5), 2, 4, 1), 2, 3, 5).fires(&["partition_epochs"]);
+    appended(follows(starts(ended(), 1, 3, 5), 2, 4, 1), 2, 3, 5).assert_violations(&[]);
+    appended(follows(starts(ended(), 2, 3, 5), 2, 4, 1), 2, 3, 5).assert_violations(&["partition_epochs"]);
 }

@@ -1,4 +1,5 @@
-//! I23: after a period with no faults and no requests, every leader has committed all records in its log.
+//! Invariant I23: after a period with no faults and no requests, every leader has committed all records in
+//! its log.
 //!
 //! An ISR member that stops making progress blocks the high watermark. A consumer that reads up to the high
 //! watermark cannot detect this, and neither can the leader until `replica.lag.time.max.ms` has passed. The
@@ -12,7 +13,7 @@ use ::runtime::Event;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the file's header.
+/// The state of the `settled` checker.
 #[derive(Default)]
 pub struct Settled {
     /// Each replica's log end offset.

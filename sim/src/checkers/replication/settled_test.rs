@@ -16,19 +16,22 @@ fn commits(to: i64) -> HistoryBuilder {
 
 #[test]
 fn uncommitted_records_after_idle_phase_are_reported() {
-    commits(5).note(Note::RestEnds).fires(&[]);
-    commits(4).note(Note::RestBegins).fires(&[]);
-    commits(4).note(Note::RestEnds).fires(&["settled"]);
+    commits(5).note(Note::RestEnds).assert_violations(&[]);
+    commits(4).note(Note::RestBegins).assert_violations(&[]);
+    commits(4).note(Note::RestEnds).assert_violations(&["settled"]);
 }
 
 #[test]
 fn follower_high_watermark_may_lag() {
-    commits(5).seen(&Seen::Event { broker: 2, event: &high_watermark(4) }).note(Note::RestEnds).fires(&[]);
+    commits(5)
+        .seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
+        .note(Note::RestEnds)
+        .assert_violations(&[]);
 }
 
 #[test]
 fn deleted_topic_is_not_checked() {
     let mut builder = commits(4);
     builder.begin("admin", Call::DeleteTopic { topic: "t".into() });
-    builder.note(Note::RestEnds).fires(&[]);
+    builder.note(Note::RestEnds).assert_violations(&[]);
 }

@@ -27,7 +27,7 @@ struct Retention {
     ms: Option<u64>,
 }
 
-/// See the file's header.
+/// The highest log start offset that each partition's deletions allow.
 #[derive(Debug, Default)]
 pub(crate) struct AllowedStarts {
     /// Retention limits of the topics that have any.

@@ -2,7 +2,7 @@
 
 pub(crate) mod allowed_starts;
 pub(crate) mod dense;
-pub(crate) mod exposure;
 #[cfg(test)]
 pub(crate) mod history_builder;
+pub(crate) mod page_cache_loss;
 pub(crate) mod read_back;

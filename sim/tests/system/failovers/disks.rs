@@ -9,7 +9,7 @@ fn controller_with_full_disk_resigns() {
             let ready = fixture.connect(0).await;
             assert_eq!(fixture.create(ready, "before".to_string()).await.0, ErrorCode::None);
             let (full, _) = fixture.active();
-            fixture.nodes[full].disk().adjust(|knobs| knobs.capacity_bytes = 1);
+            fixture.nodes[full].disk().adjust(|params| params.capacity_bytes = 1);
             let other = (full + 1) % 3;
             // The controller notices only when it has to write, and one more request may reach it meanwhile.
             let mut rejected = Vec::new();
@@ -46,12 +46,12 @@ fn broker_without_space_for_metadata_is_fenced_until_space_is_free() {
             fixture.ready().await;
             assert_eq!(fixture.brokers().await, [1, 2, 3]);
             let disk = fixture.nodes[2].disk();
-            disk.adjust(|knobs| knobs.capacity_bytes = 1);
+            disk.adjust(|params| params.capacity_bytes = 1);
             let (code, _) = fixture.create(fixture.connect(0).await, "unheard-of".to_string()).await;
             assert_eq!(code, ErrorCode::None);
             fixture.seconds(5).await;
             assert_eq!(fixture.brokers().await, [1, 2], "seed {seed}");
-            disk.adjust(|knobs| knobs.capacity_bytes = u64::MAX);
+            disk.adjust(|params| params.capacity_bytes = u64::MAX);
             fixture.seconds(5).await;
             assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
@@ -69,7 +69,7 @@ fn leadership_moves_away_from_full_disk() {
             let disk = fixture.nodes[full].disk();
             // In half of the seeds there is still space for metadata records.
             let left = seed % 2 * 10_000;
-            disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes() + left);
+            disk.adjust(|params| params.capacity_bytes = disk.used_bytes() + left);
             let mut at = full;
             let mut rejected = None;
             let after_ms = loop {
@@ -91,7 +91,7 @@ fn leadership_moves_away_from_full_disk() {
             let (_, shown) =
                 fixture.leader_and_brokers(&mut fixture.connect((full + 1) % 3).await, "t").await;
             assert!(!shown.contains(&(full as i32 + 1)), "seed {seed}: the broker should be fenced");
-            disk.adjust(|knobs| knobs.capacity_bytes = 0);
+            disk.adjust(|params| params.capacity_bytes = 0);
             fixture.seconds(3).await;
             assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
@@ -117,7 +117,7 @@ fn leadership_moves_away_from_hung_disk() {
             assert_ne!(hangs, 0, "seed {seed}");
             fixture.seconds(3).await;
             let disk = fixture.nodes[hangs].disk();
-            disk.adjust(|knobs| knobs.hung_sync = true);
+            disk.adjust(|params| params.hung_sync = true);
             let code = fixture.produce(&mut fixture.connect(hangs).await, &topic).await;
             assert_eq!(code, ErrorCode::RequestTimedOut, "seed {seed}");
             fixture.seconds(5).await;
@@ -125,7 +125,7 @@ fn leadership_moves_away_from_hung_disk() {
             assert_ne!(next, hangs, "seed {seed}");
             let code = fixture.produce(&mut fixture.connect(next).await, &topic).await;
             assert_eq!(code, ErrorCode::None, "seed {seed}");
-            disk.adjust(|knobs| knobs.hung_sync = false);
+            disk.adjust(|params| params.hung_sync = false);
             fixture.seconds(5).await;
             assert_eq!(fixture.brokers().await, [1, 2, 3], "seed {seed}");
         });
@@ -141,7 +141,7 @@ fn controller_with_full_disk_limits_probes_of_dead_broker() {
         let dead = active + 1;
         // There is no other controller to take over.
         let disk = fixture.nodes[active].disk();
-        disk.adjust(|knobs| knobs.capacity_bytes = disk.used_bytes());
+        disk.adjust(|params| params.capacity_bytes = disk.used_bytes());
         // Every connection attempt gets an ID, even a refused one.
         let last = Arc::new(Mutex::new(0));
         let into = last.clone();
@@ -158,7 +158,7 @@ fn controller_with_full_disk_limits_probes_of_dead_broker() {
         // Stay within the session timeout, which would be a second reason to fence the broker.
         fixture.seconds(5).await;
         assert_eq!((fixture.fenced(), fixture.active().0), (Vec::new(), active));
-        disk.adjust(|knobs| knobs.capacity_bytes = 0);
+        disk.adjust(|params| params.capacity_bytes = 0);
         fixture.seconds(2).await;
         assert!(
             matches!(fixture.fenced()[..], [(id, FencingReason::Refused, _)] if id == dead),

@@ -1,17 +1,11 @@
 //! Chooses and builds a member's next request to its coordinator.
 
 use crate::group::assignor::Assignor;
-use crate::group::membership::Commit;
-use crate::group::membership::GroupRequest;
-use crate::group::membership::Membership;
-use crate::group::membership::NumberedRequest;
-use crate::group::membership::PendingHeartbeat;
-use crate::group::membership::State;
+use crate::group::membership::{Commit, GroupRequest, Membership, NumberedRequest, PendingHeartbeat, State};
 use bytes::Bytes;
 use model::time::Instant;
 use records::consumer_protocol;
-use records::consumer_protocol::ConsumerProtocolSubscription;
-use records::consumer_protocol::OwnedTopicPartition;
+use records::consumer_protocol::{ConsumerProtocolSubscription, OwnedTopicPartition};
 
 impl Membership {
     /// The next request for the coordinator, if one is due.

@@ -102,8 +102,8 @@ impl Appends<'_> {
             let (done, result) = oneshot::channel();
             let (parts, acks, deadline) = (std::mem::take(parts), self.acks, self.deadline);
             // An acks=0 request is not charged: its batches are appended together with other clients'.
-            let timed = self.appending.is_some() && acks != Acks::None;
-            let produce = Produce { parts, acks, timed, deadline, applied: applied_tx, done };
+            let has_request_quota = self.appending.is_some() && acks != Acks::None;
+            let produce = Produce { parts, acks, has_request_quota, deadline, applied: applied_tx, done };
             self.context.shards.send(shard, Message::Produce(produce)).await;
             applied.push(applied_rx);
             self.results.push(result);

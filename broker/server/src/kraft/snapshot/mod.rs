@@ -187,7 +187,7 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     /// Writes a chunk of the leader's snapshot.
-    pub(super) async fn write_piece(&mut self, piece: SnapshotPiece) -> Result<Option<Input>, DriverError> {
+    pub(super) async fn write_chunk(&mut self, piece: SnapshotPiece) -> Result<Option<Input>, DriverError> {
         let SnapshotPiece { id, position, bytes, .. } = piece;
         self.check_dir()?;
         if position == 0 {

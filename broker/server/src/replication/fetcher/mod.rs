@@ -51,7 +51,7 @@ struct FetcherManager<R: Runtime> {
     suspect_leaders: SuspectLeaders,
     quotas: Quotas,
     senders: BTreeMap<BrokerId, mpsc::UnboundedSender<PositionUpdate>>,
-    /// The leader that each partition is fetched from. Bound: the followed partitions.
+    /// The leader that each partition is fetched from. Size limit: the followed partitions.
     routes: BTreeMap<PartitionKey, BrokerId>,
 }
 

@@ -33,12 +33,13 @@ pub struct SessionRequest {
 /// Fetch session state for one leader.
 #[derive(Debug, Default)]
 pub struct FollowerSession {
-    /// The partitions to fetch and their positions. Written by `set` only. Bound: the followed partitions.
+    /// The partitions to fetch and their positions. Written by `set` only. Size limit: the followed
+    /// partitions.
     assigned: BTreeMap<PartitionKey, FetchPosition>,
-    /// Partitions that may differ from the session, so that a request need not scan the others. Bound: the
-    /// partitions ever followed.
+    /// Partitions that may differ from the session, so that a request need not scan the others. Size limit:
+    /// the partitions ever followed.
     changed: BTreeSet<PartitionKey>,
-    /// Partitions whose data a shard is still processing, usually in an fsync. Bound: the followed
+    /// Partitions whose data a shard is still processing, usually in an fsync. Size limit: the followed
     /// partitions.
     processing: BTreeSet<PartitionKey>,
     /// Partitions that are backing off, with the end of the backoff.

@@ -16,7 +16,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct FollowerThrottle {
     quotas: Quotas,
     /// The leader's last reported high watermarks. A follower that has reached one is about to join the ISR
-    /// and is not throttled. Bound: the followed partitions; empty without a throttle.
+    /// and is not throttled. Size limit: the followed partitions; empty without a throttle.
     committed: BTreeMap<PartitionKey, Offset>,
 }
 

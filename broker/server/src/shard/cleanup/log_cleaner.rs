@@ -63,10 +63,10 @@ struct Cleaner<R: Runtime> {
     corruption: CorruptionReporter,
     /// Whether the shards are stopping.
     stopped: bool,
-    /// Logs that are skipped because they are unreadable. Bound: the dirty logs.
+    /// Logs that are skipped because they are unreadable. Size limit: the dirty logs.
     unreadable: BTreeSet<PartitionKey>,
-    /// Logs that are not due before the timestamp, unless their dirty range or configs change. Bound: the
-    /// dirty logs.
+    /// Logs that are not due before the timestamp, unless their dirty range or configs change. Size limit:
+    /// the dirty logs.
     waiting: BTreeMap<PartitionKey, (Offset, CleanerThresholds, Timestamp)>,
 }
 
@@ -102,7 +102,7 @@ impl<R: Runtime> Cleaner<R> {
         let mut found: Vec<DirtyLog> = Vec::new();
         for shard in 0..self.shards.count() {
             let (reply, response) = oneshot::channel();
-            self.stopped |= !self.shards.send(shard, Message::Dirty(reply)).await;
+            self.stopped |= !self.shards.send(shard, Message::ListDirtyLogs(reply)).await;
             found.extend(response.await.unwrap_or_default());
         }
         let keys: BTreeSet<PartitionKey> = found.iter().map(|log| log.partition).collect();

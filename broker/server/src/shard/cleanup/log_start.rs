@@ -28,11 +28,11 @@ const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Pending log start offsets and segment deletions of a shard.
 pub(crate) struct LogStartAdvancer<R: Runtime> {
-    /// The requested log start offsets. Bound: the shard's partitions.
+    /// The requested log start offsets. Size limit: the shard's partitions.
     requested: BTreeMap<PartitionKey, Offset>,
     /// End of the backoff after the disk was full.
     backoff_until: Option<Instant>,
-    /// Segments to delete: by due time and log, the offset below which they lie. Bound: the number of
+    /// Segments to delete: by due time and log, the offset below which they lie. Size limit: the number of
     /// segments.
     garbage: BTreeMap<(Instant, PartitionKey), Offset>,
     /// The running job, if any.

@@ -25,11 +25,12 @@ const CHECKS_MAX: usize = 64;
 pub(crate) struct RetentionChecker<R: Runtime> {
     next: Instant,
     interval: Duration,
-    /// Logs still to be checked. Bound: the shard's partitions.
+    /// Logs still to be checked. Size limit: the shard's partitions.
     remaining: VecDeque<PartitionKey>,
     /// The running check task, if any.
     task: Option<R::Task<Vec<CheckedLog>>>,
-    /// Logs whose records have expired up to an offset in the active segment. Bound: the shard's partitions.
+    /// Logs whose records have expired up to an offset in the active segment. Size limit: the shard's
+    /// partitions.
     expired: VecDeque<(PartitionKey, Offset, Weak<()>)>,
     clock: RetentionClock,
 }

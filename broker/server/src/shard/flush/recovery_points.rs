@@ -18,7 +18,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The logs that have been fsynced since their last report.
 pub(crate) struct PendingRecoveryPoints {
-    /// Bound: the shard's partitions.
+    /// Size limit: the shard's partitions.
     logs: BTreeSet<PartitionKey>,
     /// Earliest time of the next report.
     next: Instant,

@@ -13,7 +13,7 @@ const NO_LIMIT: u64 = i64::MAX as u64;
 /// The fsync deadlines of a shard's logs.
 #[derive(Debug, Default)]
 pub(crate) struct FlushSchedule {
-    /// Bound: the shard's partitions.
+    /// Size limit: the shard's partitions.
     due: BTreeMap<PartitionKey, Instant>,
     /// A lower bound of the earliest deadline.
     next: Option<Instant>,

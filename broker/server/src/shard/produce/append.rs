@@ -33,7 +33,7 @@ impl<R: Runtime> Shard<R> {
         if run.is_empty() {
             return;
         }
-        let (began, timed) = (self.rt.now(), run[0].timed);
+        let (began, has_request_quota) = (self.rt.now(), run[0].has_request_quota);
         let mut delayed_produces = Vec::with_capacity(run.len());
         let mut replies = Vec::with_capacity(run.len());
         let mut by_partition: BTreeMap<PartitionKey, PartitionParts> = BTreeMap::new();
@@ -58,7 +58,7 @@ impl<R: Runtime> Shard<R> {
                 delayed_produces[request].add(key, slot, result);
             }
         }
-        let took = if timed { self.rt.now().since(began) } else { Duration::ZERO };
+        let took = if has_request_quota { self.rt.now().since(began) } else { Duration::ZERO };
         for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
             let _ = applied.send(took);
             let mut waits = delayed_produce.waits(acks);

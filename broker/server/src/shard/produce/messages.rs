@@ -15,7 +15,7 @@ pub struct Produce {
     /// The acknowledgement level that the response waits for.
     pub acks: Acks,
     /// Whether to measure the shard's time on this request, for the request quota.
-    pub timed: bool,
+    pub has_request_quota: bool,
     /// When the request stops waiting for followers. The leader's own fsync may take longer: see `acking`.
     pub deadline: Instant,
     /// Sent when every part is appended or rejected, so that the connection's next request may start. Carries

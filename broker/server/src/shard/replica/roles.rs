@@ -25,8 +25,8 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
-/// Removed partitions, with the channel to reply on once their files are unused. Bound: the partitions that
-/// the shard had.
+/// Removed partitions, with the channel to reply on once their files are unused. Size limit: the partitions
+/// that the shard had.
 pub(crate) type PendingRemovals = BTreeMap<PartitionKey, oneshot::Sender<Result<(), ErrorCode>>>;
 
 impl<R: Runtime> Shard<R> {
@@ -42,8 +42,11 @@ impl<R: Runtime> Shard<R> {
             self.configure(key, assignment.config);
             let _ = assignment.done.send(Ok(()));
         } else {
-            assert!(!self.leaving.contains_key(&key), "{key} is assigned before its removal has completed");
-            self.openings.enqueue(assignment);
+            assert!(
+                !self.pending_removals.contains_key(&key),
+                "{key} is assigned before its removal has completed"
+            );
+            self.open_queue.enqueue(assignment);
         }
     }
 
@@ -91,7 +94,7 @@ impl<R: Runtime> Shard<R> {
         match result {
             Ok(opened) => {
                 report_recovery(&self.rt, key, &opened.log, &opened.recovered);
-                if self.leaving.contains_key(&key) {
+                if self.pending_removals.contains_key(&key) {
                     return pending.reply(Err(ErrorCode::NotLeaderOrFollower));
                 }
                 self.corrupt.remove(&key);
@@ -113,7 +116,7 @@ impl<R: Runtime> Shard<R> {
                 pending.reply(Ok(()));
             }
             Err(OpenLogError::NoSpace(_) | OpenLogError::Corrupt(_) | OpenLogError::Unreadable(_))
-                if self.leaving.contains_key(&key) =>
+                if self.pending_removals.contains_key(&key) =>
             {
                 pending.reply(Err(ErrorCode::NotLeaderOrFollower));
             }
@@ -122,7 +125,7 @@ impl<R: Runtime> Shard<R> {
                 let _ = self.full.record(self.rt.now());
                 warn!(%topic, partition = %key.index, %error, "cannot open a log: the disk is full; will retry");
                 pending.reply(Ok(()));
-                self.openings.retry_later(key, pending, self.rt.now());
+                self.open_queue.retry_later(key, pending, self.rt.now());
             }
             Err(OpenLogError::Corrupt(error))
                 if pending.has_others && self.others.corruption.report_unopenable(key) =>
@@ -135,7 +138,7 @@ impl<R: Runtime> Shard<R> {
                 warn!(%topic, partition = %key.index, error, "cannot read a log; retrying, then trying to repair it from other replicas");
                 self.corrupt.insert(key);
                 pending.reply(Ok(()));
-                self.openings.retry_later(key, pending, self.rt.now());
+                self.open_queue.retry_later(key, pending, self.rt.now());
             }
             Err(error) => {
                 error!(%topic, partition = %key.index, %error, "a log can't be opened");
@@ -161,7 +164,7 @@ impl<R: Runtime> Shard<R> {
             let _ = done.send(Err(ErrorCode::KafkaStorageError));
             return;
         }
-        self.openings.cancel(key);
+        self.open_queue.cancel(key);
         self.partitions.remove(&key);
         self.corrupt.remove(&key);
         self.log_starts.cancel(key);
@@ -170,7 +173,7 @@ impl<R: Runtime> Shard<R> {
         self.update_fetcher(key);
         self.evict(key, ErrorCode::NotLeaderOrFollower);
         self.tail.remove(key);
-        let before = self.leaving.insert(key, done);
+        let before = self.pending_removals.insert(key, done);
         assert!(before.is_none(), "{key} is removed twice");
     }
 
@@ -188,7 +191,14 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn complete_removals(&mut self) {
         let dir_failed = self.dir_failure.has_failed();
         let result = if dir_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) };
-        let Shard { group_commit: syncs, log_starts: trims, cleaning, openings, leaving, .. } = self;
+        let Shard {
+            group_commit: syncs,
+            log_starts: trims,
+            cleaning,
+            open_queue: openings,
+            pending_removals: leaving,
+            ..
+        } = self;
         let busy =
             |key| syncs.covers(key) || trims.covers(key) || cleaning.covers(key) || openings.is_opening(key);
         let unused = leaving.extract_if(.., |key, _| dir_failed || !busy(*key));
@@ -199,7 +209,7 @@ impl<R: Runtime> Shard<R> {
 
     pub(crate) fn configure(&mut self, key: PartitionKey, config: TopicConfig) {
         let Some(partition) = self.partitions.get_mut(&key) else {
-            return self.openings.configure(key, config);
+            return self.open_queue.configure(key, config);
         };
         if partition.config == config {
             return;

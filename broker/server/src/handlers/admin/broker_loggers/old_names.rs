@@ -1,4 +1,4 @@
-//! The logger names of c6f19e4 whose modules have moved. The binary maps each to the current modules.
+//! The logger names of release c6f19e4 whose modules have moved. The binary maps each to the current modules.
 
 pub(super) const OLD_NAMES: &[&str] = &[
     "tidemark_server.alterations",
