@@ -6,7 +6,7 @@ use crate::checkers::{Seen, Usage};
 #[test]
 fn exceeding_any_limit_is_reported() {
     let fine = Usage { memory_bytes: 10, descriptors: 10, tasks: 10, disk_bytes: 10 };
-    let fires = |usage: Usage, expected: &[&str]| {
+    let assert_violations = |usage: Usage, expected: &[&str]| {
         HistoryBuilder::topic(true)
             .seen(&Seen::Usage { broker: 1, usage: &usage })
             .assert_violations(expected);

@@ -6,7 +6,7 @@ use crate::checkers::{Probed, Seen};
 #[test]
 fn a_request_must_be_served_within_the_limit() {
     let fine = Probed { client: "q1", request: "fetch", took_ms: 1000, limit_ms: 1000, served: true };
-    let fires = |probed: Probed<'_>, expected: &[&str]| {
+    let assert_violations = |probed: Probed<'_>, expected: &[&str]| {
         HistoryBuilder::topic(true).seen(&Seen::Probed(&probed)).assert_violations(expected);
     };
     assert_violations(fine, &[]);
