@@ -1,7 +1,7 @@
 //! Generates `docs/metrics.md` from the `/metrics` response of a running broker, and tests that the page is
 //! current. The page therefore has every metric, whichever crate defines it.
 
-// Uses a socket, a process and a page of the manual.
+// This test opens a socket, starts processes and reads docs/metrics.md.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;

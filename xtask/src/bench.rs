@@ -2,9 +2,10 @@
 //! Kafka's.
 //!
 //! The load comes from `tests/bench` (stock librdkafka). On shared cores, absolute rates drift from minute to
-//! minute. Each row is therefore measured in interleaved pairs (Tidemark, Kafka, Tidemark, Kafka, ...) and
-//! reported as a ratio of medians. CPU seconds per gigabyte are more stable than rates. Each row also has a
-//! bound: librdkafka against its own mock broker, or a null broker that only receives, appends and fsyncs.
+//! minute. Each benchmark (a row) is therefore measured in interleaved pairs (Tidemark, Kafka, Tidemark,
+//! Kafka, ...) and reported as a ratio of medians. CPU seconds per gigabyte are more stable than rates. Each
+//! row also has a bound: librdkafka against its own mock broker, or a null broker that only receives, appends
+//! and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. `docs/benchmarks.md` is updated row by row, and rows that were not measured keep their lines.

@@ -282,8 +282,8 @@ impl Fixture {
         assert_eq!(durable(&self.replayed(self.log.len())), durable(&self.groups));
     }
 
-    /// Checks OffsetFetch without stable offsets. It must immediately return the state of the committed log,
-    /// or wait if an earlier coordinator may have exposed a change that this one does not know to be
+    /// Checks OffsetFetch with `RequireStable` false. It must immediately return the state of the committed
+    /// log, or wait if an earlier coordinator may have exposed a change that this one does not know to be
     /// committed.
     pub(crate) fn check_unstable_fetch(&mut self, groups: &[&str]) {
         let (known, nothing) = (self.replayed(self.committed), PersistedGroup::default());

@@ -1,4 +1,5 @@
-//! The group coordinator as a pure core: it takes client requests and returns records and responses.
+//! The group coordinator as a state machine without I/O: it takes client requests and returns records and
+//! responses.
 //!
 //! [`Groups`] is one partition of `__consumer_offsets`: every group whose ID hashes to it, with its committed
 //! offsets. The state has two parts. The *persisted* part changes only by replaying a record that is in the

@@ -1,7 +1,7 @@
 //! Tracks offset changes that are not committed in the log yet and may still be lost.
 //!
-//! New records always build on the latest state. Only an OffsetFetch that does not require stable offsets
-//! sees the committed state, as in Kafka: the value before the oldest uncommitted change.
+//! New records always build on the latest state. Only an OffsetFetch that does not set `RequireStable` sees
+//! the committed state, as in Kafka: the value before the oldest uncommitted change.
 //!
 //! A new coordinator finds changes at the end of the log without knowing whether they are committed. The
 //! previous coordinator may have known and exposed them, so the earlier value would be stale, and a fetch for

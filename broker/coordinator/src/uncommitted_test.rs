@@ -1,4 +1,5 @@
-//! Tests which previous offsets are reported while changes are uncommitted.
+//! Tests which offsets OffsetFetch sees while newer offset records are above the high watermark of
+//! `__consumer_offsets`. An inherited change is such a record that an earlier coordinator wrote.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The metadata quorum (KRaft) as a pure core: inputs in, effects out.
+//! The metadata quorum (KRaft) as a state machine without I/O: inputs in, effects out.
 //!
 //! [`Quorum::step`] takes an event, such as a request, an append or a completed fsync, and returns the
 //! effects to perform. It never reads the log; the caller reports offsets. It uses no clock, disk, network or

@@ -1,5 +1,5 @@
-//! The broker's I/O: connections, handlers, shards and background tasks, around the pure cores of the lower
-//! crates.
+//! The broker's I/O: connections, handlers, shards and background tasks, around the I/O-free state machines
+//! of the lower crates.
 //!
 //! A module imports only modules that are below it in this list. `cargo xtask tidy` checks that.
 //!

@@ -1,6 +1,8 @@
 //! Decides when faults are due: on a broker event or at a fixed time.
 //!
-//! This module only counts events and returns the triggered faults. `harness::chaos` injects them.
+//! This module only counts events and returns the triggered faults. `harness::chaos` injects them. The fault
+//! phase is the part of a run in which clients run and faults are injected. A fault heals when the simulator
+//! ends it, for example by restarting a killed broker.
 
 use crate::scenario::{EventKind, Fault, Trigger};
 use std::collections::BTreeMap;
@@ -20,7 +22,7 @@ struct Waiting {
     during: Option<String>,
     /// When counting starts, in milliseconds since the fault phase began.
     from_ms: u64,
-    /// Whether the fault targets whichever broker emits the event.
+    /// Whether the events of all brokers count. The fault then targets the broker that emits the last one.
     any_broker: bool,
     /// The broker whose events count, if it is not the target.
     source_broker: Option<i32>,

@@ -105,7 +105,7 @@ struct Topics {
     /// Replication factor; `min_insync` is `min.insync.replicas`.
     replicas: Range,
     min_insync: Range,
-    /// Percentage of topics that are durable.
+    /// Percentage of topics with `flush.messages=1`.
     durable_percent: u32,
     segment_bytes: Range,
     /// `retention.bytes` and `retention.ms`. Each, if given, applies to half of the topics.

@@ -250,9 +250,9 @@ pub enum LinkFault {
     CutInbound,
     /// Traffic from the broker is blocked.
     CutOutbound,
-    /// Segments are lost with this chance, in parts per million, and sent again later.
+    /// TCP segments are lost with this probability, in parts per million, and sent again later.
     Loss(u32),
-    /// Every segment is delayed by this many milliseconds.
+    /// Every TCP segment is delayed by this many milliseconds.
     Delay(u64),
     /// Every connection is reset at once.
     Reset,

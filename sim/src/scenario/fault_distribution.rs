@@ -13,6 +13,7 @@ pub(super) struct FaultDistribution {
     /// Percentage of seeds that have this kind of fault.
     #[serde(default = "always", alias = "on_percent")]
     enabled_percent: u32,
+    /// Number of faults of this kind in one run.
     #[serde(default = "range::<1, 3>")]
     count: Range,
     action: ActionDistribution,
@@ -22,8 +23,10 @@ pub(super) struct FaultDistribution {
     /// Percentage of these faults that wait for an event, if `events` is not empty.
     #[serde(default = "half")]
     event_percent: u32,
+    /// For an event trigger: which matching event triggers the fault, starting at 1.
     #[serde(default = "range::<1, 50>")]
     nth: Range,
+    /// For an event trigger: the delay between the event and the fault, in microseconds.
     #[serde(default = "range::<0, 2000>")]
     after_us: Range,
     /// When it is injected, or starts counting events. By default, any time in the fault phase.
@@ -60,7 +63,7 @@ enum Among {
     All,
     /// Voters in the metadata quorum.
     Voters,
-    /// Non-voters.
+    /// Brokers that are not voters in the metadata quorum (KRaft observers).
     Observers,
 }
 
@@ -72,42 +75,78 @@ fn half() -> u32 {
     50
 }
 
+/// The `action` key of a fault. `for_ms` is the time until the fault heals, that is, until the simulator ends
+/// it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "snake_case")]
 enum ActionDistribution {
+    /// Kills the process and restarts it after `down_ms`. The page cache survives.
     Kill { down_ms: Range },
+    /// Cuts the power and restarts the machine after `down_ms`. Data that was not fsynced may be lost.
     PowerLoss { down_ms: Range },
+    /// Cuts the power, replaces the disk with an empty one, and restarts the node with the same ID.
     Wipe { down_ms: Range },
+    /// Shuts the process down cleanly and restarts it after `down_ms`.
     Stop { down_ms: Range },
+    /// Pauses the process, as by SIGSTOP.
     Pause { for_ms: Range },
+    /// Moves the wall clock forward by `ms`.
     JumpAhead { ms: Range, for_ms: Range },
+    /// Moves the wall clock back by `ms`.
     JumpBack { ms: Range, for_ms: Range },
+    /// The wall clock and the monotonic clock run faster by `ppm` parts per million.
     RunFast { ppm: Range, for_ms: Range },
+    /// The wall clock and the monotonic clock run slower by `ppm` parts per million.
     RunSlow { ppm: Range, for_ms: Range },
+    /// Fsyncs fail with a probability of `ppm` parts per million.
     SyncErrors { ppm: Range, for_ms: Range },
+    /// Writes fail with a probability of `ppm` parts per million.
     WriteErrors { ppm: Range, for_ms: Range },
+    /// Reads fail with a probability of `ppm` parts per million.
     ReadErrors { ppm: Range, for_ms: Range },
+    /// The disk has only `left_bytes` free.
     Full { left_bytes: Range, for_ms: Range },
+    /// Every disk operation is slower by the factor `times`.
     Slow { times: Range, for_ms: Range },
+    /// Fsyncs hang.
     HungSync { for_ms: Range },
+    /// Disk writes hang.
     HungWrite { for_ms: Range },
+    /// Fsyncs succeed but persist nothing.
     Lie { for_ms: Range },
+    /// Each kill of the process corrupts one bit of a record written since the last recovery point.
     Rot { for_ms: Range },
+    /// Fails the next disk operation `op` on a path that contains `path_contains`.
     Fail { op: DiskOp, path_contains: String, for_ms: Range },
+    /// Blocks the broker's traffic with clients and other brokers, in both directions.
     Cut { for_ms: Range },
+    /// Blocks all traffic to the broker.
     CutInbound { for_ms: Range },
+    /// Blocks all traffic from the broker.
     CutOutbound { for_ms: Range },
+    /// The broker's TCP segments are lost with a probability of `ppm` parts per million, and retransmitted.
     Loss { ppm: Range, for_ms: Range },
+    /// Delays each of the broker's TCP segments by `ms`.
     Delay { ms: Range, for_ms: Range },
+    /// Resets all of the broker's connections.
     Reset {},
+    /// Silently drops all traffic on the broker's existing connections.
     Forget {},
+    /// Like `cut`, but only between brokers. Client connections are unaffected.
     CutPeers { for_ms: Range },
+    /// Like `cut_inbound`, but only between brokers. Client connections are unaffected.
     CutPeersInbound { for_ms: Range },
+    /// Like `cut_outbound`, but only between brokers. Client connections are unaffected.
     CutPeersOutbound { for_ms: Range },
+    /// Like `loss`, but only between brokers. Client connections are unaffected.
     LosePeers { ppm: Range, for_ms: Range },
+    /// Like `delay`, but only between brokers. Client connections are unaffected.
     DelayPeers { ms: Range, for_ms: Range },
+    /// Like `reset`, but only between brokers. Client connections are unaffected.
     ResetPeers {},
+    /// Connections with other brokers can be established, but are reset by their first data.
     BreakPeers { for_ms: Range },
+    /// Like `forget`, but only between brokers. Client connections are unaffected.
     ForgetPeers {},
 }
 

@@ -1,7 +1,7 @@
 //! The three-node benchmarks: replication, failover and idle cost.
 //!
-//! Every node is a broker and a controller. If a run leaves the cluster reusable, both clusters stay up and
-//! alternate. Otherwise each run gets a new cluster.
+//! Every node is a broker and a controller. If a run leaves the cluster reusable, the Tidemark and Kafka
+//! clusters both stay up and their runs alternate. Otherwise each run gets a new cluster.
 
 use super::Programs;
 use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
@@ -17,7 +17,7 @@ const TOPIC_PARTITIONS: u64 = 1000;
 /// to finish.
 const SETTLE_TIME: std::time::Duration = std::time::Duration::from_secs(15);
 
-/// Measures the pairs of a row.
+/// Measures one benchmark `pairs` times, alternating between Tidemark and Kafka.
 pub(super) fn measure(
     load: Load,
     mode: Mode,
@@ -130,7 +130,8 @@ impl Cluster {
         self.generate("ready", &options, programs).map(drop)
     }
 
-    /// Measures one run while the other cluster is idle.
+    /// Measures one run while the other cluster is idle. `beside` has that cluster's process IDs, which do
+    /// not count as background load.
     fn run_once(
         &mut self,
         load: Load,
@@ -170,7 +171,8 @@ impl Cluster {
         }
     }
 
-    /// Restarts the victim if it was killed, and waits until all nodes have joined.
+    /// Restarts the node that the sample names as `victim` if the run killed it, and waits until all
+    /// nodes have joined.
     fn recover(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
         let victim = sample.0["victim"].as_u64().ok_or("the result names no victim")? as usize;
         let node = &mut self.nodes[victim - 1];

@@ -1,4 +1,5 @@
-//! Tests the lines of the table and number formatting.
+//! Tests the formatting of the benchmark results table. The null broker only receives, appends and fsyncs;
+//! the mock broker is the one in librdkafka. Both give a bound to compare Tidemark with.
 
 use super::super::rows::{Mode, ROWS};
 use super::*;

@@ -15,7 +15,8 @@ const TOPIC_PARTITIONS: u64 = 1000;
 /// Both brokers checkpoint their recovery points every minute. The JIT compiler has also finished by then.
 const SETTLE_TIME: Duration = Duration::from_secs(65);
 
-/// Measures the pairs of a row, with a new node for each run.
+/// Measures one benchmark `pairs` times, alternating between Tidemark and Kafka, with a new node for each
+/// run.
 pub(super) fn measure(
     load: Load,
     mode: Mode,

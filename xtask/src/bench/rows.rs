@@ -69,7 +69,7 @@ pub(super) enum Loss {
 }
 
 impl Load {
-    /// The default number of pairs.
+    /// The default number of pairs, each one Tidemark run and one Kafka run.
     pub(super) fn pairs(self) -> usize {
         match self {
             Load::ControllerFailover => 10,

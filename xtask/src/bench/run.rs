@@ -1,4 +1,5 @@
-//! Measures one row: starts the brokers, warms them up, and runs interleaved pairs.
+//! Measures one row (one benchmark): starts the brokers, warms them up, and runs pairs. A pair is one
+//! Tidemark run followed by one Kafka run.
 
 use super::broker::{Broker, Implementation, LaunchSpec};
 use super::machine::{back_page_cache, settle, wait_until_quiet};

@@ -1,4 +1,5 @@
-//! Tests that a disturbed pair is discarded, unless too few pairs would remain.
+//! Tests that a pair of runs (Tidemark and Kafka) is discarded if other processes used the CPUs, unless too
+//! few pairs would remain.
 
 use super::*;
 use serde_json::json;

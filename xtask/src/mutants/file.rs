@@ -10,7 +10,7 @@ pub(crate) struct Mutant {
     pub(crate) id: String,
     /// The id that an earlier release used. Commands accept it, and a stored regression may have it.
     pub(crate) former_name: Option<String>,
-    /// The origin of the bug.
+    /// The origin of the bug: an issue, a paper or other reference, or `own` if it comes from this project.
     pub(crate) source: String,
     /// The file to edit, relative to the root.
     pub(crate) file: String,

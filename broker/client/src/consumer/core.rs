@@ -1,5 +1,5 @@
-//! The consumer's pure core: decides which requests to send to each broker and applies the responses to
-//! positions.
+//! The consumer's core, a state machine without I/O: decides which requests to send to each broker and
+//! applies the responses to positions.
 
 use super::config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Start};
 use super::position::{Position, Task};

@@ -1,5 +1,5 @@
-//! The producer's pure core: partitions records, builds the requests for each broker and applies the
-//! responses.
+//! The producer's core, a state machine without I/O: partitions records, builds the requests for each broker
+//! and applies the responses.
 //!
 //! The task calls [`Core::tick`] with the current metadata, [`Core::nodes`] for the brokers with ready
 //! batches, and [`Core::request`] for each connected one. It passes responses to [`Core::handle_response`]
@@ -21,7 +21,7 @@ use std::ops::Bound;
 /// A topic name and a partition index.
 pub(super) type TopicPartition = (String, i32);
 
-/// The current time and a random value, passed in to keep the core pure.
+/// The current time and a random value, passed in so that the core reads no clock or random source.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
     pub(super) now: Instant,

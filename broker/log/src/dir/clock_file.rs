@@ -1,5 +1,5 @@
-//! The `.tidemark-clock` file: the last time that a broker recorded here. It is used if the wall clock is
-//! wrong at startup (`model::RetentionClock`).
+//! The `.tidemark-clock` file: the latest timestamp that the broker saved in this data directory. Retention
+//! uses it if the wall clock is wrong at startup (`model::RetentionClock`).
 
 use crate::checkpoint::{CheckpointError, read_text, replace};
 use bytes::Bytes;

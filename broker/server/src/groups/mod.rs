@@ -1,6 +1,6 @@
 //! The group coordinator: one instance for each partition of `__consumer_offsets` that this broker leads.
 //!
-//! `coordinator::Groups` is the core, and `coordinator_runtime` runs it. An instance knows what its
+//! `coordinator::Groups` is the state machine, and `coordinator_runtime` runs it. An instance knows what its
 //! partition's log contains, and which members have sent requests since it loaded the log.
 
 mod coordinator;
