@@ -11,7 +11,7 @@ const PROBES_FROM: u32 = 3_000;
 const STALLS: [Stall; 4] =
     [Stall::PartialRequest, Stall::TricklingRequest, Stall::UnreadResponses, Stall::TricklingResponses];
 
-/// The shared limit and its counters.
+/// The `[stalls]` table.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Stalls {
