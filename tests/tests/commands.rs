@@ -239,7 +239,9 @@ fn errors_name_the_problem_and_the_remedy() {
         &["topics", "create", "small", "--partitions", "1", "--set", "max.message.bytes=100"],
         "",
     );
-    assert!(run_failing(address, &["produce", "small", "-p", "1"], "").contains("none 1"));
+    assert!(
+        run_failing(address, &["produce", "small", "-p", "1"], "").contains("partition 1 does not exist")
+    );
     assert!(
         run_failing(address, &["consume", "small", "-o", "9", "--timeout-ms", "20000"], "")
             .contains("offset 9")

@@ -124,10 +124,10 @@ fn cluster_survives_node_kill_and_leaves_no_processes() {
         "the default replication factor must be 3: {described}"
     );
     signal("-KILL", nodes[0]);
-    wait_until("the node's exit is reported", || local.output().contains("ended: signal: 9").then_some(()));
+    wait_until("the node's exit is reported", || local.output().contains("exited (signal: 9").then_some(()));
     // Until the node is fenced, it may be chosen as a new topic's leader. It must be fenced because its
     // process is dead, not because its nine-second session expired.
-    let fenced = "a broker is gone and is fenced id=1";
+    let fenced = "fenced a broker: it failed a liveness probe id=1";
     wait_until("the killed node is fenced", || local.output().contains(fenced).then_some(()));
     topic_works(&addresses, "after");
     local.signal("-INT");
@@ -201,7 +201,7 @@ fn restart_with_different_node_count_is_rejected() {
         let directory = std::mem::replace(&mut local.directory, tempfile::tempdir().expect("another"));
         local = LocalCluster::start(directory, &["--nodes", nodes, "--port", "0"]);
         assert_eq!(local.wait_for_exit().code(), Some(4), "{}", local.output());
-        let expected = "tidemark-cluster: a cluster of 3 nodes stores there";
+        let expected = "tidemark-cluster: it holds a cluster of 3 nodes";
         assert!(local.output().contains(expected), "{}", local.output());
         assert!(
             !local.directory.path().join("tidemark-cluster/node-4").exists(),
