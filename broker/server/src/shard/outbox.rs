@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 /// Sender through which shards assign partitions to fetchers. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct AssignmentSender {
-    /// Size limit: see [`super::fetcher`].
+    /// Size limit: one message for each followed partition.
     assignments: mpsc::UnboundedSender<FetchAssignment>,
 }
 
