@@ -22,6 +22,7 @@ mod oracle;
 mod ports;
 pub mod random;
 mod recorder;
+mod report;
 pub mod runner;
 pub mod runtime;
 pub mod scenario;

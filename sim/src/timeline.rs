@@ -6,84 +6,226 @@
 //!  12.003420  b1       power lost
 //!  12.104119  p2       #812 unknown: connection lost: connection reset
 //! ```
+//!
+//! A timeline writes either this text or the lines of a saved trace (`line`), which also has every request
+//! and response on the network.
 
+mod classify;
+mod frames;
+pub(crate) mod line;
+mod messages;
+
+use crate::checkers::Violation;
 #[doc(hidden)]
 pub use crate::deprecated::timeline::*;
-use crate::history::{Call, Entry, Reply, Step};
+use crate::history::{Call, Entry, Note, Reply, Step};
+use crate::net::{SocketCall, Transfer};
 use crate::runtime::NodeId;
 use crate::trace::{ProcessEvent, Record, RecordKind};
 use ::runtime::Event;
+use frames::Frames;
+use line::{HARNESS, Kind, Line, TraceEvent};
 use model::{BrokerId, PartitionKey, TopicId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Writes the timeline as events happen, so that a run that crashes still shows how far it got.
 pub struct Timeline {
-    write: Box<dyn FnMut(&str) + Send>,
+    write: Box<dyn FnMut(Line) + Send>,
     /// Names of machines.
     names: BTreeMap<NodeId, String>,
     /// Names of topics.
     topics: BTreeMap<TopicId, String>,
+    /// Number of events written.
+    events: u64,
+    /// Number of violations written.
+    violations: usize,
+    /// The clients' operations that have no outcome yet, by ID.
+    operations: BTreeMap<u64, OpenOperation>,
+    /// The faults that have not healed yet.
+    faults: BTreeSet<String>,
+    /// `None` if the timeline leaves out messages.
+    frames: Option<Frames>,
+}
+
+struct OpenOperation {
+    /// The number of the call's event.
+    number: u64,
+    subjects: Vec<String>,
+    /// Number of records that it produces.
+    records: usize,
 }
 
 impl Timeline {
     /// Creates a timeline that passes each line to `write`.
-    pub fn new(write: impl FnMut(&str) + Send + 'static) -> Timeline {
-        Timeline { write: Box::new(write), names: BTreeMap::new(), topics: BTreeMap::new() }
+    pub fn new(mut write: impl FnMut(&str) + Send + 'static) -> Timeline {
+        let as_text = move |line| match line {
+            Line::Event(event) => write(&event.to_string()),
+            Line::Violation(violation) => write(&violation_event(&violation).to_string()),
+            _ => {}
+        };
+        Timeline { frames: None, ..Timeline::of_lines(as_text) }
+    }
+
+    /// Creates a timeline that passes the lines of a saved trace to `write`.
+    pub(crate) fn of_lines(write: impl FnMut(Line) + Send + 'static) -> Timeline {
+        Timeline {
+            write: Box::new(write),
+            names: BTreeMap::new(),
+            topics: BTreeMap::new(),
+            events: 0,
+            violations: 0,
+            operations: BTreeMap::new(),
+            faults: BTreeSet::new(),
+            frames: Some(Frames::default()),
+        }
     }
 
     /// Registers a machine's name.
     pub fn name(&mut self, node: NodeId, name: &str) {
-        self.names.insert(node, name.to_string());
+        if self.names.insert(node, name.to_string()).is_none() {
+            (self.write)(Line::Machine(name.to_string()));
+        }
     }
 
     /// Registers a topic's name.
     pub fn learn(&mut self, id: TopicId, name: &str) {
-        self.topics.insert(id, name.to_string());
+        if self.topics.insert(id, name.to_string()).is_none() {
+            (self.write)(Line::Topic { id: id.to_string(), name: name.to_string() });
+        }
     }
 
     /// Writes a trace record.
     pub fn record(&mut self, record: &Record) {
-        let text = match &record.what {
+        let event = match &record.what {
             RecordKind::Event(event) => match self.describe_event(event) {
-                Some(text) => text,
+                Some(text) => classify::event(event, text, |key| self.partition_name(key)),
                 None => return,
             },
             RecordKind::Process(life) => match life {
-                ProcessEvent::Booted => format!("process started, incarnation {}", record.incarnation),
-                ProcessEvent::Exited => "process exited".to_string(),
-                ProcessEvent::Killed => "process killed".to_string(),
-                ProcessEvent::PowerLost => "power lost".to_string(),
-                ProcessEvent::Paused => "process paused".to_string(),
-                ProcessEvent::Resumed => "process resumed".to_string(),
+                ProcessEvent::Booted => {
+                    TraceEvent::new(Kind::Up, format!("process started, incarnation {}", record.incarnation))
+                }
+                ProcessEvent::Exited => TraceEvent::new(Kind::Down, "process exited"),
+                ProcessEvent::Killed => TraceEvent::new(Kind::Down, "process killed"),
+                ProcessEvent::PowerLost => TraceEvent::new(Kind::Down, "power lost"),
+                ProcessEvent::Paused => TraceEvent::new(Kind::Process, "process paused"),
+                ProcessEvent::Resumed => TraceEvent::new(Kind::Process, "process resumed"),
             },
-            RecordKind::Wire(wire) => format!("{wire:?}"),
-            RecordKind::Note(note) => note.clone(),
+            RecordKind::Wire(wire) => TraceEvent::new(Kind::Note, format!("{wire:?}")),
+            RecordKind::Note(note) => {
+                if let Some(fault) = note.strip_prefix("fault ").and_then(|rest| rest.strip_suffix(" healed"))
+                {
+                    return self.healed(record.at_nanos, fault);
+                }
+                classify::note(note)
+            }
         };
-        let who = match self.names.get(&record.node) {
-            Some(name) => name.clone(),
-            None if record.node == NodeId::WORLD => "harness".to_string(),
-            None => format!("n{}", record.node.0),
-        };
-        self.line(record.at_nanos, &who, &text);
+        match event.kind {
+            Kind::Fault => self.faults.extend(event.subjects.first().cloned()),
+            Kind::AllHealed => self.faults.clear(),
+            _ => {}
+        }
+        self.emit(record.at_nanos, self.machine_name(record.node), event);
     }
 
     /// Writes a history entry.
     pub fn entry(&mut self, entry: &Entry) {
-        let text = match &entry.step {
-            Step::Invoke { call } => format!("#{} {}", entry.op, describe_call(call)),
-            Step::Ok { reply } => format!("#{} {}", entry.op, describe_reply(reply)),
-            Step::Fail { error } => format!("#{} failed: {error}", entry.op),
-            Step::Info { error } => format!("#{} unknown: {error}", entry.op),
-            // Already written as a trace record.
-            Step::Note { .. } => return,
+        let (text, reply) = match &entry.step {
+            Step::Invoke { call } => return self.call(entry, call),
+            Step::Ok { reply } => (describe_reply(reply), Some(reply)),
+            Step::Fail { error } => (format!("failed: {error}"), None),
+            Step::Info { error } => (format!("unknown: {error}"), None),
+            Step::Note { note } => return self.note(entry.time, note),
         };
-        self.line(entry.time, &entry.client, &text);
+        let mut event = TraceEvent::new(Kind::Outcome, format!("#{} {text}", entry.op));
+        event.error = reply.is_none();
+        if let Some(OpenOperation { number, subjects, records }) = self.operations.remove(&entry.op) {
+            (event.request, event.subjects) = (Some(number), subjects);
+            event.offsets = reply.and_then(|reply| classify::offsets(reply, records));
+        }
+        self.emit(entry.time, entry.client.clone(), event);
     }
 
     /// Writes a free-form line.
     pub fn line(&mut self, nanos: u64, who: &str, text: &str) {
-        let line = format!("{:>5}.{:06}  {who:<9} {text}", nanos / 1_000_000_000, nanos / 1000 % 1_000_000);
-        (self.write)(&line);
+        self.emit(nanos, who.to_string(), TraceEvent::new(Kind::Note, text));
+    }
+
+    /// Writes that a fault has healed, unless that is already known.
+    pub(crate) fn healed(&mut self, nanos: u64, fault: &str) {
+        if self.faults.remove(fault) {
+            let event = TraceEvent::new(Kind::Healed, format!("fault {fault} healed"));
+            self.emit(nanos, HARNESS.to_string(), TraceEvent { subjects: vec![fault.to_string()], ..event });
+        }
+    }
+
+    /// Writes the new ones among all the violations so far.
+    pub(crate) fn violations(&mut self, all: &[Violation]) {
+        for violation in &all[self.violations..] {
+            (self.write)(Line::Violation(violation.clone()));
+        }
+        self.violations = all.len();
+    }
+
+    /// Whether the timeline needs [`Timeline::socket_call`].
+    pub(crate) fn wants_messages(&self) -> bool {
+        self.frames.is_some()
+    }
+
+    /// Writes the requests and responses that a process has sent or received with this call.
+    pub(crate) fn socket_call(&mut self, call: &SocketCall<'_>) {
+        let Some(frames) = &mut self.frames else { return };
+        match call.transfer {
+            Transfer::Written { from, to, data } => {
+                for frame in frames.written(call.connection, call.side, data, self.events) {
+                    let name = |id| self.topics.get(&TopicId(id)).cloned().unwrap_or_else(|| id.to_string());
+                    let mut event = messages::describe(frame, &name);
+                    event.peers = vec![self.machine_name(to)];
+                    self.emit(call.at_nanos, self.machine_name(from), event);
+                }
+            }
+            Transfer::Read(bytes) => {
+                for number in frames.read(call.connection, call.side, bytes) {
+                    (self.write)(Line::Received { number, at: call.at_nanos });
+                }
+            }
+            Transfer::Dropped => frames.dropped(call.connection),
+        }
+    }
+
+    fn call(&mut self, entry: &Entry, call: &Call) {
+        let subjects = classify::subjects(call);
+        let records = if let Call::Produce { values, .. } = call { values.len() } else { 0 };
+        let open = OpenOperation { number: self.events, subjects: subjects.clone(), records };
+        self.operations.insert(entry.op, open);
+        let event = TraceEvent::new(Kind::Call, format!("#{} {}", entry.op, describe_call(call)));
+        self.emit(entry.time, entry.client.clone(), TraceEvent { subjects, ..event });
+    }
+
+    /// Writes the notes that are not also trace records.
+    fn note(&mut self, nanos: u64, note: &Note) {
+        let (actor, kind, text) = match note {
+            Note::Wiped { broker } => {
+                (format!("b{broker}"), Kind::Process, "disk replaced with an empty one")
+            }
+            Note::DiskLied { broker } => (format!("b{broker}"), Kind::Process, "disk lost fsynced data"),
+            Note::RestBegins => (HARNESS.to_string(), Kind::Note, "starting the idle phase"),
+            _ => return,
+        };
+        self.emit(nanos, actor, TraceEvent::new(kind, text));
+    }
+
+    fn emit(&mut self, at: u64, actor: String, event: TraceEvent) {
+        (self.write)(Line::Event(TraceEvent { number: self.events, at, actor, ..event }));
+        self.events += 1;
+    }
+
+    fn machine_name(&self, node: NodeId) -> String {
+        match self.names.get(&node) {
+            Some(name) => name.clone(),
+            None if node == NodeId::WORLD => HARNESS.to_string(),
+            None => format!("n{}", node.0),
+        }
     }
 
     /// Formats an event. Returns `None` for events that only feed counters.
@@ -175,6 +317,12 @@ impl Timeline {
             None => key.to_string(),
         }
     }
+}
+
+/// The event that stands for a violation among the other events.
+pub(crate) fn violation_event(Violation { invariant, checker, time, what }: &Violation) -> TraceEvent {
+    let event = TraceEvent::new(Kind::Violation, format!("{invariant} ({checker}) violated: {what}"));
+    TraceEvent { at: *time, actor: HARNESS.to_string(), error: true, ..event }
 }
 
 fn brokers(ids: &[BrokerId]) -> String {

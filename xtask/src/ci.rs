@@ -15,7 +15,7 @@ mod tally;
 use crate::cargo::{command_line, run_command};
 use crate::tidy::layers;
 use crate::workspace::EXCLUDE_BENCH;
-use crate::{Outcome, cargo, chaos, differential, lint, python, simulate, tidy};
+use crate::{Outcome, cargo, chaos, differential, lint, python, report, simulate, tidy};
 use background::BackgroundJob;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -49,6 +49,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "test", run: test },
     Stage { name: "loom", run: loom },
     Stage { name: "doc", run: doc },
+    Stage { name: "report", run: test_report },
     Stage { name: "clients", run: clients },
     Stage { name: "simulate", run: simulation },
     Stage { name: "differential", run: compare_with_kafka },
@@ -169,6 +170,15 @@ fn doc(_: &mut Run) -> Outcome {
     command.args(["--profile", check_profile()]);
     let flags = cargo::with_flag(&std::env::var("RUSTDOCFLAGS").unwrap_or_default());
     run_command(command.args(EXCLUDE_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
+}
+
+/// Tests the simulator's report in a browser.
+fn test_report(run: &mut Run) -> Outcome {
+    if let Some(missing) = report::missing_tool() {
+        run.skips.push(missing);
+        return Ok(());
+    }
+    report::test(&built()?.join("tidemark-sim"))
 }
 
 /// Tests the broker binary with stock clients.

@@ -4,7 +4,7 @@
 //! that linter.
 
 use crate::cargo::run_command;
-use crate::{Outcome, cargo, git, python};
+use crate::{Outcome, cargo, git, npm, python};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
@@ -82,18 +82,9 @@ fn is_python_test(path: &str) -> bool {
 }
 
 fn eslint(files: &[&str]) -> Outcome {
-    let home = cargo::target_dir().join("lint-eslint");
-    let (config, installed) = (home.join("eslint.config.mjs"), home.join("installed.txt"));
-    let failed = |why| format!("{}: {why}", home.display());
-    std::fs::create_dir_all(&home).and_then(|()| std::fs::write(&config, ESLINT_CONFIG)).map_err(failed)?;
-    // installed.txt is written last, so it marks a complete installation of those versions.
-    let wanted = ESLINT_PACKAGES.join("\n");
-    if std::fs::read_to_string(&installed).ok().as_ref() != Some(&wanted) {
-        let mut npm = Command::new("npm");
-        npm.args(["install", "--loglevel=error", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix"]);
-        run_command(npm.arg(&home).args(ESLINT_PACKAGES))?;
-        std::fs::write(&installed, wanted).map_err(failed)?;
-    }
+    let home = npm::install("lint-eslint", ESLINT_PACKAGES)?;
+    let config = home.join("eslint.config.mjs");
+    std::fs::write(&config, ESLINT_CONFIG).map_err(|why| format!("{}: {why}", config.display()))?;
     let mut eslint = in_root(&home.join("node_modules/.bin/eslint"));
     run_command(eslint.args(["--max-warnings=0", "--config"]).arg(config).args(files))
 }

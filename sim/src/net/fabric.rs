@@ -20,6 +20,7 @@ pub(crate) struct Fabric {
     pub(super) listeners: BTreeMap<(NodeId, u16), Listening>,
     pub(super) connections: Connections,
     next_port: BTreeMap<NodeId, u16>,
+    pub(super) tap: Option<super::tap::Tap>,
 }
 
 /// One direction between two machines.
@@ -71,6 +72,7 @@ impl Fabric {
             listeners: BTreeMap::new(),
             connections: Connections::new(),
             next_port: BTreeMap::new(),
+            tap: None,
         }
     }
 

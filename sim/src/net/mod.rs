@@ -16,6 +16,7 @@ mod fabric;
 mod listener;
 mod params;
 mod stream;
+mod tap;
 mod wire;
 
 pub use control::NetControl;
@@ -25,6 +26,7 @@ pub use params::{Latency, LinkParams, NetParams};
 pub use stream::{SimReader, SimStream, SimWriter};
 
 pub(crate) use fabric::{Fabric, NetDue};
+pub(crate) use tap::{SocketCall, Transfer};
 
 #[cfg(test)]
 #[path = "net_test.rs"]

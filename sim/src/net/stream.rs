@@ -1,6 +1,7 @@
 //! The two halves of a connection as a process holds them.
 
 use super::connection::{Segment, Side};
+use super::tap::Transfer;
 use crate::runtime::Process;
 use ::runtime::Stream;
 use bytes::{Buf, Bytes, BytesMut};
@@ -101,6 +102,7 @@ impl Socket {
                 received.pop_front();
             }
         }
+        state.tap(id, side, Transfer::Read(moved));
         state.consumed(id, other, moved);
         Poll::Ready(Ok(()))
     }
@@ -136,6 +138,7 @@ impl Socket {
             max_bytes = calls.between(1, max_bytes as u64) as usize;
         }
         let mut data = gather(parts, max_bytes);
+        state.tap(id, side, Transfer::Written { from: own, to: peer, data: &data });
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
         connection.pipes[side].outstanding += max_bytes;
         while !data.is_empty() {
@@ -154,6 +157,7 @@ impl Socket {
 
     fn drop_half(&self, writer: bool) {
         let mut state = self.process.shared.lock();
+        state.tap(self.connection, self.side, Transfer::Dropped);
         if !state.is_alive(self.process.node, self.process.incarnation) {
             return;
         }

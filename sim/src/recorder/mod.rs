@@ -77,6 +77,7 @@ impl Recorder {
         triggers: Triggers,
         timeline: Option<Timeline>,
     ) -> Arc<Recorder> {
+        let wants_messages = timeline.as_ref().is_some_and(Timeline::wants_messages);
         let inner = Inner {
             checkers,
             triggers,
@@ -102,6 +103,16 @@ impl Recorder {
                 recorder.record(record);
             }
         });
+        if wants_messages {
+            let listener = Arc::downgrade(&recorder);
+            world.tap_sockets(move |call| {
+                if let Some(recorder) = listener.upgrade()
+                    && let Some(timeline) = &mut recorder.lock().timeline
+                {
+                    timeline.socket_call(call);
+                }
+            });
+        }
         recorder
     }
 
@@ -142,7 +153,12 @@ impl Recorder {
 
     /// Records that a fault has healed, which arms the faults that wait for that.
     pub fn healed(&self, fault: &str) {
-        self.lock().triggers.healed(fault);
+        let now = self.world.now_nanos();
+        let mut inner = self.lock();
+        inner.triggers.healed(fault);
+        if let Some(timeline) = &mut inner.timeline {
+            timeline.healed(now, fault);
+        }
     }
 
     /// Records the start of a client operation and returns its ID.
@@ -208,6 +224,7 @@ impl Recorder {
         if let Some(timeline) = &mut inner.timeline {
             timeline.learn(id, name);
         }
+        inner.show_violations();
     }
 
     /// Reports the contents of a broker's disk just before it starts.
@@ -261,7 +278,9 @@ impl Recorder {
 
     fn observe(&self, seen: &Seen<'_>) {
         let now = self.world.now_nanos();
-        self.lock().checkers.observe(now, seen);
+        let mut inner = self.lock();
+        inner.checkers.observe(now, seen);
+        inner.show_violations();
     }
 
     fn record(&self, record: &Record) {
@@ -311,6 +330,14 @@ impl Inner {
             timeline.entry(&entry);
         }
         self.checkers.entry(&entry);
+        self.show_violations();
+    }
+
+    /// Passes new violations to the timeline at once, so that they survive a later panic.
+    fn show_violations(&mut self) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.violations(self.checkers.violations());
+        }
     }
 
     fn note(&mut self, time: u64, note: Note) {
@@ -326,6 +353,7 @@ impl Inner {
         match &record.what {
             RecordKind::Event(event) => {
                 self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
+                self.show_violations();
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = record.at_nanos.saturating_sub(self.chaos_began) / 1_000_000;

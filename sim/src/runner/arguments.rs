@@ -12,6 +12,12 @@ pub(super) enum Command {
     Print(Arguments),
     /// Minimize a failing seed or JSON file, and save the result in scenarios/regressions
     Shrink(Arguments),
+    /// Run one scenario and write an HTML report of the events that led to its violation
+    Report(super::report::Output),
+    /// Run one scenario and save all its events as JSON lines, for `diff` or `report`
+    Trace(super::report::Output),
+    /// Name the first event at which two runs differ
+    Diff(super::report::Comparison),
     /// Check a client history of JSON lines, written by any program
     CheckHistory {
         /// The history
@@ -19,6 +25,9 @@ pub(super) enum Command {
     },
     /// Read scenarios from stdin and write results to stdout (used by `run`)
     Worker,
+    /// Read one scenario from stdin and write its trace to stdout (used by `run`, `report` and `diff`)
+    #[command(hide = true)]
+    TraceWorker,
 }
 
 const MANY: &str = "Running many seeds";
@@ -33,6 +42,9 @@ pub(super) struct Arguments {
     /// Use only this seed
     #[arg(long, value_name = "S")]
     pub seed: Option<u64>,
+    /// Print every event of one run as it happens, and not only those that led to the violation
+    #[arg(long)]
+    pub whole: bool,
     /// Time limit in minutes. For `run`, this is processor time
     #[arg(long, value_name = "M")]
     pub minutes: Option<f64>,

@@ -2,9 +2,7 @@
 
 use super::arguments::{Arguments, Command};
 use super::many::{self, Plan, Totals};
-use super::{all, coverage, distribution, history, one, regressions, shrink, worker};
-use crate::scenario::Scenario;
-use crate::timeline::Timeline;
+use super::{all, coverage, distribution, history, regressions, replay, report, shrink, traces, worker};
 use clap::Parser;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -15,6 +13,10 @@ pub fn main() -> ExitCode {
         Ok(Command::Run(arguments)) => run(arguments),
         Ok(Command::Print(arguments)) => print(arguments),
         Ok(Command::Shrink(arguments)) => run_shrink(arguments),
+        Ok(Command::Report(output)) => report::write_report(&output),
+        Ok(Command::Trace(output)) => report::write_trace(&output),
+        Ok(Command::Diff(comparison)) => report::compare(&comparison),
+        Ok(Command::TraceWorker) => traces::serve(),
         Ok(Command::CheckHistory { file }) => history::check(&file),
         Ok(Command::Worker) => worker::serve(),
         Err(help) if !help.use_stderr() => help.exit(),
@@ -32,10 +34,10 @@ pub fn main() -> ExitCode {
 
 fn run(arguments: Arguments) -> Result<(), String> {
     if arguments.name.ends_with(".json") {
-        return replay(&regressions::read(Path::new(&arguments.name))?);
+        return replay::run(&regressions::read(Path::new(&arguments.name))?, arguments.whole);
     }
     if let Some(seed) = arguments.seed {
-        return replay(&distribution(&arguments.name)?.sample(seed));
+        return replay::run(&distribution(&arguments.name)?.sample(seed), arguments.whole);
     }
     let all = match arguments.name.as_str() {
         "all" => all()?,
@@ -97,32 +99,6 @@ fn summary(name: &str, sum: &Totals) -> String {
         sum.peak.disk_bytes >> 20,
         sum.failed.len(),
     )
-}
-
-/// Runs one scenario in this process and prints its timeline.
-fn replay(scenario: &Scenario) -> Result<(), String> {
-    println!(
-        "{} seed {}: {} faults, {} clients",
-        scenario.name,
-        scenario.seed,
-        scenario.faults.len(),
-        scenario.clients.len()
-    );
-    let result = one::run(scenario, Some(Timeline::new(|line| println!("{line}"))));
-    println!("hash {}", result.hash);
-    println!(
-        "{:.1} simulated s in {:.2} CPU s; {} ok, {} fail, {} info",
-        result.sim_nanos as f64 / 1e9,
-        result.cpu_nanos as f64 / 1e9,
-        result.ok,
-        result.fail,
-        result.info
-    );
-    for violation in &result.violations {
-        let at = violation.time as f64 / 1e9;
-        println!("VIOLATED {} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
-    }
-    if result.violations.is_empty() { Ok(()) } else { Err(format!("{} violations", result.violations.len())) }
 }
 
 fn print(arguments: Arguments) -> Result<(), String> {

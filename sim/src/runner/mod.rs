@@ -7,7 +7,10 @@ mod history;
 mod many;
 mod one;
 mod regressions;
+mod replay;
+mod report;
 mod shrink;
+mod traces;
 mod worker;
 
 pub use command::main;

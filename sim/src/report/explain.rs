@@ -1,0 +1,61 @@
+//! Says in one plain sentence what it means that a checker failed.
+
+use crate::checkers::Violation;
+
+/// By the checker's name.
+const SENTENCES: &[(&str, &str)] = &[
+    ("acked_durable", "The cluster lost a record or a topic change that it had acknowledged."),
+    ("acked_offset", "A record is stored twice, or not at the offset that was acknowledged."),
+    ("acked_synced", "A leader committed or acknowledged records before it had fsynced them."),
+    ("bounded", "A broker used more memory, descriptors, tasks or disk space than its budget."),
+    ("committed", "Committed metadata was lost, differs between nodes, or was not durable on a majority."),
+    ("committed_offsets", "A group got an offset that is not its latest commit."),
+    ("complete_leader", "A broker became leader without all the committed records."),
+    ("configs", "A broker returned a topic config that a later change had replaced."),
+    ("definite_error", "A broker rejected records that it has stored."),
+    ("image", "A node's metadata differs from a replay of its snapshot and log."),
+    ("in_range", "A consumer was told that a committed offset is out of range."),
+    ("in_sync", "A replica is in the ISR without all the committed records."),
+    ("isolation", "A healthy client was not served in time because of other clients."),
+    ("log_matching", "Two replicas have different records at the same offset and leader epoch."),
+    ("log_starts", "A log start offset moved back, or passed records that had to be kept."),
+    ("one_leader", "A leader epoch was used twice, or a broker led an epoch older than its last."),
+    ("one_log", "A consumer continued in a log that had diverged from what it had read."),
+    ("one_record", "An offset held two different records, or one that no producer sent."),
+    ("one_topic", "Clients saw a topic that the metadata quorum had not committed."),
+    ("one_vote", "A voter voted for two candidates in one epoch."),
+    ("only_the_dead", "The active controller fenced a broker that was running and reachable."),
+    ("order", "A producer's records are stored in another order than it sent them."),
+    ("owners", "Two members of a group owned one partition, or a former owner committed an offset."),
+    ("partition_epochs", "A replica has records that the leader of their epoch did not write."),
+    ("passed_over", "A group skipped records that none of its members had read."),
+    ("polls", "A consumer got records with a gap, out of order, or corrupt."),
+    ("quiet", "The cluster did not recover in time after all faults had healed."),
+    ("quorum_epochs", "An epoch or the high watermark of the metadata quorum went back."),
+    ("recovered", "What a broker recovered or derived from its disk does not match the log segments."),
+    ("sequences", "A log has a producer's batch twice, out of sequence, or from a stale producer epoch."),
+    ("settled", "A leader did not finish its work on a log although the cluster was healthy and idle."),
+    ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
+    ("sound_disks", "A broker failed its log directory although its disk was healthy."),
+    ("stable_leadership", "The leader of the metadata quorum was challenged although it was healthy."),
+    ("stale_epochs", "A node changed the metadata log in a stale epoch."),
+    ("tombstones", "Compaction removed a tombstone too early, or kept a record that it deletes."),
+    ("watermark", "A broker served uncommitted records, or a high watermark went back."),
+];
+
+/// The sentence for a violation.
+pub(super) fn sentence(Violation { invariant, checker, what, .. }: &Violation) -> String {
+    let sentence = match checker.as_str() {
+        "panic" if what.starts_with("hangs") => "The run did not end within its real-time limit.",
+        "panic" if what.starts_with("panicked at sim/") || what.contains("/madsim-") => {
+            "The simulator panicked."
+        }
+        "panic" if what.starts_with("panicked at ") => "A broker panicked.",
+        "panic" => "The process of the run died.",
+        name => match SENTENCES.iter().find(|(checker, _)| *checker == name) {
+            Some((_, sentence)) => sentence,
+            None => return format!("The checker {name} found a violation of invariant {invariant}."),
+        },
+    };
+    sentence.to_string()
+}
