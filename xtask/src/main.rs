@@ -13,6 +13,7 @@ mod chaos;
 mod check;
 mod ci;
 mod conformance;
+mod coverage;
 mod differential;
 mod docs;
 mod git;
@@ -52,7 +53,7 @@ const COMMANDS: &[Command] = &[
     Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },
     Command {
         name: "mutants",
-        help: "injects known bugs and counts the seeds needed to find each",
+        help: "injects known bugs and measures how soon the simulator finds each",
         run: mutants::run,
     },
     Command {

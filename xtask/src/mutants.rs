@@ -7,19 +7,29 @@
 //!
 //! If `scenarios/regressions` has a concrete scenario with the mutant's name, it also runs. A regression that
 //! no longer detects its bug is reported, and must be regenerated.
+//!
+//! `--blind` names no scenario (`blind`), `--check` only compiles (`check`), and `--plant` edits the working
+//! tree (`plant`).
 
+mod blind;
+mod blind_results;
+mod check;
 mod copy;
 pub(crate) mod file;
+mod hunt;
+mod plant;
 mod queue;
 mod results;
+mod shared_build;
+mod switch;
 mod worktree;
 
 use crate::{Outcome, arguments, cargo};
-use clap::Parser;
-use file::Mutant;
+use clap::{ArgGroup, Parser};
+use file::{BLIND_SET, Keys, Mutant, TARGETED_SET};
 use queue::Queue;
-use std::num::NonZeroUsize;
-use std::path::Path;
+use std::num::{NonZeroU32, NonZeroUsize};
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError, mpsc};
 use worktree::Worktree;
 
@@ -57,27 +67,82 @@ impl std::fmt::Display for MutantResult {
 }
 
 /// Injects known bugs, and counts the seeds that the simulator needs to detect each one.
-#[derive(Debug, PartialEq, Eq, Parser)]
+#[derive(Debug, Default, PartialEq, Eq, Parser)]
 #[command(bin_name = "cargo xtask mutants", args_override_self = true)]
+#[command(group(ArgGroup::new("mode").args(["blind", "check", "plant", "unplant"])))]
 struct Options {
-    /// Names of files in scenarios/mutants, without .toml [default: all]
+    /// Names of mutant files, without .toml [default: all]
     #[arg(value_name = "ID")]
     ids: Vec<String>,
     /// Run only the mutants that have no row in scenarios/mutants/RESULTS.md, or changed after their last run
-    #[arg(long)]
+    #[arg(long, conflicts_with = "mode")]
     missing: bool,
-    /// Write each result to scenarios/mutants/RESULTS.md as soon as it is known
-    #[arg(long)]
+    /// Write each result to the set's table of results as soon as it is known
+    #[arg(long, conflicts_with_all = ["check", "plant", "unplant"])]
     ledger: bool,
     /// Number of mutants to run in parallel [default: the number of cores]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
+    /// Score the hunt: search for each mutant without naming a scenario
+    #[arg(long)]
+    blind: bool,
+    /// Only check that the mutants compile
+    #[arg(long)]
+    check: bool,
+    /// Apply a mutant to the working tree
+    #[arg(long, value_name = "ID", conflicts_with_all = ["ids", "jobs"])]
+    plant: Option<String>,
+    /// Remove a planted mutant from the working tree
+    #[arg(long, value_name = "ID", conflicts_with_all = ["ids", "jobs"])]
+    unplant: Option<String>,
+    /// The directory of mutants [default: scenarios/blind with --blind, otherwise also scenarios/mutants]
+    #[arg(long, value_name = "DIR", requires = "mode")]
+    set: Option<PathBuf>,
+    /// With --blind: the processor time of each mutant's hunt [default: 150]
+    #[arg(long, value_name = "S", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    cpu_seconds: Option<NonZeroU32>,
+    /// With --blind: the cargo profile of the simulator [default: sim]
+    #[arg(long, value_name = "NAME", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    profile: Option<String>,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let options: Options = arguments::parse(args)?;
-    let (root, cores) = (cargo::root(), cargo::cores());
-    let mutants = file::all(&root.join("scenarios/mutants"))?;
+    let root = cargo::root();
+    if options.blind {
+        return blind::run(&root, &options);
+    }
+    if options.check {
+        return check::run(&root, &load_sets(&root, &options)?, &options);
+    }
+    let Some(id) = options.plant.as_ref().or(options.unplant.as_ref()) else {
+        return run_targeted(root, options);
+    };
+    let mutants = load_sets(&root, &options)?;
+    let [mutant] = select(&mutants, std::slice::from_ref(id))?[..] else {
+        return Err(format!("several mutants are named {id}: choose one with --set"));
+    };
+    let saved = cargo::target_dir().join("mutants/planted");
+    let edit = if options.plant.is_some() { plant::plant } else { plant::unplant };
+    edit(&root, &saved, mutant).map(|report| println!("{report}"))
+}
+
+/// The mutants of `--set`, or of both sets.
+fn load_sets(root: &Path, options: &Options) -> Result<Vec<Mutant>, String> {
+    let folders = match &options.set {
+        Some(set) => vec![set.clone()],
+        None => {
+            [TARGETED_SET, BLIND_SET].iter().map(|set| root.join(set)).filter(|set| set.is_dir()).collect()
+        }
+    };
+    let sets: Result<Vec<_>, _> = folders.iter().map(|folder| file::all(folder, Keys::Edit)).collect();
+    Ok(sets?.concat())
+}
+
+/// Runs each mutant with the scenario that it names.
+fn run_targeted(root: PathBuf, options: Options) -> Outcome {
+    let cores = cargo::cores();
+    let mutants = file::all(&root.join(TARGETED_SET), Keys::Targeted)?;
     let (skipped, applicable): (Vec<&Mutant>, Vec<&Mutant>) =
         wanted(&mutants, &options, &root)?.into_iter().partition(|mutant| mutant.not_applicable.is_some());
     let jobs = options.jobs.map_or(cores, usize::from).min(applicable.len());
@@ -112,18 +177,24 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 
 /// The mutants that the options select.
 fn wanted<'a>(mutants: &'a [Mutant], options: &Options, root: &Path) -> Result<Vec<&'a Mutant>, String> {
+    let mut wanted = select(mutants, &options.ids)?;
+    let table = results::read(root)?;
+    wanted.retain(|mutant| !(options.missing && results::is_current(&table, mutant)));
+    Ok(wanted)
+}
+
+/// The mutants with these ids, or all if there are no ids.
+fn select<'a>(mutants: &'a [Mutant], ids: &[String]) -> Result<Vec<&'a Mutant>, String> {
     if let Some(unknown) =
-        options.ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.names().any(|name| name == *id)))
+        ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.names().any(|name| name == *id)))
     {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         return Err(format!("unknown mutant {unknown}; mutants: {}", ids.join(", ")));
     }
-    let table = results::read(root)?;
-    let is_wanted = |mutant: &&Mutant| {
-        (options.ids.is_empty() || mutant.names().any(|name| options.ids.contains(name)))
-            && !(options.missing && results::is_current(&table, mutant))
-    };
-    Ok(mutants.iter().filter(is_wanted).collect())
+    Ok(mutants
+        .iter()
+        .filter(|mutant| ids.is_empty() || mutant.names().any(|name| ids.contains(name)))
+        .collect())
 }
 
 /// Runs mutants until the queue is empty or the receiver is dropped.

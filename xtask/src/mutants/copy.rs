@@ -1,14 +1,21 @@
 //! Keeps a copy of the tree up to date. Only changed files are written, so cargo can rebuild incrementally.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Makes `to` a copy of what git tracks, or would track, in `from`.
 pub(crate) fn refresh(from: &Path, to: &Path) -> Result<(), String> {
+    refresh_edited(from, to, &BTreeMap::new())
+}
+
+/// Like [`refresh`], but the files in `edited` get the given text.
+pub(super) fn refresh_edited(from: &Path, to: &Path, edited: &BTreeMap<&str, &str>) -> Result<(), String> {
     let files = files(from)?;
     for file in &files {
-        let Ok(wanted) = std::fs::read(from.join(file)) else { continue };
+        let text = file.to_str().and_then(|file| edited.get(file));
+        let wanted = text.map_or_else(|| std::fs::read(from.join(file)), |text| Ok(text.as_bytes().to_vec()));
+        let Ok(wanted) = wanted else { continue };
         let target = to.join(file);
         if std::fs::read(&target).is_ok_and(|existing| existing == wanted) {
             continue;

@@ -1,7 +1,21 @@
-//! Parses the TOML files in `scenarios/mutants`.
+//! Parses the TOML files in `scenarios/mutants` and `scenarios/blind`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
+
+/// The mutants that each name a scenario and an invariant, relative to the root.
+pub(crate) const TARGETED_SET: &str = "scenarios/mutants";
+/// The mutants that name neither.
+pub(crate) const BLIND_SET: &str = "scenarios/blind";
+
+/// The keys that a file must have, beside those of its edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keys {
+    /// `invariant`, `scenario` and `seeds_max`.
+    Targeted,
+    /// None. The keys of a targeted mutant are allowed.
+    Edit,
+}
 
 /// A bug to inject.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +58,7 @@ impl Mutant {
 }
 
 /// All mutants of a folder, by id.
-pub(crate) fn all(folder: &Path) -> Result<Vec<Mutant>, String> {
+pub(crate) fn all(folder: &Path, required: Keys) -> Result<Vec<Mutant>, String> {
     let entries = std::fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml"));
@@ -55,13 +69,13 @@ pub(crate) fn all(folder: &Path) -> Result<Vec<Mutant>, String> {
             let text =
                 std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
             let id = path.file_stem().unwrap_or_default().to_string_lossy();
-            parse(&id, &text).map_err(|why| format!("{}: {why}", path.display()))
+            parse(&id, &text, required).map_err(|why| format!("{}: {why}", path.display()))
         })
         .collect()
 }
 
 /// Parses one mutant.
-pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
+pub(crate) fn parse(id: &str, text: &str, required: Keys) -> Result<Mutant, String> {
     let mut keys = keys(text)?;
     let not_applicable = keys.remove("not_applicable");
     let former_name = keys.remove("former_name");
@@ -69,6 +83,9 @@ pub(crate) fn parse(id: &str, text: &str) -> Result<Mutant, String> {
     let mut take = |key: &str| match keys.remove(key) {
         Some(value) => Ok(value),
         None if optional => Ok(String::new()),
+        None if required == Keys::Edit && ["invariant", "scenario", "seeds_max"].contains(&key) => {
+            Ok(String::new())
+        }
         None => Err(format!("{key} is missing")),
     };
     let mutant = Mutant {

@@ -2,6 +2,10 @@
 
 use super::*;
 
+fn parse(id: &str, text: &str) -> Result<Mutant, String> {
+    super::parse(id, text, Keys::Targeted)
+}
+
 const TEXT: &str = r#"# Acknowledges too early.
 source = "NN#7564"
 file = "broker/server/src/x.rs"
@@ -34,4 +38,12 @@ fn missing_or_unknown_keys_are_rejected() {
 fn not_applicable_mutant_needs_no_other_keys() {
     let mutant = parse("x", "source = \"KAFKA-9892\"\nnot_applicable = \"no producer state\"\n").unwrap();
     assert_eq!(mutant.not_applicable.as_deref(), Some("no producer state"));
+}
+
+#[test]
+fn blind_mutant_needs_only_its_edit() {
+    let edit = TEXT.split("invariant").next().unwrap();
+    assert_eq!(super::parse("x", edit, Keys::Edit).unwrap().replace, "    answer();");
+    assert!(parse("x", edit).unwrap_err().contains("invariant"));
+    assert!(super::parse("x", "source = \"own\"\n", Keys::Edit).unwrap_err().contains("file"));
 }

@@ -1,10 +1,15 @@
 //! Tests that mutants in nearby files run consecutively.
 
 use super::*;
-use crate::mutants::file::parse;
+use crate::mutants::file::{Keys, parse};
 
 fn mutant((id, file): (&str, &str)) -> Mutant {
-    parse(id, &format!("source = \"own\"\nfile = \"{file}\"\nnot_applicable = \"in a test\"\n")).unwrap()
+    parse(
+        id,
+        &format!("source = \"own\"\nfile = \"{file}\"\nnot_applicable = \"in a test\"\n"),
+        Keys::Targeted,
+    )
+    .unwrap()
 }
 
 #[test]

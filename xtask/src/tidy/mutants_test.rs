@@ -47,3 +47,16 @@ fn missing_scenario_or_checker_is_reported() {
     assert_eq!(flagged(&missing, "a.sync();"), expected);
     assert_eq!(flagged("colour = \"red\"\n", "").len(), 1);
 }
+
+#[test]
+fn blind_mutant_must_apply_and_name_no_scenario() {
+    let flagged = |mutant: &str, source: &str| -> Vec<String> {
+        let file = |path: &str, text: &str| File { path: path.to_string(), text: text.to_string() };
+        let files = [file("broker/x.rs", source), file("scenarios/blind/m.toml", mutant)];
+        check(&files).into_iter().map(|violation| violation.why).collect()
+    };
+    let edit = MUTANT.split("invariant").next().unwrap();
+    assert_eq!(flagged(edit, "a.sync();"), [""; 0]);
+    assert_eq!(flagged(edit, "a.flush();"), ["the text to replace occurs 0 times in broker/x.rs"]);
+    assert_eq!(flagged(MUTANT, "a.sync();"), ["a blind mutant has no scenario, invariant or seeds_max"]);
+}

@@ -1,0 +1,183 @@
+//! `cargo xtask mutants --blind`: scores the hunt by the mutants that it finds without being told a scenario.
+//!
+//! A mutant is found if a seed fails within the limit of processor time, and the same scenario passes without
+//! the mutant.
+
+use super::file::{self, BLIND_SET, Keys, Mutant};
+use super::hunt::{Failure, Hunt, Simulator};
+use super::shared_build::SharedBuild;
+use super::{Options, blind_results, select};
+use crate::{Outcome, cargo};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError, mpsc};
+
+const CPU_SECONDS: u32 = 150;
+/// The length of the hunt that must pass with the switch off.
+const CONTROL_CPU_SECONDS: u32 = 10;
+
+/// The result for one mutant.
+#[derive(Debug, PartialEq)]
+pub(super) struct Verdict {
+    pub(super) found: bool,
+    /// Starts with `found` or `missed`.
+    pub(super) text: String,
+}
+
+/// What the hunts of one command have in common.
+struct Hunts {
+    /// The shared build.
+    shared: PathBuf,
+    /// Holds a directory of output for each mutant.
+    folder: PathBuf,
+    cpu_seconds: u32,
+    jobs: usize,
+}
+
+pub(super) fn run(root: &Path, options: &Options) -> Outcome {
+    let set = options.set.clone().unwrap_or_else(|| root.join(BLIND_SET));
+    let mut all = file::all(&set, Keys::Edit)?;
+    all.retain(|mutant| mutant.not_applicable.is_none());
+    let selected = select(&all, &options.ids)?;
+    if selected.is_empty() {
+        return Err(format!("{} has no mutants", set.display()));
+    }
+    let (profile, folder) =
+        (options.profile.as_deref().unwrap_or("sim"), cargo::target_dir().join("mutants/blind"));
+    let build =
+        SharedBuild::new(root, &folder, &["build", "--package", "tidemark-sim", "--profile", profile])?;
+    let built = build.target().join(if profile == "dev" { "debug" } else { profile }).join("tidemark-sim");
+    let keep_binary = |name: &str| {
+        let path = folder.join(format!("tidemark-sim-{name}"));
+        std::fs::copy(&built, &path).map(|_| path).map_err(|error| format!("{}: {error}", built.display()))
+    };
+
+    // The whole set is planted, so that a later command for other ids needs no new build.
+    println!("building the simulator with {} mutants (profile {profile})", all.len());
+    let mut left_out = build.build(&all.iter().collect::<Vec<_>>())?;
+    left_out.retain(|(mutant, _)| selected.contains(mutant));
+    let hunts = Hunts {
+        shared: keep_binary("shared")?,
+        folder: folder.join("hunts"),
+        cpu_seconds: options.cpu_seconds.map_or(CPU_SECONDS, u32::from),
+        jobs: options.jobs.map_or(cargo::cores(), usize::from),
+    };
+    hunts.control(&folder.join("control"))?;
+
+    let table = blind_results::path(root, &set);
+    let conditions = format!("limit {} s, profile {profile}, commit {}", hunts.cpu_seconds, cargo::commit());
+    let (mut found, mut missed, mut unscored) = (0, Vec::new(), Vec::new());
+    let mut report = |mutant: &Mutant, verdict: Result<Verdict, String>| {
+        let verdict = match verdict {
+            Ok(verdict) => verdict,
+            Err(why) => {
+                println!("{:<48} NO RESULT: {why}", mutant.id);
+                unscored.push(mutant.id.clone());
+                return Ok(());
+            }
+        };
+        println!("{:<48} {}", mutant.id, verdict.text);
+        if verdict.found {
+            found += 1
+        } else {
+            missed.push(mutant.id.clone())
+        }
+        let result = format!("{} ({conditions})", verdict.text);
+        if options.ledger { blind_results::write(&table, &all, mutant, &result) } else { Ok(()) }
+    };
+
+    let is_shared = |mutant: &&&Mutant| !left_out.iter().any(|(other, _)| other == *mutant);
+    hunts.run_all(selected.iter().filter(is_shared).map(|mutant| (*mutant, None)).collect(), &mut report)?;
+    let mut alone = Vec::new();
+    for (mutant, reason) in &left_out {
+        println!("building {} on its own: {reason}", mutant.id);
+        match build.build_alone(mutant) {
+            Ok(()) => alone.push((*mutant, Some(keep_binary(&format!("with-{}", mutant.id))?))),
+            Err(why) => report(mutant, Err(why))?,
+        }
+    }
+    hunts.run_all(alone, &mut report)?;
+
+    println!("blind score: {} ({conditions})", blind_results::score(found, selected.len()));
+    if !missed.is_empty() {
+        missed.sort();
+        println!("missed: {}", missed.join(" "));
+    }
+    println!("logs and failing scenarios: {}", hunts.folder.display());
+    if unscored.is_empty() { Ok(()) } else { Err(format!("no result for {}", unscored.join(", "))) }
+}
+
+impl Hunts {
+    fn without_mutant(&self) -> Simulator<'_> {
+        Simulator { binary: &self.shared, mutant: None }
+    }
+
+    /// Requires a short hunt to pass with the switch off.
+    fn control(&self, folder: &Path) -> Outcome {
+        let hunt = self.without_mutant().hunt(CONTROL_CPU_SECONDS.min(self.cpu_seconds), folder)?;
+        if let Some(failure) = &hunt.failure {
+            return Err(format!(
+                "the hunt fails without a mutant: {}; see {}",
+                describe(failure),
+                folder.display()
+            ));
+        }
+        println!("{} seeds pass with the switch off", hunt.seeds);
+        Ok(())
+    }
+
+    /// Hunts in parallel. A mutant has its own binary, or else is in the shared one.
+    fn run_all(
+        &self,
+        mutants: Vec<(&Mutant, Option<PathBuf>)>,
+        report: &mut impl FnMut(&Mutant, Result<Verdict, String>) -> Outcome,
+    ) -> Outcome {
+        let queue = Mutex::new(mutants.into_iter());
+        let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+        std::thread::scope(|scope| {
+            let (verdicts, receiver) = mpsc::channel();
+            for verdicts in vec![verdicts; self.jobs] {
+                scope.spawn(move || {
+                    while let Some((mutant, binary)) = next() {
+                        let verdict = self.run_one(mutant, binary.as_deref().unwrap_or(&self.shared));
+                        if verdicts.send((mutant, verdict)).is_err() {
+                            return;
+                        }
+                    }
+                });
+            }
+            receiver.into_iter().try_for_each(|(mutant, verdict)| report(mutant, verdict))
+        })
+    }
+
+    fn run_one(&self, mutant: &Mutant, binary: &Path) -> Result<Verdict, String> {
+        let simulator = Simulator { binary, mutant: Some(&mutant.id) };
+        let hunt = simulator.hunt(self.cpu_seconds, &self.folder.join(&mutant.id))?;
+        if let Some(failure) = &hunt.failure
+            && !self.without_mutant().passes(&failure.scenario)?
+        {
+            return Err(format!("this seed also fails without the mutant: {}", describe(failure)));
+        }
+        Ok(verdict(&hunt, self.cpu_seconds))
+    }
+}
+
+fn verdict(hunt: &Hunt, limit: u32) -> Verdict {
+    let effort = format!("{:.1} CPU s, {} seeds", hunt.cpu_seconds, hunt.seeds);
+    let (found, text) = match &hunt.failure {
+        None => (false, format!("missed in {effort}")),
+        // The hunt finishes the seed that it is running when it reaches the limit.
+        Some(failure) if hunt.cpu_seconds > f64::from(limit) => {
+            (false, format!("missed: failed only after {effort}: {}", describe(failure)))
+        }
+        Some(failure) => (true, format!("found in {effort}: {}", describe(failure))),
+    };
+    Verdict { found, text }
+}
+
+fn describe(Failure { name, seed, checker, .. }: &Failure) -> String {
+    format!("{name} seed {seed}, checker {checker}")
+}
+
+#[cfg(test)]
+#[path = "blind_test.rs"]
+mod tests;
