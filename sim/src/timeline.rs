@@ -321,7 +321,9 @@ impl Timeline {
 
 /// The event that stands for a violation among the other events.
 pub(crate) fn violation_event(Violation { invariant, checker, time, what }: &Violation) -> TraceEvent {
-    let event = TraceEvent::new(Kind::Violation, format!("{invariant} ({checker}) violated: {what}"));
+    let text =
+        if checker == "panic" { what.clone() } else { format!("{invariant} ({checker}) violated: {what}") };
+    let event = TraceEvent::new(Kind::Violation, text);
     TraceEvent { at: *time, actor: HARNESS.to_string(), error: true, ..event }
 }
 

@@ -12,9 +12,11 @@ use crate::timeline::line::{Kind, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The latest faults and their ends, and the latest changes of brokers' processes.
-const FAULTS_MAX: usize = 24;
+const FAULTS_MAX: usize = 16;
 /// The latest changes of leader, ISR and log.
-const CHANGES_MAX: usize = 40;
+const CHANGES_MAX: usize = 32;
+/// The first faults and changes after a named record was written.
+const AFTER_RECORD_MAX: usize = 12;
 /// The latest changes of the active controller, if the violation is about another partition.
 const CONTROLLERS_MAX: usize = 3;
 /// The latest crashes before which each replica's last positions are shown.
@@ -24,7 +26,7 @@ const LAST_MAX: usize = 8;
 /// The last operations on a group or topic that the violation names.
 const OPERATIONS_MAX: usize = 16;
 /// The latest selected events whose messages are shown.
-const EXPLAINED_MAX: usize = 16;
+const EXPLAINED_MAX: usize = 12;
 /// A message explains an event if the actor received it at most this long before, in nanoseconds.
 const REACTION_NANOS: u64 = 50_000_000;
 /// Events that a search for a message goes back.
@@ -74,6 +76,7 @@ pub(super) fn select(run: &Recording, found: &Found) -> Causes {
     selection.faults();
     selection.changes();
     selection.records();
+    selection.after_records();
     selection.crashes();
     selection.last_events();
     selection.messages();
@@ -123,12 +126,6 @@ impl<'a> Selection<'a> {
     fn changes(&mut self) {
         use Kind::{Controller, Follower, Isr, Leader, Recovered, Removed, Resigned, Truncated, Vote};
         let clues = self.clues;
-        // A group's state is in a partition of the offsets topic, which the violation does not name.
-        let has_group = self.run.events[..self.end].iter().any(|recorded| {
-            recorded.event.kind == Kind::Request
-                && recorded.event.text.starts_with("JoinGroup")
-                && names(clues, &recorded.event)
-        });
         self.add_latest(CHANGES_MAX, Reason::Change, |event| {
             let is_change = matches!(
                 event.kind,
@@ -136,9 +133,7 @@ impl<'a> Selection<'a> {
             );
             let is_new_log =
                 event.kind == Recovered && event.offsets == Some((0, 0)) && event.text.ends_with("clean");
-            let is_coordinator = event.kind == Leader
-                && has_group
-                && event.subjects.iter().any(|name| name.starts_with("__consumer_offsets-"));
+            let is_coordinator = event.subjects.iter().any(|name| clues.offsets_partitions.contains(name));
             is_change
                 && !is_new_log
                 && (event.subjects.is_empty() || concerns(clues, event) || is_coordinator)
@@ -173,7 +168,10 @@ impl<'a> Selection<'a> {
                 from = previous.unwrap_or(to).min(to);
             }
             let is_reader = matches!(event.kind, Kind::Outcome) && event.text.contains(" got ");
-            if event.text.starts_with("served") || (is_reader && !clues.actors.contains(&event.actor)) {
+            if to == 0
+                || event.text.starts_with("served")
+                || (is_reader && !clues.actors.contains(&event.actor))
+            {
                 continue;
             }
             for offset in clues.offsets.range(from..=to.max(from)) {
@@ -184,6 +182,28 @@ impl<'a> Selection<'a> {
         for (first, last) in covering.into_values() {
             self.add(first, Reason::Record);
             self.add(last, Reason::Record);
+        }
+    }
+
+    /// A loss is often detected in a read-back, many faults later. Its cause usually follows the write.
+    fn after_records(&mut self) {
+        use Kind::{Append, Call, Down, Fault, Healed, Isr, Leader, Recovered, Truncated, Up};
+        let is_write = |index: &usize| matches!(self.event(*index).kind, Call | Append);
+        let records = self.events.iter().filter(|(_, reason)| **reason == Reason::Record);
+        let Some(write) = records.map(|(index, _)| *index).find(is_write) else { return };
+        let reasons = (write..self.end).filter_map(|index| {
+            let event = self.event(index);
+            match event.kind {
+                Fault | Healed => Some((index, Reason::Fault)),
+                Up | Down if Recording::is_broker(&event.actor) => Some((index, Reason::Fault)),
+                Leader | Isr | Recovered | Truncated if names(self.clues, event) => {
+                    Some((index, Reason::Change))
+                }
+                _ => None,
+            }
+        });
+        for (index, reason) in reasons.take(AFTER_RECORD_MAX).collect::<Vec<_>>() {
+            self.add(index, reason);
         }
     }
 
@@ -246,7 +266,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// The last message about the same subject that the actor received just before this event.
+    /// The last message about the same subject that the actor received just before this event. The response
+    /// that ends a client's operation need not name the subject.
     fn message_before(&self, index: usize) -> Option<usize> {
         let event = self.event(index);
         let machine = self.run.machine_of(&event.actor);
@@ -255,7 +276,8 @@ impl<'a> Selection<'a> {
             let fits = next <= event.number
                 && at.saturating_add(REACTION_NANOS) >= event.at
                 && message.peers.first().is_some_and(|receiver| receiver == machine)
-                && message.subjects.iter().any(|subject| event.subjects.contains(subject))
+                && (event.kind == Kind::Outcome
+                    || message.subjects.iter().any(|subject| event.subjects.contains(subject)))
                 && can_cause(message, event.kind);
             fits.then_some((next, at, candidate))
         });

@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 /// The partition of the metadata quorum.
 pub(super) const METADATA: &str = "__cluster_metadata-0";
 
+const OFFSETS_PREFIX: &str = "__consumer_offsets-";
+
 /// The checkers of the metadata quorum, whose texts do not name its partition.
 const QUORUM_CHECKERS: &[&str] = &[
     "committed",
@@ -22,6 +24,9 @@ const QUORUM_CHECKERS: &[&str] = &[
     "stable_leadership",
     "stale_epochs",
 ];
+
+/// Number of a broker's last events whose partitions count as the subjects of its panic.
+const PANIC_EVENTS: usize = 3;
 
 /// Words that precede a broker's ID.
 const BROKER_WORDS: &[&str] = &["broker", "member", "leader", "voter", "node"];
@@ -38,6 +43,7 @@ const OFFSET_WORDS: &[&str] = &[
     "end",
     "recovered",
     "holds",
+    "below",
     "is",
 ];
 /// Words that follow a number that is not an offset.
@@ -48,6 +54,8 @@ const UNITS: &[&str] = &["s", "ms", "ns", "bytes"];
 pub(super) struct Clues {
     /// Partitions, topics and groups.
     pub(super) subjects: BTreeSet<String>,
+    /// The partitions of the offsets topic that hold the groups among the subjects.
+    pub(super) offsets_partitions: BTreeSet<String>,
     /// Brokers and clients.
     pub(super) actors: BTreeSet<String>,
     pub(super) offsets: BTreeSet<i64>,
@@ -62,14 +70,28 @@ impl Clues {
             not_faults.flat_map(|event| &event.subjects).map(String::as_str).collect();
         let actors: BTreeSet<&str> = before().map(|event| event.actor.as_str()).collect();
         let mut clues = Clues::in_text(&found.violation.what, &subjects, &actors);
+        let indexes =
+            subjects.iter().filter_map(|name| name.strip_prefix(OFFSETS_PREFIX)?.parse::<u32>().ok());
+        if let Some(last) = indexes.max() {
+            for name in &clues.subjects {
+                let field = format!(" request: group_id={name} ");
+                if before().any(|event| event.text.contains(&field)) {
+                    let index = offsets_partition(name, last.saturating_add(1));
+                    clues.offsets_partitions.insert(format!("{OFFSETS_PREFIX}{index}"));
+                }
+            }
+        }
         if QUORUM_CHECKERS.contains(&found.violation.checker.as_str()) {
             clues.subjects.insert(METADATA.to_string());
         }
         if found.violation.checker == "panic" {
             // The text has line numbers and no names. The last broker to act is the most likely to have
-            // panicked.
+            // panicked, over a partition of its last events.
             let last = before().rev().find(|event| Recording::is_broker(&event.actor));
             clues.actors.extend(last.map(|event| event.actor.clone()));
+            let own = before().rev().filter(|event| clues.actors.contains(&event.actor));
+            let latest = own.filter(|event| !event.kind.is_message()).take(PANIC_EVENTS);
+            clues.subjects.extend(latest.flat_map(|event| event.subjects.clone()));
             if ["broker/raft/", "broker/controller/", "/kraft/"]
                 .iter()
                 .any(|path| found.violation.what.contains(path))
@@ -109,4 +131,10 @@ impl Clues {
         }
         clues
     }
+}
+
+/// The partition of the offsets topic that holds a group: Java's `hashCode` of its ID, as in Kafka.
+fn offsets_partition(group: &str, partitions: u32) -> u32 {
+    let hash = group.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
+    hash.checked_abs().unwrap_or(0) as u32 % partitions
 }

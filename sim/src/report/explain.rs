@@ -43,8 +43,30 @@ const SENTENCES: &[(&str, &str)] = &[
     ("watermark", "A broker served uncommitted records, or a high watermark went back."),
 ];
 
+/// More exact sentences, by the checker's name and a part of its text.
+const EXACT_SENTENCES: &[(&str, &str, &str)] = &[
+    ("acked_durable", "records lost", "The cluster lost records that it had acknowledged."),
+    ("in_sync", "truncated its log", "A replica in the ISR truncated committed records."),
+    ("in_sync", "committed up to", "A leader committed records that a replica in the ISR does not have."),
+    ("one_leader", "already led", "Two leaderships had the same leader epoch."),
+    ("one_record", "and is now", "An offset held two different records."),
+    ("owners", "assigned to both", "Two members of a group owned one partition."),
+    (
+        "owners",
+        "committed in generation",
+        "A group accepted a commit from a member that was no longer an owner.",
+    ),
+    ("watermark", "back to", "A broker's high watermark went back."),
+    ("watermark", "served offsets", "A broker served records that were not committed."),
+];
+
 /// The sentence for a violation.
 pub(super) fn sentence(Violation { invariant, checker, what, .. }: &Violation) -> String {
+    if let Some((.., sentence)) =
+        EXACT_SENTENCES.iter().find(|(name, part, _)| name == checker && what.contains(part))
+    {
+        return sentence.to_string();
+    }
     let sentence = match checker.as_str() {
         "panic" if what.starts_with("hangs") => "The run did not end within its real-time limit.",
         "panic" if what.starts_with("panicked at sim/") || what.contains("/madsim-") => {

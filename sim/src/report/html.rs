@@ -21,8 +21,8 @@ const MODULES: &[&str] = &[
     include_str!("page/main.js"),
 ];
 
-/// The violations that the page offers, each with its own causes.
-const VIOLATIONS_MAX: usize = 20;
+/// The violations of each checker that the page offers, each with its own causes.
+const VIOLATIONS_PER_CHECKER_MAX: usize = 3;
 /// JavaScript numbers are exact up to this. Larger offsets are sent as strings.
 const EXACT_MAX: u64 = 1 << 53;
 
@@ -133,7 +133,13 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
         let next = recorded.received.map_or(0, |(_, next)| run.index_from(next));
         events.passed.push(next.saturating_sub(index + 1));
     }
-    let violations = run.violations.iter().take(VIOLATIONS_MAX).map(|found| {
+    let mut counts = BTreeMap::new();
+    let offered = run.violations.iter().filter(|found| {
+        let count = counts.entry(&found.violation.checker).or_insert(0);
+        *count += 1;
+        *count <= VIOLATIONS_PER_CHECKER_MAX
+    });
+    let violations = offered.map(|found| {
         let causes = causes::select(run, found);
         let reasons: Vec<_> = causes.events.iter().map(|(index, reason)| (index, reason.text())).collect();
         json!({
@@ -142,7 +148,7 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
             "what": found.violation.what,
             "sentence": explain::sentence(&found.violation),
             "index": found.index,
-            "subjects": causes.clues.subjects,
+            "subjects": Vec::from_iter(causes.clues.subjects.iter().chain(&causes.clues.offsets_partitions)),
             "actors": causes.clues.actors,
             "causes": reasons,
         })

@@ -87,6 +87,31 @@ fn the_text_trace_has_the_causes_and_stops_at_the_violation() {
 }
 
 #[test]
+fn the_fault_after_a_write_is_selected_despite_many_later_faults() {
+    let mut trace = Trace::load(3);
+    for fault in 0..100 {
+        trace.add("harness", Kind::Fault, "f", &format!("fault f{fault}: Kill of b1"));
+    }
+    trace.violate("t-0: lost offset 25");
+    let text = text::render(&Recording::read(trace.lines()).unwrap());
+    assert_eq!(["f0:", "f50:", "f99:"].map(|fault| text.contains(fault)), [true, false, true]);
+}
+
+#[test]
+fn a_group_brings_its_partition_of_the_offsets_topic() {
+    let mut trace = Trace::default();
+    for name in ["__consumer_offsets-0", "__consumer_offsets-1", "__consumer_offsets-2"] {
+        trace.add("b1", Kind::Leader, name, &format!("leads {name}"));
+    }
+    trace.message("g", "JoinGroup request: group_id=g session_timeout_ms=9");
+    trace.add("m1", Kind::Outcome, "g", "#1 done");
+    // Java's hash of "g" is 103.
+    trace.violate("g: wrong");
+    let text = text::render(&Recording::read(trace.lines()).unwrap());
+    assert_eq!(["offsets-0", "offsets-1", "offsets-2"].map(|name| text.contains(name)), [false, true, false]);
+}
+
+#[test]
 fn a_long_run_keeps_its_changes_and_its_latest_events() {
     let mut trace = Trace::load(500);
     trace.violate("t-0");

@@ -188,8 +188,8 @@ impl Message<'_> {
         }
     }
 
-    /// Lists the fields of a message without their nesting, and leaves out empty fields and bytes. The
-    /// alternate `Debug` form has one value on each line.
+    /// Lists the fields of a message without their nesting, and leaves out empty fields, bytes and addresses.
+    /// The alternate `Debug` form has one value on each line.
     fn fields(&mut self, message: &dyn Debug) {
         let debug = format!("{message:#?}");
         let mut text = String::new();
@@ -205,19 +205,21 @@ impl Message<'_> {
                 None => line,
             };
             let is_bracket = value.ends_with(['{', '[', '(']) || matches!(value, "}" | "]" | ")");
-            if is_bracket || matches!(value, "None" | "[]" | "\"\"") || value.starts_with("b\"") {
+            if is_bracket || matches!(value, "None" | "null" | "[]" | "\"\"") || value.starts_with('<') {
                 continue;
             }
             let value = value.trim_matches('"');
             match (open, value.parse::<i32>()) {
-                ("error_code" | "throttle_time_ms", Ok(0)) | ("cluster_id", _) => {}
+                ("error_code" | "throttle_time_ms", Ok(0)) => {}
+                ("cluster_id" | "node_id" | "host" | "port", _) => {}
+                _ if open.ends_with("directory_id") => {}
                 ("error_code", Ok(code)) => {
                     let error = self.error(code as i16);
                     let _ = write!(text, " {error}");
                 }
-                ("topic_name" | "topic", _) => topic.0 = value.to_string(),
+                ("topic_name" | "topic" | "name", _) => topic.0 = value.to_string(),
                 ("topic_id", _) => topic.1 = value.parse().unwrap_or(Uuid::ZERO),
-                ("partition_index" | "partition", Ok(index)) => {
+                ("partition_index" | "partition_indexes" | "partition", Ok(index)) => {
                     let name = self.partition(&topic.0, topic.1, index);
                     let _ = write!(text, " {name}");
                 }
@@ -225,10 +227,8 @@ impl Message<'_> {
                     let _ = write!(text, ",{value}");
                 }
                 _ => {
-                    match open {
-                        "group_id" => self.event.subjects.push(value.to_string()),
-                        "name" => topic.0 = value.to_string(),
-                        _ => {}
+                    if open == "group_id" {
+                        self.event.subjects.push(value.to_string());
                     }
                     let _ = write!(text, " {open}={value}");
                 }

@@ -96,10 +96,7 @@ for (const count of [200, 200_000]) {
       };
       const click = (selector) => timed(() => tab.click(selector));
 
-      assert.equal(
-        await page.text("#sentence"),
-        "A replica is in the ISR without all the committed records.",
-      );
+      assert.equal(await page.text("#sentence"), "A replica in the ISR truncated committed records.");
       assert.match(await page.text('.row[aria-selected="true"]'), /I13 \(in_sync\) violated/);
       const causes = await page.shown();
       assert(causes > 10 && causes < 50, `${causes} causes`);

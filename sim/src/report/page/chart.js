@@ -1,7 +1,15 @@
 // The time axis and the lanes: fault bands, events and message arrows.
 
 import { run, events, kindOf, categoryOf, textOf, peersOf, isMessage, targetOf, colorOfLane } from "./run.js";
-import { brokerLanes, faultSpans, downSpans, formatTime, formatDuration, formatCount } from "./run.js";
+import {
+  laneOf,
+  brokerLanes,
+  faultSpans,
+  downSpans,
+  formatTime,
+  formatDuration,
+  formatCount,
+} from "./run.js";
 import {
   view,
   GUTTER,
@@ -32,9 +40,12 @@ let laneHeight = 0;
 // Gives a row to each lane that the shown events use.
 export function arrangeLanes() {
   const used = new Set(brokerLanes.length <= IDLE_BROKERS_MAX ? brokerLanes : []);
-  for (const event of view.shown) used.add(events.lane[event]).add(targetOf(event));
+  for (const event of view.shown) used.add(laneOf[event]).add(targetOf(event));
   used.delete(-1);
-  laneHeight = Math.max(22, Math.min(52, Math.floor((innerHeight * 0.35) / Math.max(1, used.size))));
+  laneHeight = Math.max(
+    used.size > 6 ? 22 : 40,
+    Math.min(56, Math.floor(Math.min(innerHeight * 0.33, innerHeight - 600) / Math.max(1, used.size))),
+  );
   laneY.clear();
   [...used].sort((a, b) => a - b).forEach((lane, row) => laneY.set(lane, (row + 0.5) * laneHeight));
 }
@@ -154,7 +165,9 @@ function drawFaults(pen, height, taken) {
     const [left, label] = [Math.max(start, GUTTER) + 4, faultLabel(from)];
     pen.font = `600 11px ${css("sans")}`;
     const right = left + pen.measureText(label).width + 3;
-    const fits = right < end + 40 && claim(taken.get(lane)?.[0] ?? [], left, right);
+    const fits =
+      right < Math.min(end + 40, view.scope === "all" ? Infinity : pixelOf(view.end)) &&
+      claim(taken.get(lane)?.[0] ?? [], left, right);
     if (fits) write(pen, "faults", label, left, lane < 0 ? 8 : labelY(lane, 0));
   }
 }
@@ -178,7 +191,7 @@ function drawLifelines(pen) {
 
 // The start and end of a message's arrow. One that is not received within the scope ends halfway.
 function arrowOf(event) {
-  const [x, y] = [toPixel(view.position[event]), laneY.get(events.lane[event])];
+  const [x, y] = [toPixel(view.position[event]), laneY.get(laneOf[event])];
   const toY = laneY.get(targetOf(event)) ?? y;
   const isLost = events.transit[event] < 0;
   if (isLost) return { x, y, toX: x + 12, toY: (y + toY) / 2, isLost };
@@ -225,15 +238,20 @@ function drawCross(pen, x, y, size, color) {
   pen.stroke();
 }
 
-const colorOfEvent = (event) => (events.error[event] ? "bad" : categoryOf(event));
+const colorOfEvent = (event) =>
+  events.error[event] || kindOf(event) === "truncated" ? "bad" : categoryOf(event);
 
 function drawMark(pen, event) {
-  const [x, y, kind] = [pixelOf(event), laneY.get(events.lane[event]), kindOf(event)];
+  const [x, y, kind] = [pixelOf(event), laneY.get(laneOf[event]), kindOf(event)];
+  // The band of a fault shows its start and its end.
+  if (kind === "fault" || kind === "healed") return;
   if (kind === "down") return drawCross(pen, x, y, 4.5, "ink");
   [pen.fillStyle, pen.strokeStyle, pen.lineWidth] = [css(colorOfEvent(event)), css("paper"), 1];
   pen.beginPath();
   if (FREQUENT.has(kind)) {
     pen.arc(x, y, 3.5, 0, 2 * Math.PI);
+  } else if (kind === "violation") {
+    pen.arc(x, y, 6, 0, 2 * Math.PI);
   } else {
     for (const [dx, dy] of [
       [0, -6],
@@ -308,7 +326,7 @@ function drawLabels(pen, visible, taken) {
   pen.font = `11px ${css("sans")}`;
   [pen.strokeStyle, pen.lineWidth, pen.lineJoin, pen.textAlign] = [css("paper"), 3, "round", "left"];
   for (const event of [...visible].sort((a, b) => rank(a) - rank(b) || b - a)) {
-    const [label, lane] = [shortLabel(event), events.lane[event]];
+    const [label, lane] = [shortLabel(event), laneOf[event]];
     if (label === null || (rank(event) > 1 && visible.length > 200)) continue;
     const width = pen.measureText(label).width;
     const limit = view.scope === "all" ? view.width : pixelOf(view.end);
@@ -331,7 +349,7 @@ function drawDensity(pen, visible) {
   const rare = new Map();
   let most = 1;
   for (const event of visible) {
-    const cell = events.lane[event] * width + Math.floor(pixelOf(event));
+    const cell = laneOf[event] * width + Math.floor(pixelOf(event));
     if (isFrequent[events.kind[event]]) most = Math.max(most, ++counts[cell]);
     else rare.set(cell >> 2, event);
   }
@@ -352,7 +370,7 @@ function drawSelection(pen) {
   if (isMessage(event)) drawArrow(pen, event, "accent", 2);
   [pen.strokeStyle, pen.lineWidth] = [css("accent"), 2];
   pen.beginPath();
-  pen.arc(pixelOf(event), laneY.get(events.lane[event]), 8, 0, 2 * Math.PI);
+  pen.arc(pixelOf(event), laneY.get(laneOf[event]), 8, 0, 2 * Math.PI);
   pen.stroke();
 }
 
@@ -361,7 +379,7 @@ export function eventNear(x, y) {
   let [nearest, least] = [-1, 12];
   const around = shownBetween(x - 200, x + 12);
   for (const event of around.length > DETAILED_EVENTS_MAX ? shownBetween(x - 3, x + 3) : around) {
-    let distance = Math.hypot(pixelOf(event) - x, laneY.get(events.lane[event]) - y);
+    let distance = Math.hypot(pixelOf(event) - x, laneY.get(laneOf[event]) - y);
     if (isMessage(event)) {
       const arrow = arrowOf(event);
       const [dx, dy] = [arrow.toX - arrow.x, arrow.toY - arrow.y];

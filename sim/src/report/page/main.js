@@ -103,7 +103,8 @@ function openViolation(violation) {
     selected: violation.index,
   });
   clearFilter();
-  byId("badge").textContent = violation.invariant;
+  const { invariant, checker } = violation;
+  byId("badge").textContent = invariant === checker ? checker : `${invariant} ${checker}`;
   byId("sentence").textContent = violation.sentence;
   byId("what").textContent = violation.what;
   const counts = [view.causes.size, violation.index + 1, eventCount];
@@ -159,11 +160,10 @@ function fillHeader() {
     });
   }
   const labels = run.violations.map(
-    ({ invariant, checker }, at) =>
-      `Violation ${at + 1} of ${run.violations.length}: ${invariant} ${checker}`,
+    ({ checker, index }, at) => `Violation ${at + 1}: ${checker} at ${formatTime(events.at[index])} s`,
   );
   fillSelect("violation", labels, (at) => openViolation(run.violations[at]));
-  byId("violation").hidden = labels.length === 0;
+  byId("violation").hidden = labels.length < 2;
 }
 
 function connectFilter() {

@@ -47,6 +47,10 @@ export const downSpans = [];
 // The response or outcome of each request or call, or -1.
 export const responseOf = new Int32Array(eventCount).fill(-1);
 
+// The lane in which each event is drawn. A fault and its end are in the lane of its target, and a violation
+// is in the lane of the event before it.
+export const laneOf = Int32Array.from(events.lane);
+
 const subjectSet = new Set();
 const partitionSet = new Set();
 const activeFaults = new Map();
@@ -59,12 +63,17 @@ for (let event = 0; event < eventCount; event++) {
   if (kind === "fault") {
     const span = { lane: targetOf(event), from: event, to: eventCount };
     faultSpans.push(span);
+    if (span.lane >= 0) laneOf[event] = span.lane;
     activeFaults.set(subjectsOf(event)[0], span);
   } else if (kind === "healed" || kind === "all_healed") {
     for (const name of kind === "healed" ? subjectsOf(event) : [...activeFaults.keys()]) {
-      if (activeFaults.has(name)) activeFaults.get(name).to = event;
+      const span = activeFaults.get(name);
+      if (span) span.to = event;
+      if (span && kind === "healed") laneOf[event] = laneOf[span.from];
       activeFaults.delete(name);
     }
+  } else if (kind === "violation" && event > 0) {
+    laneOf[event] = laneOf[event - 1];
   } else if (kind === "down" && isBroker(run.lanes[lane]) && !downLanes.has(lane)) {
     downLanes.set(lane, { lane, from: event, to: eventCount });
     downSpans.push(downLanes.get(lane));

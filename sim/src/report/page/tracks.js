@@ -5,9 +5,11 @@ import { view, GUTTER, pixelOf, eventAt, shownBetween, css, prepare, inPlot } fr
 import { fillBox, write, drawCursors } from "./view.js";
 
 const ROW_HEIGHT = 20;
-const GRAPH_HEIGHT = 66;
+const GRAPH_HEIGHT = 72;
 // With at most this many events in view, the graphs space their offsets evenly.
 const RANKED_EVENTS_MAX = 400;
+// Only the offsets of the latest events get a step of their own, so that each step is high enough to see.
+const STEPS_MAX = 7;
 
 // A value that changes at events. It is null while it is unknown.
 class Series {
@@ -147,7 +149,9 @@ function offsetScale() {
   const visible = shownBetween(GUTTER, view.width);
   const steps = new Set([least, most]);
   if (view.spacing === "order" && visible.length <= RANKED_EVENTS_MAX) {
-    for (const event of visible) for (const series of all) steps.add(Number(series.at(event) ?? least));
+    for (let row = visible.length - 1; row >= 0 && steps.size < STEPS_MAX; row--) {
+      for (const series of all) steps.add(Number(series.at(visible[row]) ?? least));
+    }
   }
   const sorted = [...steps].sort((a, b) => a - b);
   return (offset) => {
@@ -182,6 +186,7 @@ function drawGraph(pen, label, name, top, now, scale) {
 
 function drawSteps(pen, series, color, toY) {
   let [isConnected, drawnTo, previous] = [false, -Infinity, -Infinity];
+  const decreases = [];
   pen.beginPath();
   series.eachVisible((left, right, value) => {
     if (value === null) {
@@ -190,6 +195,7 @@ function drawSteps(pen, series, color, toY) {
     }
     // Skip steps within one pixel, except a decrease, which is what an engineer looks for.
     const isDecrease = Number(value) < previous;
+    if (isDecrease) decreases.push([left, toY(value), previous - Number(value)]);
     previous = Number(value);
     if (isConnected && right - drawnTo < 1 && !isDecrease) return;
     const y = toY(value);
@@ -200,4 +206,10 @@ function drawSteps(pen, series, color, toY) {
   });
   [pen.strokeStyle, pen.lineWidth] = [css(color), 1.5];
   pen.stroke();
+  let labelledTo = -Infinity;
+  for (const [x, y, records] of decreases) {
+    fillBox(pen, "bad", 1, x - 3, y - 3, 6, 6);
+    if (x - labelledTo > 60) write(pen, "bad", `−${records}`, x - 6, y + 3, "right");
+    labelledTo = x;
+  }
 }

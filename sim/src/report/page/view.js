@@ -4,6 +4,7 @@ import {
   run,
   events,
   eventCount,
+  laneOf,
   CATEGORIES,
   categoryOf,
   isMessage,
@@ -13,7 +14,7 @@ import {
 
 // Width of the labels on the left of the chart, and of the margin on its right, in pixels.
 export const GUTTER = 150;
-const MARGIN = 28;
+const MARGIN = 44;
 // A pause of at least this many nanoseconds gets more room when events are spaced by order.
 export const LONG_PAUSE = 5e8;
 
@@ -71,7 +72,7 @@ export function applyFilter() {
       ? isFound(event)
       : view.categories.has(categoryOf(event)) &&
         (hasSubject[events.subjects[event]] || concernsAll(event)) &&
-        (lane < 0 || events.lane[event] === lane || targetOf(event) === lane) &&
+        (lane < 0 || laneOf[event] === lane || targetOf(event) === lane) &&
         isFound(event);
   view.end = scope === "all" ? eventCount : violation.index + 1;
   const shown = new Int32Array(eventCount);
