@@ -357,6 +357,9 @@ pub enum Note {
 /// Name prefix of compacted topics, which keep the last record of each key.
 pub const COMPACTED: &str = "compacted";
 
+/// The reason in a [`Reply::Corrupt`] whose consumer found its position out of range.
+pub const OUT_OF_RANGE: &str = "the position is out of range";
+
 /// Maximum number of repeatedly overwritten keys in each partition of a compacted topic.
 const KEYS: u64 = 8;
 

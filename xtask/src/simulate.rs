@@ -7,8 +7,8 @@ use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The simulator's subcommands. Any other first argument is a scenario to run.
-const COMMANDS: &[&str] = &["print", "check-history"];
+/// The simulator's subcommands. Otherwise the arguments name a scenario to run, or none for a hunt.
+const COMMANDS: &[&str] = &["print", "check-history", "merge", "report", "trace", "diff"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if args.first().is_some_and(|first| first == "coverage") {
@@ -23,9 +23,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some(_) => return Err("--profile needs a name: sim, dev, release".to_string()),
         None => "sim".to_string(),
     };
-    if args.is_empty() {
-        return Err("missing scenario: give a NAME from scenarios/*.toml, or all".to_string());
-    }
+
     call(&build(&cargo::root(), &cargo::target_dir(), &profile, cargo::cores())?, args)
 }
 
@@ -37,8 +35,12 @@ pub(crate) fn call(binary: &Path, args: Vec<String>) -> Outcome {
 
 /// The simulator command for these arguments.
 pub(crate) fn command(binary: &Path, mut args: Vec<String>) -> Command {
-    if !args.first().is_some_and(|first| COMMANDS.contains(&first.as_str())) {
-        args.insert(0, "run".to_string());
+    let first = args.first().map_or("--", String::as_str);
+    if !COMMANDS.contains(&first) && !["--help", "-h"].contains(&first) {
+        if first != "hunt" {
+            let command = if names_no_scenario(&args) { "hunt" } else { "run" };
+            args.insert(0, command.to_string());
+        }
         if !args.iter().any(|arg| arg == "--keep") {
             args.push("--keep".to_string());
             args.push(cargo::target_dir().join("simulate").display().to_string());
@@ -47,6 +49,19 @@ pub(crate) fn command(binary: &Path, mut args: Vec<String>) -> Command {
     let mut command = Command::new(binary);
     command.args(args);
     command
+}
+
+/// Options of the simulator that take no value.
+const SWITCHES: &[&str] =
+    &["--twice", "--hashes", "--ledger", "--until-failure", "--no-shrink", "--keep-going", "--whole"];
+
+/// Whether every argument is an option or the value of one.
+fn names_no_scenario(args: &[String]) -> bool {
+    let takes_value =
+        |arg: &String| arg.starts_with('-') && !arg.contains('=') && !SWITCHES.contains(&arg.as_str());
+    args.iter()
+        .enumerate()
+        .all(|(index, arg)| arg.starts_with('-') || (index > 0 && takes_value(&args[index - 1])))
 }
 
 /// Builds the simulator from the tree at `root` with `cores` jobs, and returns its path.
@@ -63,3 +78,7 @@ pub(crate) fn build(root: &Path, target_dir: &Path, profile: &str, cores: usize)
     let folder = if profile == "dev" { "debug" } else { profile };
     Ok(target_dir.join(folder).join("tidemark-sim"))
 }
+
+#[cfg(test)]
+#[path = "simulate_test.rs"]
+mod tests;

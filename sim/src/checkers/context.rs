@@ -2,6 +2,7 @@
 
 use super::support::allowed_starts::AllowedStarts;
 use super::support::page_cache_loss::Exposure;
+use super::support::unclean_elections::UncleanElections;
 use crate::checkers::Operation;
 use crate::history::Call;
 use model::{Offset, PartitionKey, TopicId};
@@ -30,6 +31,8 @@ pub struct Context {
     pub(super) power_losses: u32,
     pub(super) exposure: Exposure,
     pub(super) starts: AllowedStarts,
+    /// Present if the scenario enables unclean leader elections.
+    pub(super) unclean: Option<UncleanElections>,
 }
 
 impl Context {
@@ -91,10 +94,22 @@ impl Context {
     }
 
     /// A topic's era: a counter that increases whenever acknowledged records may legitimately have been lost.
-    /// It is always 0 for a durable topic. For a page-cache topic with one replica, every power loss starts a
-    /// new era. With several replicas, a power loss or disk failure does so only if too many in-sync copies
-    /// are lost.
+    /// Power losses do not affect a durable topic. For a page-cache topic with one replica, every power loss
+    /// starts a new era. With several replicas, a power loss or disk failure does so only if too many in-sync
+    /// copies are lost. Where unclean elections are enabled, they start a new era for any topic.
     pub fn era(&self, topic: &str) -> u32 {
+        let unclean = self.unclean.iter().flat_map(UncleanElections::losses);
+        let of_topic = unclean.filter(|(id, _)| self.names.get(id).is_some_and(|name| name == topic));
+        self.page_cache_era(topic) + of_topic.map(|(_, losses)| losses).sum::<u32>()
+    }
+
+    /// Whether the scenario lets a topic lose committed records, by losing page caches or by an unclean
+    /// election.
+    pub fn may_lose_committed(&self, key: PartitionKey) -> bool {
+        self.unclean.is_some() || self.durable_by_id(key) == Some(false)
+    }
+
+    fn page_cache_era(&self, topic: &str) -> u32 {
         match (self.durable(topic), self.replicated(topic)) {
             (true, _) => 0,
             (false, false) => self.power_losses,

@@ -321,6 +321,11 @@ impl Checkers {
         Checkers::with(vec![with_events(checker)])
     }
 
+    /// Permits the losses that `unclean.leader.election.enable=true` permits.
+    pub fn allow_unclean_elections(&mut self) {
+        self.context.unclean = Some(Default::default());
+    }
+
     /// The violations found so far.
     pub fn violations(&self) -> &[Violation] {
         self.report.violations()
@@ -385,6 +390,9 @@ impl Checkers {
     pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
         self.context.now = now;
         let context = &mut self.context;
+        if let (Some(unclean), Seen::Event { broker, event }) = (&mut context.unclean, seen) {
+            unclean.observe(*broker, event);
+        }
         let place = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
             names.get(&key.topic).map(|name| (name.clone(), key.index.0))
         };

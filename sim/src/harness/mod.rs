@@ -71,12 +71,15 @@ pub fn world_params(scenario: &Scenario) -> WorldParams {
 /// Runs a scenario in a fresh world.
 pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
     let (triggers, timed) = Triggers::new(&scenario.faults);
-    let checkers = Checkers::of_simulation(&Expected {
+    let mut checkers = Checkers::of_simulation(&Expected {
         budget: scenario.budget,
         voters: scenario.topology.voters().len(),
         calm: scenario.is_calm(),
         sound: scenario.has_sound_disks(),
     });
+    if scenario.knobs.configs.get("unclean.leader.election.enable").is_some_and(|value| value == "true") {
+        checkers.allow_unclean_elections();
+    }
     let recorder = Recorder::new(&world, checkers, triggers, timeline);
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
     let run = Run::new(world, recorder, scenario, main);

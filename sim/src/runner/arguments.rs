@@ -1,11 +1,21 @@
 //! The simulator's commands and options. The doc comments are the text of `--help`.
 
 use clap::{Args, Parser};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
 
 /// Tidemark's deterministic simulator.
 #[derive(Debug, Parser)]
 #[command(name = "tidemark-sim", args_override_self = true)]
 pub(super) enum Command {
+    /// Search the swarm and all scenarios for a failure, then shrink it and write a report
+    Hunt(HuntArguments),
+    /// Sum up the results of several hunts, and list their failures
+    Merge {
+        /// Files that `hunt --results` wrote
+        #[arg(required = true)]
+        files: Vec<PathBuf>,
+    },
     /// Run many seeds of a scenario, or run one seed or JSON file and print its timeline
     Run(Arguments),
     /// Print the concrete scenario of NAME and --seed as JSON
@@ -36,8 +46,8 @@ const SHRINK: &str = "Shrinking";
 // `run`, `print` and `shrink` accept the same options, and each ignores those that it does not use.
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// A scenario in scenarios/, or a concrete scenario FILE.json. `run` also accepts `regressions`, and
-    /// `all` for the regressions and every scenario that is not marked heavy
+    /// A scenario in scenarios/, `swarm`, or a concrete scenario FILE.json. `run` also accepts `regressions`,
+    /// and `all` for the regressions and every scenario that is not marked heavy
     pub name: String,
     /// Use only this seed
     #[arg(long, value_name = "S")]
@@ -84,6 +94,57 @@ pub(super) struct Arguments {
     /// Description of the failure, stored in the saved file
     #[arg(long = "story", value_name = "TEXT", allow_hyphen_values = true, help_heading = SHRINK)]
     pub description: Option<String>,
+}
+
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(super) struct HuntArguments {
+    /// Stop after this many minutes [default: 5]
+    #[arg(long, value_name = "M", value_parser = positive, group = "limit")]
+    pub minutes: Option<f64>,
+    /// Stop after this many hours
+    #[arg(long, value_name = "H", value_parser = positive, group = "limit")]
+    pub hours: Option<f64>,
+    /// Stop when the runs have used this much processor time
+    #[arg(long, value_name = "S", value_parser = positive, group = "limit")]
+    pub cpu_seconds: Option<f64>,
+    /// Number of worker processes [default: the number of cores]
+    #[arg(long, value_name = "N")]
+    pub jobs: Option<NonZeroUsize>,
+    /// Run only share K of N, counted from 0. Shares with the same --from have no seed in common
+    #[arg(long, value_name = "K/N", value_parser = shard)]
+    pub shard: Option<(u64, u64)>,
+    /// The first seed of every scenario [default: 0 with --shard, otherwise taken from the clock]
+    #[arg(long, value_name = "SEED")]
+    pub from: Option<u64>,
+    /// The file for one JSON line per run [default: results.jsonl in the --keep directory]
+    #[arg(long, value_name = "FILE")]
+    pub results: Option<PathBuf>,
+    /// Directory for failed scenarios and their reports
+    #[arg(long, value_name = "DIR", default_value = "target/simulate")]
+    pub keep: PathBuf,
+    /// Do not shrink the failure or write a report
+    #[arg(long)]
+    pub no_shrink: bool,
+    /// Continue after a failure. Only the first failure is shrunk, at the end
+    #[arg(long)]
+    pub keep_going: bool,
+    /// Leave a feature out of the swarm. Can be repeated
+    #[arg(long, value_name = "FEATURE")]
+    pub without: Vec<String>,
+}
+
+fn positive(text: &str) -> Result<f64, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite() && *number > 0.0)
+        .ok_or("expected a positive number")
+}
+
+fn shard(text: &str) -> Result<(u64, u64), &'static str> {
+    let parts =
+        text.split_once('/').and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
+    parts.filter(|(index, count)| index < count).ok_or("expected K/N with K below N, such as 0/8")
 }
 
 fn range(text: &str) -> Result<(u64, u64), &'static str> {

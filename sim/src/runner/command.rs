@@ -2,7 +2,9 @@
 
 use super::arguments::{Arguments, Command};
 use super::many::{self, Plan, Totals};
-use super::{all, coverage, distribution, history, regressions, replay, report, shrink, traces, worker};
+use super::source::Source;
+use super::{all, coverage, history, hunt, regressions, replay, report, results, shrink, traces, worker};
+use crate::scenario::swarm::SWARM;
 use clap::Parser;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -18,6 +20,8 @@ pub fn main() -> ExitCode {
         Ok(Command::Diff(comparison)) => report::compare(&comparison),
         Ok(Command::TraceWorker) => traces::serve(),
         Ok(Command::CheckHistory { file }) => history::check(&file),
+        Ok(Command::Hunt(arguments)) => hunt::run(&arguments),
+        Ok(Command::Merge { files }) => results::merge(&files),
         Ok(Command::Worker) => worker::serve(),
         Err(help) if !help.use_stderr() => help.exit(),
         // Invalid arguments exit with 1 like every other failure, not with clap's 2.
@@ -37,17 +41,17 @@ fn run(arguments: Arguments) -> Result<(), String> {
         return replay::run(&regressions::read(Path::new(&arguments.name))?, arguments.whole);
     }
     if let Some(seed) = arguments.seed {
-        return replay::run(&distribution(&arguments.name)?.sample(seed), arguments.whole);
+        return replay::run(&Source::named(&arguments.name)?.sample(seed)?, arguments.whole);
     }
     let all = match arguments.name.as_str() {
-        "all" => all()?,
+        "all" => all()?.into_iter().map(Source::from).chain([Source::named(SWARM)?]).collect(),
         "regressions" => Vec::new(),
-        name => vec![distribution(name)?],
+        name => vec![Source::named(name)?],
     };
     let mut failed = 0;
-    for distribution in &all {
-        let (name, plan) = (&distribution.name, plan(&arguments));
-        let sum = many::run(distribution, &plan)?;
+    for source in &all {
+        let (name, plan) = (source.name(), plan(&arguments));
+        let sum = many::run(source, &plan)?;
         failed += sum.failed.len();
         println!("{}", summary(name, &sum));
         if arguments.ledger {
@@ -103,7 +107,7 @@ fn summary(name: &str, sum: &Totals) -> String {
 
 fn print(arguments: Arguments) -> Result<(), String> {
     let seed = arguments.seed.ok_or("missing --seed S")?;
-    println!("{}", distribution(&arguments.name)?.sample(seed).to_json());
+    println!("{}", Source::named(&arguments.name)?.sample(seed)?.to_json());
     Ok(())
 }
 
@@ -115,7 +119,7 @@ fn run_shrink(arguments: Arguments) -> Result<(), String> {
         }
         None => {
             let seed = arguments.seed.ok_or("missing --seed S")?;
-            (distribution(&arguments.name)?.sample(seed), format!("{}_{seed}", arguments.name))
+            (Source::named(&arguments.name)?.sample(seed)?, format!("{}_{seed}", arguments.name))
         }
     };
     let ([] | [_]) = &arguments.invariants[..] else {
@@ -128,5 +132,7 @@ fn run_shrink(arguments: Arguments) -> Result<(), String> {
         minutes: arguments.minutes.unwrap_or(shrink::MINUTES),
         name: arguments.file_name.unwrap_or(stem),
         description: arguments.description,
+        dir: None,
     })
+    .map(drop)
 }

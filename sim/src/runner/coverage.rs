@@ -1,6 +1,7 @@
 //! Maintains `scenarios/COVERAGE.md`, which has the last recorded run of each scenario.
 
 use super::many::Totals;
+use crate::scenario::swarm::SWARM;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
@@ -26,7 +27,8 @@ pub fn record(name: &str, sum: &Totals) -> Result<(), String> {
         Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
         text => text.map_err(failed)?,
     };
-    std::fs::write(&path, with_row(&before, &super::names(), name, sum)).map_err(failed)
+    std::fs::write(&path, with_row(&before, &[super::names(), vec![SWARM.to_owned()]].concat(), name, sum))
+        .map_err(failed)
 }
 
 fn with_row(before: &str, scenarios: &[String], name: &str, sum: &Totals) -> String {

@@ -1,10 +1,10 @@
 //! Runs many seeds in worker processes and aggregates the results.
 
 use super::one::SeedResult;
+use super::source::Source;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
 use crate::checkers::Usage;
 use crate::scenario::Scenario;
-use crate::scenario::distribution::Distribution;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -60,7 +60,7 @@ struct Progress {
 }
 
 /// Runs a plan over a distribution. Failures are printed as they come.
-pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Totals, String> {
+pub(super) fn run(source: &Source, plan: &Plan) -> Result<Totals, String> {
     let began = Instant::now();
     let progress = Mutex::new(Progress {
         next: plan.seeds.start,
@@ -71,7 +71,7 @@ pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Totals, String> {
     });
     let results: Vec<Result<(), String>> = std::thread::scope(|scope| {
         let jobs: Vec<_> =
-            (0..plan.jobs.max(1)).map(|_| scope.spawn(|| work(distribution, plan, &progress))).collect();
+            (0..plan.jobs.max(1)).map(|_| scope.spawn(|| work(source, plan, &progress))).collect();
         jobs.into_iter().map(|job| job.join().unwrap_or_else(|_| Err("a job panicked".into()))).collect()
     });
     results.into_iter().collect::<Result<(), String>>()?;
@@ -81,9 +81,9 @@ pub fn run(distribution: &Distribution, plan: &Plan) -> Result<Totals, String> {
     Ok(totals)
 }
 
-fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) -> Result<(), String> {
+fn work(source: &Source, plan: &Plan, progress: &Mutex<Progress>) -> Result<(), String> {
     let lock = || progress.lock().unwrap_or_else(PoisonError::into_inner);
-    let longest = if distribution.heavy { HEAVY_SEED_MAX } else { SEED_MAX };
+    let longest = if source.is_heavy() { HEAVY_SEED_MAX } else { SEED_MAX };
     let (mut worker, mut second) =
         (Worker::fresh().with_timeout(longest), Worker::long_lived().with_timeout(longest));
     loop {
@@ -95,7 +95,7 @@ fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) ->
             progress.next += 1;
             progress.next - 1
         };
-        let scenario = distribution.sample(seed);
+        let scenario = source.sample(seed)?;
         let mut ran = worker.run(&scenario)?;
         if plan.twice {
             let again = second.run(&scenario)?;
@@ -108,12 +108,18 @@ fn work(distribution: &Distribution, plan: &Plan, progress: &Mutex<Progress>) ->
             }
             ran.cpu_nanos += again.cpu_nanos;
         }
-        lock().add_result(&scenario, ran, plan)?;
+        lock().add_result(source, &scenario, ran, plan)?;
     }
 }
 
 impl Progress {
-    fn add_result(&mut self, scenario: &Scenario, ran: SeedResult, plan: &Plan) -> Result<(), String> {
+    fn add_result(
+        &mut self,
+        source: &Source,
+        scenario: &Scenario,
+        mut ran: SeedResult,
+        plan: &Plan,
+    ) -> Result<(), String> {
         let totals = &mut self.totals;
         totals.seeds += 1;
         totals.sim_nanos += ran.sim_nanos;
@@ -122,15 +128,12 @@ impl Progress {
         totals.operations.0 += ran.ok;
         totals.operations.1 += ran.fail;
         totals.operations.2 += ran.info;
-        let unexpected: Vec<_> =
-            ran.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant)).collect();
+        ran.violations.retain(|violation| !scenario.expected.contains(&violation.invariant));
+        let unexpected: Vec<_> = ran.violations.iter().collect();
         if let Some(first) = unexpected.first() {
             let path = keep(scenario, &plan.keep)?;
-            println!("FAILED {} seed {}", ran.name, ran.seed);
-            for violation in &unexpected {
-                let at = violation.time as f64 / 1e9;
-                println!("  {} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
-            }
+            ran.print_failure();
+            source.features(ran.seed).inspect(|line| println!("{line}"));
             println!("  replay: cargo xtask simulate {} --seed {}", ran.name, ran.seed);
             println!("  scenario: {}", path.display());
             totals.failed.push((ran.seed, first.invariant.clone()));
@@ -156,7 +159,7 @@ impl Progress {
 }
 
 /// Saves a concrete scenario in `dir` so that it can be replayed.
-fn keep(scenario: &Scenario, dir: &Path) -> Result<PathBuf, String> {
+pub(super) fn keep(scenario: &Scenario, dir: &Path) -> Result<PathBuf, String> {
     let path = dir.join(format!("{}-{}.json", scenario.name, scenario.seed));
     std::fs::create_dir_all(dir)
         .and_then(|()| std::fs::write(&path, scenario.to_json()))

@@ -4,12 +4,16 @@ mod arguments;
 mod command;
 mod coverage;
 mod history;
+mod hunt;
 mod many;
 mod one;
 mod regressions;
 mod replay;
 mod report;
+mod results;
+mod schedule;
 mod shrink;
+mod source;
 mod traces;
 mod worker;
 

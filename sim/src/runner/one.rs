@@ -67,6 +67,15 @@ pub fn run(scenario: &Scenario, timeline: Option<Timeline>) -> SeedResult {
 }
 
 impl SeedResult {
+    /// Prints the seed and its violations.
+    pub fn print_failure(&self) {
+        println!("FAILED {} seed {}", self.name, self.seed);
+        for violation in &self.violations {
+            let at = violation.time as f64 / 1e9;
+            println!("  {} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
+        }
+    }
+
     /// An empty result for this seed.
     pub fn empty(name: String, seed: u64) -> SeedResult {
         SeedResult {

@@ -1,7 +1,7 @@
 //! The `report`, `trace` and `diff` commands. The doc comments of their options are the text of `--help`.
 
 use super::traces::{self, Lines};
-use super::{distribution, regressions};
+use super::{regressions, source};
 use crate::report::{Recording, diff, html};
 use crate::scenario::Scenario;
 use crate::timeline::line::Line;
@@ -58,9 +58,9 @@ impl Run {
         } else if name.ends_with(".json") {
             (name.to_string(), Source::Scenario(Box::new(regressions::read(Path::new(name))?)))
         } else {
-            let distribution = distribution(name)?;
+            let source = source::Source::named(name)?;
             let seed = seed.ok_or_else(|| format!("{name}: missing --seed S"))?;
-            (format!("{name} --seed {seed}"), Source::Scenario(Box::new(distribution.sample(seed))))
+            (format!("{name} --seed {seed}"), Source::Scenario(Box::new(source.sample(seed)?)))
         };
         Ok(Run { words, source })
     }

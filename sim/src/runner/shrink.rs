@@ -21,7 +21,7 @@ const MIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of attempts between progress lines.
 const PROGRESS_EVERY: u32 = 50;
 /// Line width of a regression's description.
-const COLUMNS: usize = 125;
+const COLUMNS: usize = 110;
 
 /// The scenario to shrink, and the limits on the search.
 pub struct Task {
@@ -37,6 +37,9 @@ pub struct Task {
     pub name: String,
     /// The regression's description; by default, the violation message.
     pub description: Option<String>,
+    /// The directory for the result, in which it replaces any file of the same name. By default the result is
+    /// a new regression.
+    pub dir: Option<PathBuf>,
 }
 
 /// Identifies a failure, so that a candidate's failure can be compared with the original's.
@@ -77,9 +80,12 @@ impl std::fmt::Display for FailureSignature {
     }
 }
 
-/// Shrinks the scenario, prints progress and writes the regression.
-pub fn run(task: &Task) -> Result<(), String> {
-    let path = regression_path(&task.name)?;
+/// Shrinks the scenario, prints progress and writes the result. Returns its path.
+pub fn run(task: &Task) -> Result<PathBuf, String> {
+    let path = match &task.dir {
+        Some(dir) => dir.join(format!("{}.json", task.name)),
+        None => regression_path(&task.name)?,
+    };
     let began = Instant::now();
     let first = Worker::fresh().run(&task.scenario)?;
     let timeout = MIN_TIMEOUT.max(began.elapsed() * TIMEOUT_FACTOR);
@@ -137,8 +143,10 @@ pub fn run(task: &Task) -> Result<(), String> {
         if shrunk.finished { "no further reduction found" } else { "attempt or time limit reached" }
     );
     println!("  {}: {}", broken, violation.what);
-    println!("  replay: cargo xtask simulate scenarios/regressions/{}.json", task.name);
-    Ok(())
+    if task.dir.is_none() {
+        println!("  replay: cargo xtask simulate scenarios/regressions/{}.json", task.name);
+    }
+    Ok(path)
 }
 
 fn regression_path(name: &str) -> Result<PathBuf, String> {

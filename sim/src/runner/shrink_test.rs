@@ -15,6 +15,7 @@ fn violation(invariant: &str, checker: &str) -> Violation {
 
 fn task(invariant: Option<&str>, text: Option<&str>) -> Task {
     Task {
+        dir: None,
         scenario: distribution("slow_disk").unwrap().sample(1),
         invariant: invariant.map(str::to_string),
         attempts: 1,

@@ -14,6 +14,8 @@ pub mod fault;
 mod fault_distribution;
 pub(crate) mod load;
 mod stalls;
+pub mod swarm;
+mod swarm_faults;
 pub mod workload;
 
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};

@@ -5,6 +5,7 @@
 //! only durable topics, which never lose a served record, so a position never has to move back.
 
 use super::Client;
+use crate::history::OUT_OF_RANGE;
 use crate::history::{Call, Reply, Value};
 use crate::scenario::{ClientKind, TopicSpec};
 use client::consumer::{ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
@@ -62,8 +63,11 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
                     ConsumeErrorKind::Corrupt(why) => {
                         client.ok(op, Reply::Corrupt { from, why: why.clone() })
                     }
-                    ConsumeErrorKind::OutOfRange | ConsumeErrorKind::Truncated { .. } => {
-                        let why = format!("what was there is gone: {error}");
+                    ConsumeErrorKind::OutOfRange => {
+                        client.ok(op, Reply::Corrupt { from, why: OUT_OF_RANGE.to_owned() })
+                    }
+                    ConsumeErrorKind::Truncated { .. } => {
+                        let why = format!("records that the consumer read are missing: {error}");
                         client.ok(op, Reply::Corrupt { from, why });
                     }
                     ConsumeErrorKind::Recreated

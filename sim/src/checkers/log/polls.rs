@@ -1,17 +1,21 @@
 //! Invariant I21: the records that a consumer polls are contiguous and ascending, and match their checksums.
 //!
 //! A manually assigned consumer fetches the offset after the last one it received. Except in compacted
-//! topics, a gap is a violation because records were skipped. `Assign` resets the position.
+//! topics, a gap is a violation because records were skipped. `Assign` resets the position. A group member
+//! has `auto.offset.reset=earliest`, so it may skip the records that retention or DeleteRecords was allowed
+//! to delete.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
-use crate::history::{COMPACTED, Call, Reply};
-use std::collections::BTreeMap;
+use crate::history::{COMPACTED, Call, OUT_OF_RANGE, Reply};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of the `polls` checker.
 #[derive(Default)]
 pub struct Polls {
     next: BTreeMap<(String, TopicPartition), i64>,
+    /// The clients that are group members.
+    members: BTreeSet<String>,
 }
 
 impl Checker for Polls {
@@ -23,11 +27,14 @@ impl Checker for Polls {
         "I21"
     }
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => match &operation.call {
                 Call::Assign { topic, partition, from, .. } => {
                     self.next.insert((operation.client.clone(), (topic.clone(), *partition)), *from);
+                }
+                Call::FetchOffsets { generation: 0.., .. } => {
+                    _ = self.members.insert(operation.client.clone())
                 }
                 Call::Fetch { topic, partition, from } => {
                     let key = (operation.client.clone(), (topic.clone(), *partition));
@@ -48,6 +55,12 @@ impl Checker for Polls {
                 match reply {
                     Reply::Fetched { records, .. } => {
                         let mut next = *from;
+                        if let Some((first, _)) = records.first()
+                            && self.members.contains(&operation.client)
+                            && *first <= context.may_begin_at(&(topic.clone(), *partition)).0
+                        {
+                            next = next.max(*first);
+                        }
                         for (offset, value) in records {
                             if is_discontinuous(topic, next, *offset) {
                                 report.violation(format!(
@@ -60,6 +73,10 @@ impl Checker for Polls {
                         }
                         self.next.insert((operation.client.clone(), (topic.clone(), *partition)), next);
                     }
+                    // Retention or DeleteRecords has overtaken the consumer.
+                    Reply::Corrupt { from, why }
+                        if why == OUT_OF_RANGE
+                            && *from < context.may_begin_at(&(topic.clone(), *partition)).0 => {}
                     Reply::Corrupt { from, why } => report.violation(format!(
                         "{topic}-{partition}: {} fetched from offset {from} and got corrupt records: \
                          {why}",

@@ -103,7 +103,7 @@ impl Watermark {
             // A later replica on this broker starts from scratch.
             Event::Left { partition } => _ = self.own.remove(&(broker, *partition)),
             // Committed records are truncated only after a page cache loss; `in_sync` checks that.
-            Event::Truncated { partition, end } if context.durable_by_id(*partition) == Some(false) => {
+            Event::Truncated { partition, end } if context.may_lose_committed(*partition) => {
                 if let Some((own, _)) = self.own.get_mut(&(broker, *partition)) {
                     *own = (*own).min(end.0);
                 }

@@ -6,3 +6,4 @@ pub(crate) mod dense;
 pub(crate) mod history_builder;
 pub(crate) mod page_cache_loss;
 pub(crate) mod read_back;
+pub(crate) mod unclean_elections;

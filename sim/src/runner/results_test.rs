@@ -1,0 +1,36 @@
+//! Tests of merging result files.
+
+use super::*;
+use crate::runner::one::panicked;
+
+fn line(seed: u64, fails: bool) -> String {
+    let violations = fails.then(|| panicked("boom".into())).into_iter().collect();
+    let result = SeedResult { violations, cpu_nanos: 2_000_000_000, ..SeedResult::empty(SWARM.into(), seed) };
+    serde_json::to_string(&result).unwrap() + "\n"
+}
+
+fn merged(texts: &[String]) -> Result<(Tally, Vec<String>), String> {
+    combine(&texts.iter().enumerate().map(|(n, text)| (format!("f{n}"), text.clone())).collect::<Vec<_>>())
+}
+
+#[test]
+fn runs_are_summed_once_and_a_failure_fails_the_merge() {
+    let (tally, warnings) =
+        merged(&[line(0, false) + &line(1, true), line(1, true) + &line(2, false)]).unwrap();
+    assert_eq!(tally.to_string(), "3 runs (3 swarm), 0.0 simulated hours in 6 CPU s, 1 failed");
+    assert!(warnings[0].starts_with("f1: 1 runs were already counted"));
+    assert_eq!(tally.verdict(), Err("1 of 3 runs failed".into()));
+}
+
+#[test]
+fn file_of_a_killed_hunt_or_from_another_editor_is_read() {
+    let text = format!("\u{feff}{}\r\n{}", line(0, false).replace('\n', "\r\n"), &line(1, false)[..20]);
+    let (tally, warnings) = merged(&[text]).unwrap();
+    assert_eq!((tally.runs, warnings), (1, vec!["f0: the last line is incomplete".to_owned()]));
+}
+
+#[test]
+fn empty_or_foreign_file_is_an_error() {
+    assert_eq!(merged(&[String::new()]).unwrap_err(), "f0 has no results");
+    assert!(merged(&[line(0, false) + "{}\n"]).unwrap_err().starts_with("f0:2: not the result of a run"));
+}

@@ -1,0 +1,54 @@
+//! Decides which source and seed a hunt runs next.
+//!
+//! Each source gets processor time in proportion to its weight, so cheap scenarios run more seeds. The order
+//! depends on measured times, but any single run is reproducible from its source and seed.
+
+/// The time that a run is assumed to take until its result arrives, so that workers choose different sources.
+const ASSUMED_NANOS: u64 = 500_000_000;
+
+/// The processor time and the next seed of each source.
+pub(super) struct Schedule {
+    sources: Vec<Share>,
+    /// The distance between the seeds of one source: the number of shards.
+    step: u64,
+}
+
+struct Share {
+    weight: f64,
+    cpu_nanos: u64,
+    next_seed: u64,
+}
+
+impl Schedule {
+    /// Creates the schedule of shard `index` of `count`, for sources with these weights.
+    pub(super) fn new(weights: &[f64], from: u64, (index, count): (u64, u64)) -> Schedule {
+        let next_seed = from.wrapping_add(index);
+        Schedule {
+            sources: weights.iter().map(|&weight| Share { weight, cpu_nanos: 0, next_seed }).collect(),
+            step: count,
+        }
+    }
+
+    /// The index of the source that is furthest behind its share, and its next seed.
+    pub(super) fn next(&mut self) -> (usize, u64) {
+        let finish = |share: &Share| (share.cpu_nanos + ASSUMED_NANOS) as f64 / share.weight;
+        let all = self.sources.iter_mut().enumerate();
+        let (index, share) =
+            all.min_by(|(_, a), (_, b)| finish(a).total_cmp(&finish(b))).expect("a hunt has a source");
+        share.cpu_nanos += ASSUMED_NANOS;
+        let seed = share.next_seed;
+        share.next_seed = seed.wrapping_add(self.step);
+        (index, seed)
+    }
+
+    /// Replaces the assumed time of a run by its measured time.
+    pub(super) fn finished(&mut self, source: usize, cpu_nanos: u64) {
+        let share = &mut self.sources[source];
+        // The clock has a resolution of 10 ms, and a crashed worker reports no time.
+        share.cpu_nanos = share.cpu_nanos - ASSUMED_NANOS + cpu_nanos.max(10_000_000);
+    }
+}
+
+#[cfg(test)]
+#[path = "schedule_test.rs"]
+mod tests;

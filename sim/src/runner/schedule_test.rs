@@ -1,0 +1,33 @@
+//! Tests of a hunt's schedule.
+
+use super::*;
+use proptest::prelude::*;
+use std::collections::BTreeSet;
+
+#[test]
+fn processor_time_follows_the_weights_whatever_a_run_costs() {
+    let (costs, mut spent) = ([900_000_000, 50_000_000, 2_000_000_000], [0u64; 3]);
+    let mut schedule = Schedule::new(&[2.0, 1.0, 1.0], 0, (0, 1));
+    for _ in 0..5_000 {
+        let (source, _) = schedule.next();
+        schedule.finished(source, costs[source]);
+        spent[source] += costs[source];
+    }
+    assert_eq!(
+        spent.map(|nanos| (100.0 * nanos as f64 / spent.iter().sum::<u64>() as f64).round()),
+        [50.0, 25.0, 25.0]
+    );
+}
+
+proptest! {
+    #[test]
+    fn shards_never_run_the_same_seed(from: u64, count in 1..9u64) {
+        let mut seen = BTreeSet::new();
+        for index in 0..count {
+            let mut schedule = Schedule::new(&[3.0, 1.0], from, (index, count));
+            for _ in 0..40 {
+                prop_assert!(seen.insert(schedule.next()));
+            }
+        }
+    }
+}
