@@ -237,6 +237,8 @@ fn logs<'a>(files: &'a Files, starts: &BTreeMap<String, i64>) -> Vec<Log<'a>> {
     for (path, bytes) in files {
         if let Some((dir, at)) = start_over_marker(path) {
             restarted_at.insert(dir, at);
+            // An interrupted reset may have removed all segments.
+            dirs.entry(dir).or_default();
         }
         let Some((dir, stem, base)) = segment(path, "") else { continue };
         if !dir.ends_with("-delete") && !dir.ends_with("-stray") {

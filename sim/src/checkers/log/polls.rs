@@ -1,21 +1,17 @@
 //! Invariant I21: the records that a consumer polls are contiguous and ascending, and match their checksums.
 //!
 //! A manually assigned consumer fetches the offset after the last one it received. Except in compacted
-//! topics, a gap is a violation because records were skipped. `Assign` resets the position. A group member
-//! has `auto.offset.reset=earliest`, so it may skip the records that retention or DeleteRecords was allowed
-//! to delete.
+//! topics, a gap is a violation because records were skipped. `Assign` resets the position.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
 use crate::history::{COMPACTED, Call, OUT_OF_RANGE, Reply};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The state of the `polls` checker.
 #[derive(Default)]
 pub struct Polls {
     next: BTreeMap<(String, TopicPartition), i64>,
-    /// The clients that are group members.
-    members: BTreeSet<String>,
 }
 
 impl Checker for Polls {
@@ -32,9 +28,6 @@ impl Checker for Polls {
             Seen::Invoked(operation) => match &operation.call {
                 Call::Assign { topic, partition, from, .. } => {
                     self.next.insert((operation.client.clone(), (topic.clone(), *partition)), *from);
-                }
-                Call::FetchOffsets { generation: 0.., .. } => {
-                    _ = self.members.insert(operation.client.clone())
                 }
                 Call::Fetch { topic, partition, from } => {
                     let key = (operation.client.clone(), (topic.clone(), *partition));
@@ -55,12 +48,6 @@ impl Checker for Polls {
                 match reply {
                     Reply::Fetched { records, .. } => {
                         let mut next = *from;
-                        if let Some((first, _)) = records.first()
-                            && self.members.contains(&operation.client)
-                            && *first <= context.may_begin_at(&(topic.clone(), *partition)).0
-                        {
-                            next = next.max(*first);
-                        }
                         for (offset, value) in records {
                             if is_discontinuous(topic, next, *offset) {
                                 report.violation(format!(

@@ -42,13 +42,6 @@ fn first_deleted() -> HistoryBuilder {
 }
 
 #[test]
-fn only_a_group_member_may_skip_records_and_only_deleted_ones() {
-    first_deleted().group_reads("m1", 1, 0, &[(1, 2), (2, 3)]).assert_violations(&[]);
-    first_deleted().group_reads("m1", 1, 0, &[(2, 3)]).assert_violations(&["polls"]);
-    first_deleted().read("c1", 0, &[(1, 2)], 3).assert_violations(&["polls"]);
-}
-
-#[test]
 fn position_may_be_out_of_range_only_below_a_permitted_log_start() {
     for (from, violations) in [(0, &[][..]), (1, &["polls"])] {
         let reply = Reply::Corrupt { from, why: OUT_OF_RANGE.into() };
