@@ -1,6 +1,7 @@
 //! What all checkers know about a run: its topics, their durability, and the restarts of its nodes.
 
 use super::support::allowed_starts::AllowedStarts;
+use super::support::conditions::Conditions;
 use super::support::page_cache_loss::Exposure;
 use super::support::unclean_elections::UncleanElections;
 use crate::checkers::Operation;
@@ -33,6 +34,7 @@ pub struct Context {
     pub(super) starts: AllowedStarts,
     /// Present if the scenario enables unclean leader elections.
     pub(super) unclean: Option<UncleanElections>,
+    pub(super) conditions: Conditions,
 }
 
 impl Context {

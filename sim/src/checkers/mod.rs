@@ -5,8 +5,9 @@
 //! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
 //! losses have occurred.
 //!
-//! `docs/internals/simulator.md` lists the invariants by number.
+//! `docs/internals/invariants.md` lists the invariants by number.
 
+pub(crate) mod audits;
 pub(crate) mod context;
 pub(crate) mod durability;
 pub(crate) mod groups;
@@ -16,6 +17,7 @@ pub(crate) mod quorum;
 pub(crate) mod replication;
 pub(crate) mod support;
 
+pub use audits::Audited;
 pub use context::{Context, TopicPartition};
 pub use durability::recovered::{InconsistentFile, Replayed};
 pub use liveness::bounded::Usage;
@@ -125,6 +127,8 @@ pub enum Seen<'a> {
     },
     /// A probe's request has ended.
     Probed(&'a Probed<'a>),
+    /// An auditor or the harness has observed something that the history does not record.
+    Audited(&'a Audited<'a>),
 }
 
 /// How an operation ended.
@@ -307,6 +311,15 @@ impl Checkers {
             with_events(sound_disks::SoundDisks::new(sound)),
             with_events(stable_leadership::StableLeadership::default()),
             without_events(bounded::Bounded::new(budget)),
+            without_events(audits::lookups::Lookups::default()),
+            without_events(audits::fetch_sessions::FetchSessions),
+            with_events(audits::fetch_waits::FetchWaits::default()),
+            without_events(audits::group_timeouts::GroupTimeouts),
+            without_events(audits::quotas::Quotas),
+            without_events(audits::producer_ids::ProducerIds::default()),
+            without_events(audits::offset_expiry::OffsetExpiry::default()),
+            with_events(audits::controlled_shutdown::ControlledShutdown::default()),
+            without_events(audits::overdue::Overdue),
         ]);
         all
     }
@@ -329,6 +342,11 @@ impl Checkers {
     /// The violations found so far.
     pub fn violations(&self) -> &[Violation] {
         self.report.violations()
+    }
+
+    /// The conditions that decide whether time limits apply.
+    pub(crate) fn conditions(&mut self) -> &mut support::conditions::Conditions {
+        &mut self.context.conditions
     }
 
     /// Registers the name of a topic ID.
@@ -369,6 +387,9 @@ impl Checkers {
                 if let Note::PowerLost { broker } = note {
                     self.context.power_losses += 1;
                     self.context.cache_lost(*broker);
+                }
+                if let Note::Killed { .. } | Note::PowerLost { .. } | Note::Stopped { .. } = note {
+                    self.context.conditions.fault();
                 }
                 self.see(&Seen::Note(note));
             }
@@ -422,6 +443,10 @@ impl Checkers {
                     context.starts.on_recovered(place, *start);
                 }
             }
+            Seen::Event {
+                event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
+                ..
+            } if epoch.0 > 0 => context.conditions.leader_changed(now),
             Seen::Event { event: Event::Left { partition }, .. } => {
                 context.left.extend(place(&context.names, partition));
             }

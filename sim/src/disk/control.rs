@@ -159,6 +159,16 @@ impl Snapshot {
         self.files.iter().map(|(path, image)| (path.as_path(), image.len()))
     }
 
+    /// Replaces all files. The directories stay, and must contain the new files.
+    pub(crate) fn set_files(&mut self, files: impl IntoIterator<Item = (String, Bytes)>) {
+        let file = |(path, bytes): (String, Bytes)| {
+            let mut image = Image::default();
+            image.write(0, &bytes);
+            (PathBuf::from(path), image)
+        };
+        self.files = files.into_iter().map(file).collect();
+    }
+
     /// Every directory, by path; the root is the empty path.
     pub fn dirs(&self) -> impl Iterator<Item = &Path> {
         self.dirs.iter().map(PathBuf::as_path)

@@ -2,7 +2,7 @@
 
 use crate::checkers::Usage;
 use crate::history::Note;
-use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub, stored, unproven};
+use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub_at, stored, unproven};
 use crate::oracle::metadata::DIR as METADATA_DIR;
 use crate::ports::PORT;
 use crate::recorder::{MachineInspector, Recorder};
@@ -308,7 +308,7 @@ impl Broker {
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {
             // After a clean shutdown, every file must be consistent.
-            self.inner.recorder.scrubbed(self.id, &scrub(&files));
+            self.inner.recorder.scrubbed(self.id, &scrub_at(&files, self.node.clock().wall_ms()));
         }
         self.inner.recorder.replayed(self.id, &replay(&files));
         let (stop, stop_requested) = watch::channel(false);

@@ -2,14 +2,16 @@
 //!
 //! ```text
 //! start and create the topics → fault phase (clients run, faults are injected) → heal, clients finish
-//!   → read back within 30 simulated s → idle → cut power on all brokers → start → read back
+//!   → read back within 30 simulated s → idle → audit → cut power on all brokers → start → read back
 //!   → clean shutdown → scrub the disks → start → read back → clean shutdown → scrub
 //! ```
 //!
 //! In each read-back the harness reads every partition, and then each of the scenario's consumer groups does.
 
+mod audit;
 mod broker;
 mod chaos;
+mod extremes;
 mod groups;
 mod readback;
 
@@ -18,7 +20,9 @@ pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 pub use crate::recorder::{Completions, Recorder};
 pub use broker::{BrokerSpec, Format, Main, Stop};
 
-use crate::checkers::{Checkers, Expected, Usage, Violation};
+use crate::checkers::audits::Observation;
+use crate::checkers::support::conditions::Conditions;
+use crate::checkers::{Audited, Checkers, Expected, Usage, Violation};
 #[doc(hidden)]
 pub use crate::deprecated::harness::*;
 use crate::history::Note;
@@ -80,6 +84,7 @@ pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<
     if scenario.knobs.configs.get("unclean.leader.election.enable").is_some_and(|value| value == "true") {
         checkers.allow_unclean_elections();
     }
+    *checkers.conditions() = Conditions::of(&scenario);
     let recorder = Recorder::new(&world, checkers, triggers, timeline);
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
     let run = Run::new(world, recorder, scenario, main);
@@ -149,15 +154,17 @@ impl Run {
         self.start_brokers();
         self.watch_usage();
         self.create_topics().await?;
+        self.move_logs().await?;
         self.chaos(timed).await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
         self.wait_for_reassignments().await?;
         self.idle().await;
-        self.world.note("cutting power on all brokers");
-        self.brokers.iter().for_each(Broker::power_off);
+        self.audit().await;
+        self.cut_power().await;
         self.start_brokers();
         self.read_all(2).await?;
+        self.expect_controlled_shutdown();
         self.stop_and_scrub().await?;
         self.start_brokers();
         self.read_all(3).await?;
@@ -191,7 +198,7 @@ impl Run {
         self.world.note("creating topics");
         let context = self.quiesce_context();
         let until = context.until;
-        let topics = self.scenario.topology.topics.clone();
+        let topics = [self.scenario.topology.topics.clone(), self.scenario.auditor_topics()].concat();
         self.harness.boot(move |runtime| async move {
             let mut client = Client::of_harness("admin", context, runtime);
             let mut left = topics.iter();
@@ -235,13 +242,18 @@ impl Run {
         self.recorder.disarm();
         self.world.note("healing all faults");
         chaos.heal();
-        let deadline = self.world.now_nanos() + CLIENT_GRACE_PERIOD.as_nanos() as u64;
+        self.stop_clients(self.world.now_nanos()).await;
+        // Restart any broker that was still shutting down at the first `heal`.
+        chaos.heal();
+    }
+
+    /// Waits for the clients, which stop at `until`, and kills those that exceed the grace period.
+    async fn stop_clients(&self, until: u64) {
+        let deadline = until + CLIENT_GRACE_PERIOD.as_nanos() as u64;
         while self.clients.iter().any(NodeHandle::is_up) && self.world.now_nanos() < deadline {
             self.world.sleep(Duration::from_millis(100)).await;
         }
         self.clients.iter().for_each(NodeHandle::kill);
-        // Restart any broker that was still shutting down at the first `heal`.
-        chaos.heal();
     }
 
     /// Runs unclean leader elections, if the scenario has an operator.
@@ -294,6 +306,16 @@ impl Run {
         }
     }
 
+    /// Tells the checkers which broker `stop_and_scrub` stops while all others are running.
+    fn expect_controlled_shutdown(&self) {
+        let Scenario { topology, net, .. } = &self.scenario;
+        if net.link.loss_ppm == 0 {
+            let first = topology.brokers.get(topology.voters().len()).unwrap_or(&topology.brokers[0]);
+            let (began, what) = (self.world.now_nanos(), Observation::ShutdownRequested(*first));
+            self.recorder.audited(&Audited { client: "harness", began, what });
+        }
+    }
+
     async fn stop_and_scrub(&self) -> Result<(), PhaseFailed> {
         // Stop non-voters first, because a controlled shutdown needs an active controller.
         let voters = self.scenario.topology.voters();
@@ -304,7 +326,8 @@ impl Run {
                 self.recorder.stuck(&format!("broker {} did not shut down", broker.id));
                 return Err(PhaseFailed);
             }
-            self.recorder.scrubbed(broker.id, &data_dir::scrub(&broker.files()));
+            self.recorder
+                .scrubbed(broker.id, &data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms()));
         }
         Ok(())
     }

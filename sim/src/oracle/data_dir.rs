@@ -2,8 +2,9 @@
 //! broker's code. It computes what a broker should recover, and checks every derived file against the
 //! segments.
 
+use super::cleanup::{LogSummary, SegmentSummary};
 use super::metadata::DIR as METADATA;
-use super::producers::ProducerEntry;
+use super::producers::{EXPIRATION_MS, ProducerBatch, ProducerEntry};
 use super::{metadata, producers};
 use crate::checkers::{Batch, InconsistentFile, Metadata, Replayed, Sequenced, Stored};
 use crate::history::COMPACTED;
@@ -101,6 +102,24 @@ pub fn stored(files: &Files) -> Vec<Stored> {
     batches.map(stored).collect()
 }
 
+/// The segments and checkpoints of every log in these files.
+pub(crate) fn summaries(files: &Files) -> Vec<LogSummary> {
+    let cleaned = checkpoint(files, "cleaner-offset-checkpoint");
+    let segment = |segment: &Segment<'_>| SegmentSummary {
+        base: segment.base,
+        end: segment.batches.last().map_or(segment.base, |batch| batch.last + 1),
+        bytes: segment.batches.iter().map(|batch| batch.len).sum(),
+        latest_ms: segment.batches.iter().map(|batch| batch.max_timestamp).max(),
+    };
+    let log = |log: &Log<'_>| LogSummary {
+        dir: log.dir.to_string(),
+        start: log.start,
+        cleaned: cleaned.get(log.dir).copied().unwrap_or(0),
+        segments: log.segments.iter().map(segment).collect(),
+    };
+    logs(files, &checkpoint(files, LOG_STARTS)).iter().map(log).collect()
+}
+
 /// The byte ranges in which the next startup must detect corruption: the checksummed part of each batch after
 /// the recovery point. Excludes the metadata log, which a broker cannot run without, and logs that already
 /// have a quarantined copy, because a broker does not quarantine a second one.
@@ -161,11 +180,17 @@ fn batches(log: &Log<'_>) -> Vec<(Batch, String, u64)> {
 
 /// Finds the files that are inconsistent with the segments after a clean shutdown.
 pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
+    scrub_at(files, 0)
+}
+
+/// Like [`scrub`], but producers may have expired by the wall clock time `now_ms`.
+pub(crate) fn scrub_at(files: &Files, now_ms: i64) -> Vec<InconsistentFile> {
     let mut found = Vec::new();
     let starts = checkpoint(files, LOG_STARTS);
     let logs = logs(files, &starts);
     for log in &logs {
         scrub_log(files, log, &mut found);
+        scrub_producers(files, log, now_ms, &mut found);
     }
     for (path, bytes) in files {
         if start_over_marker(path).is_some() {
@@ -376,10 +401,9 @@ fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
     if let Some(why) = files.get(&path).and_then(|bytes| check_epoch_checkpoint(log, bytes)) {
         found.push(inconsistent(path, why));
     }
-    scrub_producers(files, log, found);
 }
 
-fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
+fn scrub_producers(files: &Files, log: &Log<'_>, now_ms: i64, found: &mut Vec<InconsistentFile>) {
     let inside = format!("{}/", log.dir);
     for (path, bytes) in files.range(inside.clone()..).take_while(|(path, _)| path.starts_with(&inside)) {
         let name = path.strip_prefix(&inside);
@@ -388,8 +412,9 @@ fn scrub_producers(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFil
         };
         let first = log.segments.first().map_or(log.end, |segment| segment.base);
         let batches = log.segments.iter().flat_map(|segment| &segment.batches);
-        let below: Vec<ProducerEntry> =
-            batches.filter(|batch| batch.last < at).filter_map(|batch| batch.producer).collect();
+        let entry =
+            |batch: &SegmentBatch| Some((batch.producer?, batch.max_timestamp <= now_ms - EXPIRATION_MS));
+        let below: Vec<ProducerBatch> = batches.filter(|batch| batch.last < at).filter_map(entry).collect();
         if at > log.end {
             found.push(inconsistent(path, format!("the snapshot is beyond the log end offset {}", log.end)));
         } else if is_compacted(log.dir) {

@@ -1,13 +1,14 @@
 //! The simulator's independent parser for producer snapshots (Kafka's `ProducerSnapshot`, version 1). Checks
 //! a snapshot against the batches below its offset.
 //!
-//! Every producer with a batch below that offset must have an entry for its last batch. Every entry that
-//! refers to an offset still in the log must match a batch. No run is long enough for a producer ID to
-//! expire.
+//! Every producer with a batch below that offset must have an entry for its last batch, unless it may have
+//! expired. Every entry that refers to an offset still in the log must match a batch.
 
 use records::batch::{BatchHeader, crc32c};
 use std::collections::BTreeMap;
 
+/// The default `producer.id.expiration.ms`, which no scenario changes.
+pub(crate) const EXPIRATION_MS: i64 = 86_400_000;
 const ENTRIES_AT: usize = 10;
 const ENTRY_LEN: usize = 46;
 
@@ -19,6 +20,9 @@ pub(crate) struct ProducerEntry {
     last_sequence: i32,
     last_offset: i64,
 }
+
+/// A batch's producer state, and whether the batch is old enough for its producer to expire.
+pub(crate) type ProducerBatch = (ProducerEntry, bool);
 
 /// The producer state of a batch; `None` unless it is a data batch from an idempotent producer.
 pub(crate) fn signature(header: &BatchHeader) -> Option<ProducerEntry> {
@@ -33,12 +37,14 @@ pub(crate) fn signature(header: &BatchHeader) -> Option<ProducerEntry> {
 const INVALID_SNAPSHOT: &str = "invalid producer snapshot";
 
 /// Describes the first producer whose entry does not match its last batch in `below`.
-pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerEntry]) -> Option<String> {
+pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerBatch]) -> Option<String> {
     let Some(entries) = entries(bytes) else { return Some(INVALID_SNAPSHOT.to_owned()) };
-    let last = |of: &[ProducerEntry]| of.iter().map(|one| (one.id, *one)).collect::<BTreeMap<_, _>>();
-    let (in_snapshot, in_log) = (last(&entries), last(below));
-    let mismatch = in_log.iter().find(|(id, signature)| in_snapshot.get(id) != Some(signature));
-    mismatch.map(|(id, signature)| {
+    let in_snapshot: BTreeMap<_, _> = entries.iter().map(|entry| (entry.id, *entry)).collect();
+    let in_log: BTreeMap<_, _> = below.iter().map(|batch| (batch.0.id, *batch)).collect();
+    let mismatch = in_log
+        .iter()
+        .find(|(id, (signature, is_old))| in_snapshot.get(id).map_or(!is_old, |entry| entry != signature));
+    mismatch.map(|(id, (signature, _))| {
         format!(
             "the entry of producer {id} is {:?}, but its last batch is {signature:?}",
             in_snapshot.get(id)
@@ -48,12 +54,14 @@ pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerEntry]) -> Optio
 
 /// Describes the first inconsistency in a snapshot. `first` is the first offset on disk, and `below` has the
 /// producer state of each batch below the snapshot's offset, in order.
-pub(crate) fn check_snapshot(bytes: &[u8], first: i64, below: &[ProducerEntry]) -> Option<String> {
+pub(crate) fn check_snapshot(bytes: &[u8], first: i64, below: &[ProducerBatch]) -> Option<String> {
     let Some(entries) = entries(bytes) else { return Some(INVALID_SNAPSHOT.to_owned()) };
     if let Some(why) = check_last_batches(bytes, below) {
         return Some(why);
     }
-    let unmatched = |entry: &&ProducerEntry| entry.last_offset >= first && !below.contains(entry);
+    let unmatched = |entry: &&ProducerEntry| {
+        entry.last_offset >= first && !below.iter().any(|(batch, _)| batch == *entry)
+    };
     entries.iter().find(unmatched).map(|entry| format!("no batch matches entry {entry:?}"))
 }
 

@@ -6,7 +6,9 @@
 
 pub(crate) mod triggers;
 
-use crate::checkers::{Checkers, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation};
+use crate::checkers::{
+    Audited, Checkers, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
+};
 use crate::history::{Call, Entry, Note, Step};
 use crate::oracle::data_dir::Replay;
 use crate::runtime::{NodeId, World};
@@ -148,7 +150,9 @@ impl Recorder {
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
     pub fn injected(&self, fault: &str, broker: i32) {
-        self.lock().triggers.injected(fault, broker);
+        let mut inner = self.lock();
+        inner.triggers.injected(fault, broker);
+        inner.checkers.conditions().fault();
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -254,6 +258,17 @@ impl Recorder {
     /// A probe's request has ended.
     pub fn probed(&self, probed: &Probed<'_>) {
         self.observe(&Seen::Probed(probed));
+    }
+
+    /// Reports an observation of an auditor or of the harness.
+    pub(crate) fn audited(&self, audited: &Audited<'_>) {
+        self.observe(&Seen::Audited(audited));
+    }
+
+    /// Records that the cluster has recovered from all faults, so that time limits apply again.
+    pub(crate) fn recovered(&self) {
+        let now = self.world.now_nanos();
+        self.lock().checkers.conditions().recovered(now);
     }
 
     /// Violations found so far.

@@ -5,7 +5,9 @@
 //! range `[low, high]` or a single value. Where both small and large values matter, it is sampled
 //! log-uniformly. Each part samples from its own named stream.
 
+use super::audits::Audits;
 use super::environment::Rough;
+use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::stalls::Stalls;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
@@ -43,6 +45,10 @@ pub struct Distribution {
     #[serde(default)]
     load: Load,
     stalls: Option<Stalls>,
+    #[serde(default)]
+    audits: Audits,
+    #[serde(default)]
+    extremes: ExtremesDistribution,
     #[serde(default)]
     rough: Rough,
     #[serde(default)]
@@ -200,7 +206,7 @@ impl Distribution {
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);
         let unreachable = self.brokers.unreachable(&brokers, &mut stream("unreachable"));
         let stalls = self.stalls.iter().flat_map(|stalls| stalls.sample(&stream));
-        let scenario = Scenario {
+        let mut scenario = Scenario {
             name: self.name.clone(),
             seed,
             topology: Topology {
@@ -222,8 +228,11 @@ impl Distribution {
             duration_ms,
             quiesce_ms: 1000 * self.quiesce_s,
             budget: self.budget,
+            extremes: Extremes::default(),
             expected: Vec::new(),
         };
+        self.audits.add_to(&mut scenario, &stream);
+        self.extremes.add_to(&mut scenario, &stream);
         assert_eq!(scenario.validate(), Ok(()));
         scenario
     }

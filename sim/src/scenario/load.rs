@@ -194,6 +194,8 @@ impl Load {
                 batch_records: Range(1, 4).sample(own) as u32,
                 value_bytes: Range(1, 200).sample_log(own) as u32,
                 timeout_ms: self.timeout_ms.sample_log(own),
+                first_sequence: 0,
+                epoch: 0,
             },
             "r" => ClientKind::Reader {
                 partitions: Range(1, 6).sample(own) as u32,

@@ -8,8 +8,10 @@
 //! seeded by `seed` and the name of its user (a client, a link, a disk). And faults are triggered by a time
 //! or an event, never by their position in a list.
 
+mod audits;
 pub mod distribution;
 mod environment;
+mod extremes;
 pub mod fault;
 mod fault_distribution;
 pub(crate) mod load;
@@ -18,6 +20,8 @@ pub mod swarm;
 mod swarm_faults;
 pub mod workload;
 
+pub use audits::Audit;
+pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
@@ -55,6 +59,9 @@ pub struct Scenario {
     pub quiesce_ms: u64,
     /// Each broker's resource limits.
     pub budget: Usage,
+    /// Long times and large values.
+    #[serde(default, skip_serializing_if = "Extremes::is_unused")]
+    pub extremes: Extremes,
     /// Invariants that are expected to be violated. Empty except in regressions of unfixed bugs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected: Vec<String>,

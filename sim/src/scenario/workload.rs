@@ -1,5 +1,6 @@
 //! Specifications of the clients in a scenario.
 
+use super::Audit;
 use serde::{Deserialize, Serialize};
 
 /// One client.
@@ -87,6 +88,12 @@ pub enum ClientKind {
         value_bytes: u32,
         /// Request timeout, in milliseconds.
         timeout_ms: u64,
+        /// The sequence number of its first record.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        first_sequence: u32,
+        /// Its producer epoch.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        epoch: u32,
     },
     /// Reads some partitions from the start with the client library's consumer, which follows leader changes.
     Reader {
@@ -208,6 +215,13 @@ pub enum ClientKind {
         value_bytes: u32,
         /// How long a request may take, in milliseconds.
         limit_ms: u64,
+    },
+    /// Exercises one feature, and reports its observations to that feature's checker.
+    Auditor {
+        /// The feature.
+        audit: Audit,
+        /// The producer number in its record values, which is even. It also uses the next number.
+        number: u32,
     },
 }
 

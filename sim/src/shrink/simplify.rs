@@ -19,6 +19,8 @@ pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
     edits.replace("disk", |s| &mut s.disk, [DiskParams::default()]);
     edits.lower("shards", |s| &mut s.knobs.shards, 1);
     edits.replace("formatted", |s| &mut s.knobs.formatted, [false]);
+    edits.replace("first_offset", |s| &mut s.extremes.first_offset, [0]);
+    edits.lower("downtime_h", |s| &mut s.extremes.downtime_h, 0);
     edits.lower("duration_ms", |s| &mut s.duration_ms, 1);
     for (index, topic) in scenario.topology.topics.iter().enumerate() {
         edits.lower("partitions", move |s| &mut s.topology.topics[index].partitions, 1);
@@ -131,6 +133,8 @@ impl Edits<'_> {
             }
             ClientKind::Repeater { .. } => {
                 self.lower("unanswered", of!(Repeater, unanswered), 1);
+                self.replace("first_sequence", of!(Repeater, first_sequence), [0]);
+                self.replace("epoch", of!(Repeater, epoch), [0]);
                 self.lower("late_percent", of!(Repeater, late_percent), 1);
                 self.lower("batch_records", of!(Repeater, batch_records), 1);
                 self.lower("value_bytes", of!(Repeater, value_bytes), VALUE_BYTES_MIN);
@@ -168,6 +172,7 @@ impl Edits<'_> {
             }
             ClientKind::Overseer { .. }
             | ClientKind::Probe { .. }
+            | ClientKind::Auditor { .. }
             | ClientKind::Straggler
             | ClientKind::Renewer
             | ClientKind::Setter { .. }

@@ -6,6 +6,7 @@
 //! sequence or producer error, that is recorded as a definite error. These producers use only durable topics.
 
 use super::{Client, Session, code};
+use crate::checkers::audits::Observation;
 use crate::history::{Call, Reply, Step, Value};
 use crate::runtime::SimTask;
 use crate::scenario::{ClientKind, TopicSpec};
@@ -38,6 +39,8 @@ struct RepeaterSettings {
     batch_records: u64,
     value_bytes: u64,
     timeout_ms: u64,
+    first_sequence: u64,
+    epoch: i16,
 }
 
 struct Repeater {
@@ -52,7 +55,7 @@ struct Repeater {
     first: u64,
     /// Per broker: the number of leading batches that its log is known to have.
     has: BTreeMap<SocketAddr, u64>,
-    /// Sequence number of the next record, which is also the counter in its value.
+    /// The counter in the next record's value, and the distance of its sequence number from the first.
     next: u64,
     /// The session for duplicates.
     late: Option<Session>,
@@ -67,8 +70,16 @@ struct Sent {
 }
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
-    let ClientKind::Repeater { number, unanswered, late_percent, batch_records, value_bytes, timeout_ms } =
-        kind
+    let ClientKind::Repeater {
+        number,
+        unanswered,
+        late_percent,
+        batch_records,
+        value_bytes,
+        timeout_ms,
+        first_sequence,
+        epoch,
+    } = kind
     else {
         unreachable!("the client kind is not Repeater");
     };
@@ -79,6 +90,8 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         batch_records: u64::from((*batch_records).max(1)),
         value_bytes: u64::from((*value_bytes).max(1)),
         timeout_ms: *timeout_ms,
+        first_sequence: u64::from(*first_sequence),
+        epoch: *epoch as i16,
     };
     let topics: Vec<TopicSpec> =
         client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
@@ -120,7 +133,10 @@ async fn init_producer_id(client: &mut Client) -> Option<ProducerId> {
     while let Some(mut session) = Session::open(client).await {
         let (version, deadline) = (session.version::<InitProducerIdRequest>(), client.after_ms(3_000));
         match session.connection.call(version, &request, deadline).await {
-            Ok(result) if result.error_code == 0 => return Some(ProducerId(result.producer_id)),
+            Ok(result) if result.error_code == 0 => {
+                client.observed(client.true_now(), Observation::ProducerId(result.producer_id));
+                return Some(ProducerId(result.producer_id));
+            }
             _ => client.rest_ms(100).await,
         }
     }
@@ -153,7 +169,7 @@ impl Repeater {
                 break;
             }
             while replies.front().is_some_and(|(_, reply)| reply.is_finished())
-                || replies.len() >= self.settings.unanswered
+                || replies.len() >= self.in_flight_max()
             {
                 let (number, reply) = replies.pop_front().expect("the queue is not empty");
                 good = good && reply.await == Ok(true);
@@ -189,6 +205,12 @@ impl Repeater {
         if !good {
             self.client.rest_ms(50).await;
         }
+    }
+
+    /// The maximum number of batches in flight. A leader cannot tell which batch of an unknown producer is the
+    /// first unless its sequence number is 0, so any other first batch is sent alone.
+    fn in_flight_max(&self) -> usize {
+        if self.settings.first_sequence > 0 && self.has.is_empty() { 1 } else { self.settings.unanswered }
     }
 
     /// Resends an earlier batch on a separate connection.
@@ -230,7 +252,8 @@ impl Repeater {
         let values: Vec<Value> = (self.next..self.next + count)
             .map(|counter| Value { client: self.settings.number, counter })
             .collect();
-        let mut builder = BatchBuilder::produced().producer(self.id, 0, self.next as i32);
+        let sequence = (self.settings.first_sequence + self.next) as i32 & i32::MAX;
+        let mut builder = BatchBuilder::produced().producer(self.id, self.settings.epoch, sequence);
         let now = Timestamp(self.client.runtime.wall_ms());
         for value in &values {
             let mut bytes = value.to_string().into_bytes();

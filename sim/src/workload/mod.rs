@@ -4,6 +4,7 @@
 //! the idempotent producers (writers and repeaters) resend records. The others record a send that may have
 //! been applied as unknown.
 
+mod auditors;
 mod batches;
 mod client_consumer;
 mod config_admin;
@@ -28,6 +29,7 @@ mod truncation_detector;
 mod unclean_elector;
 mod zombie_committer;
 
+pub(crate) use auditors::{elect_preferred, group_with_members, misplaced_leader};
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;
 pub(crate) use group_consumer::{MemberProgress, cluster, config, consumer_config, durable, group_name};
@@ -116,6 +118,7 @@ pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) 
         ClientKind::Renewer => topic_recreator::run(client).await,
         ClientKind::Writer { .. } => idempotent_producer::run(client, &spec.kind).await,
         ClientKind::Repeater { .. } => duplicate_producer::run(client, &spec.kind).await,
+        ClientKind::Auditor { audit, number } => auditors::run(client, audit, number).await,
         ClientKind::Lister => lister::run(client).await,
         ClientKind::Deleter => record_deleter::run(client).await,
         ClientKind::Tuner => config_admin::run(client).await,

@@ -2,7 +2,7 @@
 //! order, and no batch follows one from a later producer epoch.
 //!
 //! Checked from the disk whenever a process starts. A batch that was sent twice must be stored once, whether
-//! or not it was acknowledged. No run is long enough for a producer ID to expire.
+//! or not it was acknowledged. No producer sends a batch after its ID has expired.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
@@ -59,8 +59,10 @@ impl Checker for Sequences {
 fn follows(before: &Sequenced, batch: &Sequenced) -> bool {
     match batch.epoch.cmp(&before.epoch) {
         std::cmp::Ordering::Less => false,
-        std::cmp::Ordering::Equal if before.last == i32::MAX => batch.first == 0,
-        std::cmp::Ordering::Equal => batch.first > before.last,
+        // Sequence numbers wrap from `i32::MAX` to 0, and compaction may have removed batches in between.
+        std::cmp::Ordering::Equal => {
+            (1..=i32::MAX / 2).contains(&(batch.first.wrapping_sub(before.last) & i32::MAX))
+        }
         std::cmp::Ordering::Greater => true,
     }
 }

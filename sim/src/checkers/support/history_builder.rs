@@ -1,7 +1,9 @@
 //! Builds small histories for the checkers' unit tests, so that a test can describe a broker bug in a line or
 //! two.
 
-use crate::checkers::{Checkers, Expected, Seen, Usage};
+use crate::checkers::audits::Observation;
+use crate::checkers::support::conditions::Conditions;
+use crate::checkers::{Audited, Checkers, Expected, Seen, Usage};
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
 use ::runtime::{Acks, Event};
 use model::{
@@ -174,6 +176,19 @@ impl HistoryBuilder {
     pub fn seen(mut self, seen: &Seen<'_>) -> HistoryBuilder {
         self.time += 1;
         self.checkers.observe(self.time, seen);
+        self
+    }
+
+    /// An auditor's request takes `took_ms`, and the auditor reports its observation.
+    pub(crate) fn audited(mut self, took_ms: u64, what: Observation) -> HistoryBuilder {
+        let began = self.time;
+        self.time += took_ms * 1_000_000;
+        self.seen(&Seen::Audited(&Audited { client: "auditor", began, what }))
+    }
+
+    /// Changes the conditions of the run.
+    pub(crate) fn under(mut self, change: impl FnOnce(&mut Conditions)) -> HistoryBuilder {
+        change(self.checkers.conditions());
         self
     }
 

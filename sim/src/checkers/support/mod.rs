@@ -1,6 +1,7 @@
 //! State and test helpers that several checkers share.
 
 pub(crate) mod allowed_starts;
+pub(crate) mod conditions;
 pub(crate) mod dense;
 #[cfg(test)]
 pub(crate) mod history_builder;

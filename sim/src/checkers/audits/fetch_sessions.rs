@@ -1,0 +1,84 @@
+//! Invariant I41: an incremental fetch response leaves out nothing that has changed (KIP-227).
+//!
+//! Before a fetch, the auditor asks the same broker for a partition's offsets or leader epoch. The response
+//! must then bring the auditor's view of the session up to date: with the offsets, with records if there are
+//! any, and with an error if the leader epoch in the session is stale. It names no partition outside the
+//! session.
+
+use super::{Audited, Observation};
+use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::{Checker, Report, Seen};
+
+/// One fetch in a session.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SessionFetch {
+    pub(crate) max_wait_ms: u64,
+    pub(crate) min_bytes: usize,
+    /// The bytes of records in the response.
+    pub(crate) bytes: usize,
+    /// The partitions of the session.
+    pub(crate) partitions: Vec<SessionPartition>,
+    /// The number of partitions in the response that are not in the session.
+    pub(crate) unrequested: usize,
+}
+
+/// One partition of a session, as the client knows it after a response.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SessionPartition {
+    pub(crate) place: TopicPartition,
+    /// The fetch offset of the request, and the next one.
+    pub(crate) from: i64,
+    pub(crate) next: i64,
+    /// The offsets in the last response that had this partition.
+    pub(crate) log_start: i64,
+    pub(crate) high_watermark: i64,
+    /// Whether this response has an error for the partition.
+    pub(crate) failed: bool,
+    /// The earliest and the latest offset that the broker listed before the fetch.
+    pub(crate) listed: Option<(i64, i64)>,
+    /// Whether the broker reported a later leader epoch before the fetch than the session has.
+    pub(crate) stale_epoch: bool,
+}
+
+/// The state of the `fetch_sessions` checker.
+pub struct FetchSessions;
+
+impl Checker for FetchSessions {
+    fn name(&self) -> &'static str {
+        "fetch_sessions"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I41"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Seen::Audited(Audited { client, what: Observation::Fetched(fetch), .. }) = seen else { return };
+        if fetch.unrequested > 0 {
+            let count = fetch.unrequested;
+            report.violation(format!("{client} got {count} partitions that are not in its fetch session"));
+        }
+        // A partition's error completes the fetch at once. A full memory pool may leave it empty.
+        let may_be_empty = fetch.bytes > 0
+            || context.conditions.crowded
+            || fetch.partitions.iter().any(|known| known.failed);
+        for known in fetch.partitions.iter().filter(|known| !known.failed) {
+            let SessionPartition { place: (topic, partition), from, log_start, high_watermark, .. } = known;
+            let why = match known.listed {
+                _ if known.stale_epoch => "has a stale leader epoch, but got no error".to_string(),
+                Some((earliest, latest)) if *log_start < earliest || *high_watermark < latest => {
+                    format!("still has offsets {log_start} to {high_watermark}, not {earliest} to {latest}")
+                }
+                Some((_, latest)) if *from < latest && !may_be_empty => {
+                    format!("got no records at offset {from}, below the high watermark {latest}")
+                }
+                _ => continue,
+            };
+            report.violation(format!("{topic}-{partition}: the fetch session of {client} {why}"));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "fetch_sessions_test.rs"]
+mod tests;

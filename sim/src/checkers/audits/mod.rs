@@ -1,0 +1,54 @@
+//! The checkers of what [auditors](crate::scenario::Audit) and the harness observe: the contents of responses
+//! that the history does not record, and the times at which the broker acts.
+
+pub(crate) mod controlled_shutdown;
+pub(crate) mod fetch_sessions;
+pub(crate) mod fetch_waits;
+pub(crate) mod group_timeouts;
+pub(crate) mod lookups;
+pub(crate) mod offset_expiry;
+pub(crate) mod overdue;
+pub(crate) mod producer_ids;
+pub(crate) mod quotas;
+
+use model::{Offset, PartitionKey};
+
+/// An observation of an auditor or of the harness. All times are true nanoseconds.
+#[derive(Clone, Debug)]
+pub struct Audited<'a> {
+    /// The observer's name.
+    pub(crate) client: &'a str,
+    /// When the observed request, or the first of several, was sent.
+    pub(crate) began: u64,
+    pub(crate) what: Observation,
+}
+
+/// The contents of an observation.
+#[derive(Clone, Debug)]
+pub(crate) enum Observation {
+    /// A leader responded to an offset lookup.
+    Lookup(lookups::Lookup),
+    /// A fetch was sent that waits for one byte at these offsets.
+    FetchSent(Vec<(PartitionKey, Offset)>),
+    /// A fetch in a session got its response.
+    Fetched(fetch_sessions::SessionFetch),
+    /// A healthy member stopped waiting for the removal of a misbehaving member.
+    Rebalance(group_timeouts::Rebalance),
+    /// A client sent requests back to back under a quota, and one more after it removed the quota.
+    QuotaUse(quotas::QuotaUse),
+    /// InitProducerId returned this ID.
+    ProducerId(i64),
+    /// A producer's only batch was acknowledged. `expired` is whether its timestamp is older than
+    /// `producer.id.expiration.ms`.
+    ProducerWrote { id: i64, expired: bool },
+    /// DescribeProducers returned these IDs for the observer's own partition.
+    Producers(Vec<i64>),
+    /// A group's only commit was acknowledged. Without a retention time, the broker's applies.
+    OffsetCommitted { group: String, retention_ms: Option<u64> },
+    /// OffsetFetch told whether a group has an offset.
+    OffsetFetched { group: String, found: bool },
+    /// The harness asked a broker to shut down while all others were running.
+    ShutdownRequested(i32),
+    /// The harness stopped waiting for the work that this text describes.
+    Overdue(String),
+}

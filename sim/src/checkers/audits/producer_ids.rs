@@ -1,0 +1,74 @@
+//! Invariant I45: no producer ID is assigned twice. A partition knows an idle producer for
+//! `producer.id.expiration.ms`, and forgets it within three expiration checks after that.
+//!
+//! The expiration starts at the timestamp of the producer's last batch, which the auditor chooses. The
+//! partition's producers are compared only while the run is
+//! [undisturbed](crate::checkers::support::conditions), because a deposed leader lacks the latest ones.
+
+use super::{Audited, Observation};
+use crate::checkers::context::Context;
+use crate::checkers::support::conditions::SLACK_MS;
+use crate::checkers::{Checker, Report, Seen};
+use std::collections::BTreeMap;
+
+/// The state of the `producer_ids` checker.
+#[derive(Default)]
+pub struct ProducerIds {
+    /// The client that got each ID.
+    assigned: BTreeMap<i64, String>,
+    /// By client: the producers that have written to its partition.
+    written: BTreeMap<String, Vec<Written>>,
+}
+
+struct Written {
+    id: i64,
+    acknowledged: u64,
+    expired: bool,
+}
+
+impl Checker for ProducerIds {
+    fn name(&self) -> &'static str {
+        "producer_ids"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I45"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Seen::Audited(Audited { client, began, what }) = seen else { return };
+        let conditions = &context.conditions;
+        match what {
+            Observation::ProducerId(id) => {
+                if let Some(other) = self.assigned.insert(*id, client.to_string()) {
+                    report.violation(format!("{client} got producer ID {id}, which {other} got before"));
+                }
+            }
+            Observation::ProducerWrote { id, expired } => {
+                let written = Written { id: *id, acknowledged: context.now, expired: *expired };
+                self.written.entry(client.to_string()).or_default().push(written);
+            }
+            Observation::Producers(ids)
+                if conditions.undisturbed_since(*began) && !conditions.unsteady_clocks =>
+            {
+                let allowed_ms =
+                    3 * conditions.config("producer.id.expiration.check.interval.ms", 600_000) + SLACK_MS;
+                for Written { id, acknowledged, expired } in self.written.get(*client).into_iter().flatten() {
+                    let why = match (expired, ids.contains(id)) {
+                        (false, false) => "is unknown before its expiration",
+                        (true, true) if conditions.is_overdue(*acknowledged, allowed_ms, *began) => {
+                            "is still known three checks after its expiration"
+                        }
+                        _ => continue,
+                    };
+                    report.violation(format!("{client}-0: producer {id} {why}"));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "producer_ids_test.rs"]
+mod tests;

@@ -1,0 +1,139 @@
+//! Auditors, and the `[audits]` table of a distribution.
+//!
+//! An auditor is a client that exercises one feature of the broker and reports what it observes to a checker
+//! in `checkers/audits`. It runs in the fault phase, and again in the audit phase, which has no faults.
+
+use super::distribution::Range;
+use super::{Action, ClientKind, ClientSpec, Scenario, TopicSpec};
+use crate::random::Stream;
+use serde::{Deserialize, Serialize};
+
+/// Auditors' producer numbers begin here, above those of all other producers.
+const AUDITORS_FROM: u32 = 10_000;
+
+/// The feature that an auditor exercises.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Audit {
+    /// Compares ListOffsets and OffsetForLeaderEpoch responses with the records in the log.
+    Lookups,
+    /// Consumes through incremental fetch sessions with long polls, and abandons some sessions.
+    FetchSessions,
+    /// Runs a healthy group member beside one that follows only a part of the protocol.
+    Rebalances,
+    /// Sets a quota for itself, exceeds it and removes it.
+    Quotas,
+    /// Obtains producer IDs, uses each for one batch and abandons it.
+    ProducerExpiry,
+    /// Commits offsets that expire, and fetches them.
+    OffsetExpiry,
+    /// Requests preferred leader elections.
+    Elections,
+    /// Sends nothing. The harness checks that retention and compaction have run.
+    Cleanup,
+}
+
+/// The `[audits]` table: the number of auditors of each kind.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct Audits {
+    lookups: Option<Range>,
+    fetch_sessions: Option<Range>,
+    rebalances: Option<Range>,
+    quotas: Option<Range>,
+    producer_expiry: Option<Range>,
+    offset_expiry: Option<Range>,
+    elections: Option<Range>,
+    cleanup: Option<Range>,
+}
+
+impl Audits {
+    /// Adds the auditors to a scenario, with the broker configs that make their timers fire within a run.
+    pub(super) fn add_to(&self, scenario: &mut Scenario, stream: &dyn Fn(&str) -> Stream) {
+        let kinds = [
+            ("lookups", Audit::Lookups, self.lookups, Range(100, 1_000)),
+            ("sessions", Audit::FetchSessions, self.fetch_sessions, Range(20, 300)),
+            ("rebalances", Audit::Rebalances, self.rebalances, Range(50, 1_000)),
+            ("quotas", Audit::Quotas, self.quotas, Range(100, 1_000)),
+            ("ids", Audit::ProducerExpiry, self.producer_expiry, Range(100, 1_000)),
+            ("commits", Audit::OffsetExpiry, self.offset_expiry, Range(100, 500)),
+            ("elections", Audit::Elections, self.elections, Range(300, 5_000)),
+            ("cleanup", Audit::Cleanup, self.cleanup, Range(1_000, 1_000)),
+        ];
+        let mut number = AUDITORS_FROM;
+        for (prefix, audit, count, gap_ms) in kinds {
+            let Some(count) = count else { continue };
+            let own = &mut stream(&format!("audits/{prefix}"));
+            for n in 1..=count.sample(own) {
+                // Each auditor has two producer numbers, one for each phase.
+                number += 2;
+                let (name, gap_us) = (format!("{prefix}{n}"), 1_000 * gap_ms.sample_log(own));
+                let kind = ClientKind::Auditor { audit, number };
+                scenario.clients.push(ClientSpec { name, gap_us, burst: 1, operations_max: None, kind });
+                configure(audit, scenario, own);
+            }
+        }
+    }
+}
+
+/// Shortens the broker's intervals that an audit depends on, unless the scenario sets them.
+fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
+    let has_members = scenario.clients.iter().any(|client| matches!(client.kind, ClientKind::Member { .. }));
+    let configs: &[(&str, Range)] = match audit {
+        Audit::Rebalances => &[("group.min.session.timeout.ms", Range(100, 100))],
+        // A clock that jumps ahead would expire the idle producers of other clients, whose retries are then
+        // appended again.
+        Audit::ProducerExpiry if scenario.has_steady_clocks() => {
+            &[("producer.id.expiration.check.interval.ms", Range(50, 2_000))]
+        }
+        // The check also deletes an empty group without offsets. Its generations then start again, and the
+        // checkers of group members order operations by generation.
+        Audit::OffsetExpiry if !has_members => &[("offsets.retention.check.interval.ms", Range(50, 2_000))],
+        Audit::Elections if stream.chance(500_000) => {
+            &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
+        }
+        _ => &[],
+    };
+    for (key, range) in configs {
+        let value = range.sample_log(stream).to_string();
+        scenario.knobs.configs.entry(key.to_string()).or_insert(value);
+    }
+    if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry) {
+        scenario.knobs.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
+    }
+}
+
+impl Scenario {
+    /// Whether no fault makes a clock jump or drift.
+    pub(crate) fn has_steady_clocks(&self) -> bool {
+        !self.faults.iter().any(|fault| matches!(fault.action, Action::Clock { .. }))
+    }
+
+    /// Whether the scenario has an auditor of this kind.
+    pub(crate) fn audits(&self, wanted: Audit) -> bool {
+        let is_wanted =
+            |kind: &ClientKind| matches!(kind, ClientKind::Auditor { audit, .. } if *audit == wanted);
+        self.clients.iter().any(|client| is_wanted(&client.kind))
+    }
+
+    /// The topics that belong to auditors. Each has its auditor's name, and no other client writes to it.
+    pub(crate) fn auditor_topics(&self) -> Vec<TopicSpec> {
+        let replicas = self.topology.brokers.len().min(3) as i16;
+        let topic = |client: &ClientSpec| {
+            let ClientKind::Auditor { audit: Audit::ProducerExpiry | Audit::OffsetExpiry, .. } = client.kind
+            else {
+                return None;
+            };
+            let min_insync = replicas.min(2).to_string();
+            let configs = [
+                ("min.insync.replicas", min_insync.as_str()),
+                ("unclean.leader.election.enable", "false"),
+                ("retention.ms", "-1"),
+                ("internal.segment.bytes", "2048"),
+            ];
+            let configs = configs.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+            Some(TopicSpec { replicas, configs, ..TopicSpec::plain(&client.name, 1, true) })
+        };
+        self.clients.iter().filter_map(topic).collect()
+    }
+}
