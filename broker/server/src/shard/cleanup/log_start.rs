@@ -154,6 +154,21 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
+    /// Schedules the deletion of segments below a log start offset that no pending deletion covers. Such a
+    /// segment was still active when the start passed it, or its deletion was due during a compaction.
+    pub(crate) fn schedule_leftover_segments(&mut self, now: Instant) {
+        let scheduled: BTreeSet<PartitionKey> = self.log_starts.garbage.keys().map(|(_, key)| *key).collect();
+        for (key, partition) in &self.partitions {
+            if partition.log.has_deletable_segments()
+                && !scheduled.contains(key)
+                && !self.log_starts.covers(*key)
+            {
+                let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
+                self.log_starts.garbage.insert((now + delay, *key), partition.log.first_needed());
+            }
+        }
+    }
+
     /// Checkpoints the requested start offsets of logs that are durable up to them, and schedules an fsync
     /// for the others.
     fn checkpoint_log_starts(&mut self) {

@@ -87,6 +87,7 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn start_retention_checks(&mut self, now: Instant) {
         if now >= self.retention.next {
             self.retention.next = now + self.retention.interval;
+            self.schedule_leftover_segments(now);
             if self.retention.remaining.is_empty() {
                 self.retention.remaining = self.partitions.keys().copied().collect();
             }
