@@ -24,6 +24,16 @@ function highlighted(text) {
     .map((part, at) => (at % 2 ? element("mark", "", part) : part));
 }
 
+// Shortens a message about several partitions to the part about the tracked one, except during a search.
+function narrowed(event) {
+  const line = lineOf(event);
+  if (!isMessage(event) || view.words.length > 0) return line;
+  const start = line.indexOf(": ") + 2;
+  const parts = line.slice(start).split("; ");
+  const part = parts.find((each) => each.split(/[ ,]/, 1)[0] === tracks.partition);
+  return part && parts.length > 2 ? `${line.slice(0, start)}${part}; …` : line;
+}
+
 export function drawList(list) {
   const rows = list.firstElementChild;
   rows.style.height = `${view.shown.length * LIST_ROW_HEIGHT}px`;
@@ -41,7 +51,7 @@ function rowElement(event, index) {
     element("span", "time", formatTime(events.at[event])),
     actor,
     element("span", "dot"),
-    element("span", "text", ...highlighted(lineOf(event))),
+    element("span", "text", ...highlighted(narrowed(event))),
   );
   row.classList.toggle("error", events.error[event] === 1);
   row.classList.toggle("violation", kindOf(event) === "violation");

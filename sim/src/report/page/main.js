@@ -232,7 +232,7 @@ function showTooltip(event, pointer) {
   const tooltip = byId("tooltip");
   tooltip.hidden = event < 0;
   if (event < 0) return;
-  tooltip.textContent = `${formatTime(events.at[event])} ${actorOf(event)} ${lineOf(event)}`;
+  tooltip.textContent = `${formatTime(events.at[event])} ${actorOf(event)} ${lineOf(event).slice(0, 400)}`;
   tooltip.style.left = "0";
   tooltip.style.left = `${Math.max(0, Math.min(pointer.clientX + 12, view.width - tooltip.offsetWidth - 8))}px`;
   tooltip.style.top = `${pointer.clientY - byId("chart").getBoundingClientRect().top + 18}px`;
