@@ -101,6 +101,9 @@ struct Options {
     /// With --blind: the processor time of each mutant's hunt [default: 150]
     #[arg(long, value_name = "S", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
     cpu_seconds: Option<NonZeroU32>,
+    /// With --blind: the first seed of each hunt [default: 1000000]
+    #[arg(long, value_name = "SEED", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    from: Option<u64>,
     /// With --blind: the cargo profile of the simulator [default: sim]
     #[arg(long, value_name = "NAME", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
     profile: Option<String>,

@@ -12,6 +12,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError, mpsc};
 
 const CPU_SECONDS: u32 = 150;
+/// The first seed is fixed, so that scores are comparable. It is not 0, because the targeted mutants'
+/// scenarios were tuned on the lowest seeds.
+const FIRST_SEED: u64 = 1_000_000;
 /// The length of the hunt that must pass with the switch off.
 const CONTROL_CPU_SECONDS: u32 = 10;
 
@@ -30,6 +33,7 @@ struct Hunts {
     /// Holds a directory of output for each mutant.
     folder: PathBuf,
     cpu_seconds: u32,
+    from: u64,
     jobs: usize,
 }
 
@@ -59,12 +63,18 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
         shared: keep_binary("shared")?,
         folder: folder.join("hunts"),
         cpu_seconds: options.cpu_seconds.map_or(CPU_SECONDS, u32::from),
+        from: options.from.unwrap_or(FIRST_SEED),
         jobs: options.jobs.map_or(cargo::cores(), usize::from),
     };
     hunts.control(&folder.join("control"))?;
 
     let table = blind_results::path(root, &set);
-    let conditions = format!("limit {} s, profile {profile}, commit {}", hunts.cpu_seconds, cargo::commit());
+    let conditions = format!(
+        "limit {} s, from seed {}, profile {profile}, commit {}",
+        hunts.cpu_seconds,
+        hunts.from,
+        cargo::commit()
+    );
     let (mut found, mut missed, mut unscored) = (0, Vec::new(), Vec::new());
     let mut report = |mutant: &Mutant, verdict: Result<Verdict, String>| {
         let verdict = match verdict {
@@ -113,7 +123,8 @@ impl Hunts {
 
     /// Requires a short hunt to pass with the switch off.
     fn control(&self, folder: &Path) -> Outcome {
-        let hunt = self.without_mutant().hunt(CONTROL_CPU_SECONDS.min(self.cpu_seconds), folder)?;
+        let hunt =
+            self.without_mutant().hunt(CONTROL_CPU_SECONDS.min(self.cpu_seconds), self.from, folder)?;
         if let Some(failure) = &hunt.failure {
             return Err(format!(
                 "the hunt fails without a mutant: {}; see {}",
@@ -151,7 +162,7 @@ impl Hunts {
 
     fn run_one(&self, mutant: &Mutant, binary: &Path) -> Result<Verdict, String> {
         let simulator = Simulator { binary, mutant: Some(&mutant.id) };
-        let hunt = simulator.hunt(self.cpu_seconds, &self.folder.join(&mutant.id))?;
+        let hunt = simulator.hunt(self.cpu_seconds, self.from, &self.folder.join(&mutant.id))?;
         if let Some(failure) = &hunt.failure
             && !self.without_mutant().passes(&failure.scenario)?
         {

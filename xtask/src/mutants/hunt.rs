@@ -40,8 +40,9 @@ impl Simulator<'_> {
         command
     }
 
-    /// Hunts for `cpu_seconds`. `folder` is emptied, and then gets the output and the failing scenario.
-    pub(super) fn hunt(self, cpu_seconds: u32, folder: &Path) -> Result<Hunt, String> {
+    /// Hunts for `cpu_seconds`, starting at the seed `from`. `folder` is emptied, and then gets the output
+    /// and the failing scenario.
+    pub(super) fn hunt(self, cpu_seconds: u32, from: u64, folder: &Path) -> Result<Hunt, String> {
         let failed = |error| format!("hunt in {}: {error}", folder.display());
         if folder.exists() {
             std::fs::remove_dir_all(folder).map_err(failed)?;
@@ -52,6 +53,7 @@ impl Simulator<'_> {
         let mut child = self
             .command(&["hunt", "--cpu-seconds", &cpu_seconds.to_string(), "--jobs", "1", "--no-shrink"])
             .args([Path::new("--results"), &results, Path::new("--keep"), folder])
+            .args(["--from", &from.to_string()])
             .stdout(Stdio::piped())
             .stderr(log.try_clone().map_err(failed)?)
             .spawn()
