@@ -120,7 +120,9 @@ impl<'a> Selection<'a> {
             let is_late = event.number >= since || event.error;
             matches!(event.kind, Up | Down | Process) && Recording::is_broker(&event.actor) && is_late
         });
-        self.add_latest(4, Reason::Phase, |event| event.kind == Note && event.number >= since);
+        self.add_latest(4, Reason::Phase, |event| {
+            event.kind == Note && event.number >= since.saturating_sub(1)
+        });
     }
 
     fn changes(&mut self) {
@@ -238,7 +240,7 @@ impl<'a> Selection<'a> {
             event.kind == Kind::Outcome && names(clues, event) && !event.subjects.iter().any(is_partition)
         });
         if clues.offsets.is_empty() {
-            // Without an offset the violation is usually about progress, and recent errors show what stops it.
+            // Without an offset the violation is usually about progress. Recent errors show what stops it.
             self.add_latest(LAST_MAX / 2, Reason::Last, |event| {
                 event.error && event.kind != Kind::Violation && concerns(clues, event)
             });
@@ -289,7 +291,7 @@ impl<'a> Selection<'a> {
 fn can_cause(message: &TraceEvent, kind: Kind) -> bool {
     let starts: &[&str] = match kind {
         Kind::Append => &["Produce request", "Fetch response"],
-        Kind::Truncated => &["Fetch response", "OffsetForLeaderEpoch response"],
+        Kind::Truncated => &["Fetch response"],
         Kind::HighWatermark => &["Fetch "],
         Kind::Controller => &["AlterPartition request"],
         Kind::Vote => &["Vote "],

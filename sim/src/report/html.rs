@@ -1,7 +1,7 @@
 //! The HTML report: one file with the page, its script and the run's data.
 //!
-//! Text from the run reaches the page only as JSON in which every `<` is escaped, and the script shows it only
-//! through `textContent` and the canvas. The page's content security policy forbids all network access.
+//! Text from the run reaches the page only as JSON in which every `<` is escaped, and the script shows it
+//! only as text nodes and on the canvas. The page's content security policy forbids all network access.
 
 use super::{Recording, causes, explain};
 use crate::timeline::line::{HARNESS, Kind};

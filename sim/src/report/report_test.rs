@@ -112,6 +112,16 @@ fn a_group_brings_its_partition_of_the_offsets_topic() {
 }
 
 #[test]
+fn a_message_is_shortened_to_the_partition_of_the_violation() {
+    let mut trace = Trace::load(0);
+    trace.message("t-0", "Produce request: u-0, 5 bytes; t-0, 7 bytes");
+    trace.add("b1", Kind::Append, "t-0", "appended").offsets = Some((0, 10));
+    trace.violate("t-0: lost offset 5");
+    let text = text::render(&Recording::read(trace.lines()).unwrap());
+    assert!(text.contains("Produce request: t-0, 7 bytes; …\n"), "{text}");
+}
+
+#[test]
 fn a_long_run_keeps_its_changes_and_its_latest_events() {
     let mut trace = Trace::load(500);
     trace.violate("t-0");

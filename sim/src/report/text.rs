@@ -1,6 +1,8 @@
 //! The text trace: the events that led to the first violation, or all events of a run without one.
 
 use super::{Recording, causes, explain};
+use crate::timeline::line::TraceEvent;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// Explains the notation of a text trace.
@@ -33,7 +35,8 @@ pub(crate) fn render(run: &Recording) -> String {
     for index in causes.events.keys() {
         let recorded = &run.events[*index];
         let is_lost = recorded.event.kind.is_message() && recorded.received.is_none();
-        let _ = writeln!(text, "{}{}", recorded.event, if is_lost { " (never received)" } else { "" });
+        let event = narrowed(&recorded.event, &causes.clues.subjects);
+        let _ = writeln!(text, "{event}{}", if is_lost { " (never received)" } else { "" });
     }
     let _ = writeln!(text, "\n{}", explain::sentence(&found.violation));
     let (shown, all) = (causes.events.len() - 1, run.events[found.index].event.number.saturating_add(1));
@@ -42,4 +45,18 @@ pub(crate) fn render(run: &Recording) -> String {
         "{shown} of the {all} events before the violation are shown; --whole prints the whole run"
     );
     text
+}
+
+/// Shortens a message about several partitions to the parts about `subjects`.
+fn narrowed(event: &TraceEvent, subjects: &BTreeSet<String>) -> TraceEvent {
+    let mut event = event.clone();
+    if let Some((api, body)) = event.text.split_once(": ").filter(|_| event.kind.is_message()) {
+        let is_wanted =
+            |part: &&str| part.split([' ', ',']).next().is_some_and(|name| subjects.contains(name));
+        let parts: Vec<&str> = body.split("; ").filter(is_wanted).collect();
+        if !parts.is_empty() && parts.len() < body.split("; ").count() {
+            event.text = format!("{api}: {}; …", parts.join("; "));
+        }
+    }
+    event
 }

@@ -1,7 +1,7 @@
 //! Describes a request or a response in one line.
 //!
 //! Produce and Fetch have a short form. The APIs of the quorum, the controller and groups show their fields,
-//! and all others only their name.
+//! and all others only their name. A semicolon precedes the part about each further partition.
 
 use super::frames::{self, SentRequest};
 use super::line::{Kind, TraceEvent};
@@ -13,7 +13,7 @@ use protocol::{ApiKey, ErrorCode, Frame, Request, RequestHeader};
 use std::fmt::{Debug, Write};
 
 /// A description is cut after this many bytes.
-const TEXT_BYTES_MAX: usize = 400;
+const TEXT_BYTES_MAX: usize = 8000;
 
 /// Gives the name of a topic ID.
 pub(super) type TopicName<'a> = &'a dyn Fn(Uuid) -> String;
@@ -221,7 +221,8 @@ impl Message<'_> {
                 ("topic_id", _) => topic.1 = value.parse().unwrap_or(Uuid::ZERO),
                 ("partition_index" | "partition_indexes" | "partition", Ok(index)) => {
                     let name = self.partition(&topic.0, topic.1, index);
-                    let _ = write!(text, " {name}");
+                    let separator = if text.is_empty() { "" } else { ";" };
+                    let _ = write!(text, "{separator} {name}");
                 }
                 _ if continued => {
                     let _ = write!(text, ",{value}");
