@@ -54,7 +54,8 @@ impl Run {
             .collect();
         for broker in &self.brokers {
             let undone = || {
-                data_dir::summaries(&broker.files()).iter().find_map(|log| {
+                let cleaned = |partition| self.recorder.cleaned(broker.id, partition);
+                data_dir::summaries(&broker.files(), cleaned).iter().find_map(|log| {
                     let (topic, _) = log.dir.rsplit_once('-')?;
                     let (_, rules) = rules.iter().find(|(name, _)| *name == topic)?;
                     Some(format!("on broker {}, in {}, {}", broker.id, log.dir, rules.undone(log)?))

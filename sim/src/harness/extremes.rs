@@ -19,8 +19,8 @@ const CHECKPOINTS: [&str; 3] =
 const HOUR_MS: i64 = 3_600_000;
 
 impl Run {
-    /// Stops the cluster and moves the empty logs of the scenario's topics to its first offset. The disks then
-    /// look as if all earlier records had been deleted, and the history says so too.
+    /// Stops the cluster and moves the empty logs of the scenario's topics to its first offset. The disks
+    /// then look as if all earlier records had been deleted, and the history says so too.
     pub(super) async fn move_logs(&self) -> Result<(), PhaseFailed> {
         let (first, topics) = (self.scenario.extremes.first_offset as i64, &self.scenario.topology.topics);
         if first == 0 {

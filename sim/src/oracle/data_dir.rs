@@ -102,9 +102,9 @@ pub fn stored(files: &Files) -> Vec<Stored> {
     batches.map(stored).collect()
 }
 
-/// The segments and checkpoints of every log in these files.
-pub(crate) fn summaries(files: &Files) -> Vec<LogSummary> {
-    let cleaned = checkpoint(files, "cleaner-offset-checkpoint");
+/// The segments of every log in these files. `cleaned` gives the offset up to which a log is compacted, for
+/// which the checkpoint file is only a lower bound.
+pub(crate) fn summaries(files: &Files, cleaned: impl Fn(PartitionKey) -> Offset) -> Vec<LogSummary> {
     let segment = |segment: &Segment<'_>| SegmentSummary {
         base: segment.base,
         end: segment.batches.last().map_or(segment.base, |batch| batch.last + 1),
@@ -114,7 +114,7 @@ pub(crate) fn summaries(files: &Files) -> Vec<LogSummary> {
     let log = |log: &Log<'_>| LogSummary {
         dir: log.dir.to_string(),
         start: log.start,
-        cleaned: cleaned.get(log.dir).copied().unwrap_or(0),
+        cleaned: key(files, log.dir).map_or(0, |key| cleaned(key).0),
         segments: log.segments.iter().map(segment).collect(),
     };
     logs(files, &checkpoint(files, LOG_STARTS)).iter().map(log).collect()

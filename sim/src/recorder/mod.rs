@@ -16,7 +16,7 @@ use crate::scenario::{EventKind, Fault};
 use crate::timeline::Timeline;
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use ::runtime::Event;
-use model::{PartitionKey, TopicId, Uuid};
+use model::{Offset, PartitionKey, TopicId, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -40,6 +40,8 @@ struct Inner {
     deletions: BTreeMap<u64, String>,
     /// Topics whose configs a client has changed or tried to change.
     reconfigured: BTreeSet<String>,
+    /// The offset up to which each broker last compacted each log.
+    cleaned: BTreeMap<(i32, PartitionKey), Offset>,
     completions: Completions,
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
@@ -90,6 +92,7 @@ impl Recorder {
             operations: 0,
             deletions: BTreeMap::new(),
             reconfigured: BTreeSet::new(),
+            cleaned: BTreeMap::new(),
             completions: Completions::default(),
             peak: Usage::default(),
             inject: None,
@@ -208,6 +211,11 @@ impl Recorder {
     /// The topics whose configs a client has changed or tried to change.
     pub fn tuned(&self) -> Vec<String> {
         self.lock().reconfigured.iter().cloned().collect()
+    }
+
+    /// The offset up to which a broker last compacted a log; 0 if it never did.
+    pub(crate) fn cleaned(&self, broker: i32, partition: PartitionKey) -> Offset {
+        self.lock().cleaned.get(&(broker, partition)).copied().unwrap_or_default()
     }
 
     /// Adds a note to the history, for the checkers.
@@ -367,6 +375,9 @@ impl Inner {
         let Some(broker) = self.brokers.get(&record.node).copied() else { return Vec::new() };
         match &record.what {
             RecordKind::Event(event) => {
+                if let Event::Cleaned { partition, to } = event {
+                    self.cleaned.insert((broker, *partition), *to);
+                }
                 self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
                 self.show_violations();
                 match (EventKind::of(event), &self.inject) {

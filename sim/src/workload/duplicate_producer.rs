@@ -207,8 +207,8 @@ impl Repeater {
         }
     }
 
-    /// The maximum number of batches in flight. A leader cannot tell which batch of an unknown producer is the
-    /// first unless its sequence number is 0, so any other first batch is sent alone.
+    /// The maximum number of batches in flight. A leader cannot tell which batch of an unknown producer is
+    /// the first unless its sequence number is 0, so any other first batch is sent alone.
     fn in_flight_max(&self) -> usize {
         if self.settings.first_sequence > 0 && self.has.is_empty() { 1 } else { self.settings.unanswered }
     }

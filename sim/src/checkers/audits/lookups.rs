@@ -92,8 +92,8 @@ fn check_offsets(lookup: &Lookup) -> Option<String> {
     // Without transactions, the last stable offset is the high watermark.
     (!is_ordered || high_watermark < latest || last_stable != high_watermark).then(|| {
         format!(
-            "listed offsets {earliest} to {latest}, and then fetched log start offset {log_start}, last stable \
-             offset {last_stable} and high watermark {high_watermark}"
+            "listed offsets {earliest} to {latest}, and then fetched log start offset {log_start}, last \
+             stable offset {last_stable} and high watermark {high_watermark}"
         )
     })
 }
