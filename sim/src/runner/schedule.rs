@@ -31,10 +31,13 @@ impl Schedule {
 
     /// The index of the source that is furthest behind its share, and its next seed.
     pub(super) fn next(&mut self) -> (usize, u64) {
-        let finish = |share: &Share| (share.cpu_nanos + ASSUMED_NANOS) as f64 / share.weight;
+        // The offset spreads the first runs of the light sources evenly between those of a heavy one.
+        let count = self.sources.len() as u64;
+        let due = |(index, share): &(usize, &mut Share)| {
+            (share.cpu_nanos + ASSUMED_NANOS * *index as u64 / count) as f64 / share.weight
+        };
         let all = self.sources.iter_mut().enumerate();
-        let (index, share) =
-            all.min_by(|(_, a), (_, b)| finish(a).total_cmp(&finish(b))).expect("a hunt has a source");
+        let (index, share) = all.min_by(|a, b| due(a).total_cmp(&due(b))).expect("a hunt has a source");
         share.cpu_nanos += ASSUMED_NANOS;
         let seed = share.next_seed;
         share.next_seed = seed.wrapping_add(self.step);

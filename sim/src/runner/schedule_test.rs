@@ -31,3 +31,11 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn heavy_source_and_light_sources_alternate_from_the_start() {
+    let weights: Vec<f64> = [80.0].into_iter().chain([1.0; 80]).collect();
+    let mut schedule = Schedule::new(&weights, 0, (0, 1));
+    let heavy = (0..20).filter(|_| schedule.next().0 == 0).count();
+    assert!((9..=11).contains(&heavy), "{heavy}");
+}
