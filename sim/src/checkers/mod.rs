@@ -20,6 +20,7 @@ pub(crate) mod support;
 pub use audits::Audited;
 pub use context::{Context, TopicPartition};
 pub use durability::recovered::{InconsistentFile, Replayed};
+pub use liveness::Finding;
 pub use liveness::bounded::Usage;
 pub use liveness::isolation::Probed;
 pub use log::sequences::Sequenced;
@@ -33,7 +34,7 @@ use crate::history::{Call, Entry, Note, Reply, Step, Value};
 use ::runtime::{Event, OfflineReason};
 use durability::{acked_durable, acked_offset, acked_synced, definite_error, recovered, sound_disks};
 use groups::{committed_offsets, owners, passed_over};
-use liveness::{bounded, isolation, quiet};
+use liveness::{bounded, cut_off, isolation, majority_progress, quiet};
 use log::{in_range, log_starts, one_log, one_record, order, polls, sequences, tombstones, watermark};
 use model::{Offset, PartitionKey, TopicId};
 use quorum::{
@@ -129,6 +130,8 @@ pub enum Seen<'a> {
     Probed(&'a Probed<'a>),
     /// An auditor or the harness has observed something that the history does not record.
     Audited(&'a Audited<'a>),
+    /// The harness found something in the liveness phase.
+    Liveness(&'a Finding<'a>),
 }
 
 /// How an operation ended.
@@ -306,6 +309,8 @@ impl Checkers {
             with_events(only_the_dead::OnlyTheDead::new(calm)),
             with_events(recovered::Recovered::default()),
             without_events(quiet::Quiet),
+            without_events(majority_progress::MajorityProgress),
+            with_events(cut_off::CutOff::default()),
             without_events(isolation::Isolation),
             with_events(settled::Settled::default()),
             with_events(sound_disks::SoundDisks::new(sound)),

@@ -5,9 +5,10 @@
 
 use super::broker::Broker;
 use crate::disk::DiskParams;
-use crate::net::LinkParams;
+use crate::net::{LinkParams, Traffic};
 use crate::recorder::Recorder;
-use crate::runtime::{NodeId, World};
+use crate::runtime::{NodeHandle, NodeId, World};
+use crate::scenario::partition::{Endpoint, Partition};
 use crate::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
 use model::time::Duration;
 use std::collections::BTreeMap;
@@ -23,13 +24,18 @@ pub struct Chaos {
     recorder: Arc<Recorder>,
     brokers: Vec<Broker>,
     /// The machines of the clients.
-    clients: Vec<NodeId>,
+    clients: Vec<NodeHandle>,
     disk: DiskParams,
     link: LinkParams,
     active: Mutex<BTreeMap<String, ActiveFault>>,
+    /// What each active partition blocks, by the name of its fault.
+    partitions: Mutex<BTreeMap<String, Vec<Blocked>>>,
     /// Whether all faults have been healed and injection has ended.
     finished: AtomicBool,
 }
+
+/// A sender, a receiver, and the traffic between them that is blocked.
+type Blocked = (NodeId, NodeId, Traffic);
 
 /// An active disk, clock or link fault, which heals after its duration.
 #[derive(Clone)]
@@ -66,7 +72,7 @@ impl Chaos {
         world: &World,
         recorder: &Arc<Recorder>,
         brokers: &[Broker],
-        clients: Vec<NodeId>,
+        clients: Vec<NodeHandle>,
         disk: DiskParams,
         link: LinkParams,
     ) -> Arc<Chaos> {
@@ -78,6 +84,7 @@ impl Chaos {
             disk,
             link,
             active: Mutex::new(BTreeMap::new()),
+            partitions: Mutex::new(BTreeMap::new()),
             finished: AtomicBool::new(false),
         })
     }
@@ -98,11 +105,22 @@ impl Chaos {
 
     fn inject(self: &Arc<Chaos>, fault: &Fault) {
         // A delayed fault may become due after the fault phase has ended.
-        if self.finished.load(Ordering::Relaxed) {
-            return;
+        if !self.finished.load(Ordering::Relaxed) {
+            self.apply(fault);
         }
+    }
+
+    /// Injects a fault now, also after the fault phase. The next `heal` ends it.
+    pub fn apply(self: &Arc<Chaos>, fault: &Fault) {
         let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
-        self.recorder.remark(format!("fault {}: {:?} of b{}", fault.name, fault.action, fault.broker));
+        let controller = self.recorder.last_controller();
+        let what = match &fault.action {
+            Action::Partition { partition, .. } => {
+                format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
+            }
+            action => format!("{action:?}"),
+        };
+        self.recorder.remark(format!("fault {}: {what} of b{}", fault.name, fault.broker));
         self.recorder.injected(&fault.name, fault.broker);
         match &fault.action {
             Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
@@ -115,12 +133,28 @@ impl Chaos {
                 let duration = Duration::from_millis(*for_ms);
                 self.world.spawn(async move {
                     chaos.world.sleep(duration).await;
-                    node.resume();
+                    // After `heal`, a pause belongs to the liveness phase.
+                    if !chaos.finished.load(Ordering::Relaxed) {
+                        node.resume();
+                    }
+                    chaos.recorder.healed(&name);
+                });
+            }
+            Action::Partition { partition, for_ms } => {
+                self.block(&fault.name, &partition.placed(fault.broker, controller));
+                let (chaos, name) = (self.clone(), fault.name.clone());
+                let duration = Duration::from_millis(*for_ms);
+                self.world.spawn(async move {
+                    chaos.world.sleep(duration).await;
+                    chaos.recorder.remark(format!("fault {name} healed"));
+                    let blocked =
+                        chaos.partitions.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
+                    chaos.unblock(blocked.into_iter().flatten());
                     chaos.recorder.healed(&name);
                 });
             }
             Action::Link { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
-                let others = self.clients.iter().copied().chain(self.peers_of(broker));
+                let others = self.clients.iter().map(NodeHandle::id).chain(self.peers_of(broker));
                 self.end_connections(broker, others.collect(), *how);
                 self.recorder.healed(&fault.name);
             }
@@ -156,12 +190,47 @@ impl Chaos {
     /// Heals all faults and stops injecting new ones.
     pub fn heal(&self) {
         self.finished.store(true, Ordering::Relaxed);
+        let partitions = std::mem::take(&mut *self.partitions.lock().unwrap_or_else(PoisonError::into_inner));
+        self.unblock(partitions.into_values().flatten());
         let healed = std::mem::take(&mut *self.active.lock().unwrap_or_else(PoisonError::into_inner));
         for broker in &self.brokers {
             healed.values().filter(|active| active.broker == broker.id).for_each(|active| active.end(broker));
             self.apply_active_faults(broker);
             broker.node.resume();
             broker.start();
+        }
+    }
+
+    /// Blocks the links of the fault `name`.
+    fn block(&self, name: &str, partition: &Partition) {
+        let mut blocked = Vec::new();
+        for link in &partition.links {
+            for from in self.machines(name, link.from) {
+                let others = self.machines(name, link.to).into_iter().filter(|to| *to != from);
+                blocked.extend(others.map(|to| (from, to, link.traffic)));
+            }
+        }
+        for (from, to, traffic) in &blocked {
+            self.world.net().block_traffic(*from, *to, *traffic);
+        }
+        self.partitions.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_string(), blocked);
+    }
+
+    fn unblock(&self, blocked: impl Iterator<Item = Blocked>) {
+        blocked.for_each(|(from, to, traffic)| self.world.net().unblock_traffic(from, to, traffic));
+    }
+
+    /// The machines at one end of a link of the fault `name`.
+    fn machines(&self, name: &str, endpoint: Endpoint) -> Vec<NodeId> {
+        match endpoint {
+            Endpoint::Broker(id) => self.brokers.iter().filter(|b| b.id == id).map(|b| b.node.id()).collect(),
+            Endpoint::Clients { percent } => {
+                let is_chosen = |client: &&NodeHandle| {
+                    let mut stream = self.world.stream(&format!("partition/{name}/{}", client.name()));
+                    stream.below(100) < u64::from(percent)
+                };
+                self.clients.iter().filter(is_chosen).map(NodeHandle::id).collect()
+            }
         }
     }
 
@@ -210,7 +279,7 @@ impl Chaos {
         broker.node.clock().set_drift_ppm(drift_ppm.clamp(-DRIFT_PPM_MAX, DRIFT_PPM_MAX));
         let own = self.link_faults(broker);
         for client in &self.clients {
-            self.set_links(broker.node.id(), *client, &own.all);
+            self.set_links(broker.node.id(), client.id(), &own.all);
         }
         for other in self.brokers.iter().filter(|other| other.id != broker.id) {
             let theirs = self.link_faults(other).brokers.mirrored();
@@ -241,7 +310,8 @@ impl Chaos {
                 | Action::PowerLoss { .. }
                 | Action::Wipe { .. }
                 | Action::Stop { .. }
-                | Action::Pause { .. } => {}
+                | Action::Pause { .. }
+                | Action::Partition { .. } => {}
             }
         }
         links

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! start and create the topics → fault phase (clients run, faults are injected) → heal, clients finish
-//!   → read back within 30 simulated s → idle → audit → cut power on all brokers → start → read back
-//!   → clean shutdown → scrub the disks → start → read back → clean shutdown → scrub
+//!   → liveness phase → read back within 30 simulated s → idle → audit → cut power on all brokers → start
+//!   → read back → clean shutdown → scrub the disks → start → read back → clean shutdown → scrub
 //! ```
 //!
 //! In each read-back the harness reads every partition, and then each of the scenario's consumer groups does.
@@ -13,6 +13,7 @@ mod broker;
 mod chaos;
 mod extremes;
 mod groups;
+mod liveness;
 mod readback;
 
 pub use crate::oracle::data_dir as replay;
@@ -28,7 +29,7 @@ pub use crate::deprecated::harness::*;
 use crate::history::Note;
 use crate::oracle::data_dir;
 use crate::recorder::triggers::Triggers;
-use crate::runtime::{NodeHandle, World, WorldParams};
+use crate::runtime::{NodeHandle, Scheduler, World, WorldParams};
 use crate::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use crate::timeline::Timeline;
 use crate::trace::TraceHash;
@@ -135,6 +136,7 @@ impl Run {
             .iter()
             .zip(nodes)
             .map(|(id, node)| {
+                node.set_scheduler(scenario.scheduler);
                 let mut params = params.clone();
                 if params.unreachable.contains(id) {
                     let advertised = format!("PLAINTEXT://{}:{FORWARDED_PORT}", node.ip());
@@ -229,10 +231,15 @@ impl Run {
             let (spec, context) = (spec.clone(), context.clone());
             node.boot(move |runtime| workload::run(spec, context, runtime));
         }
-        let clients = self.clients.iter().map(NodeHandle::id).collect();
+        let clients = self.clients.clone();
         let Scenario { disk, net, .. } = &self.scenario;
         let chaos = Chaos::new(&self.world, &self.recorder, &self.brokers, clients, *disk, net.link);
         let injector = chaos.clone();
+        self.world.delay_tasks(true);
+        if self.scenario.scheduler.is_some_and(Scheduler::may_time_out) {
+            // Long delays suspend the checkers' time limits, as a fault does.
+            self.recorder.injected("scheduler", self.brokers[0].id);
+        }
         self.recorder.arm(Arc::new(move |fault| injector.due(fault)));
         for (ms, faults) in timed {
             self.world.sleep_until(end.min(begin + ms * 1_000_000)).await;
@@ -240,9 +247,14 @@ impl Run {
         }
         self.world.sleep_until(end).await;
         self.recorder.disarm();
+        self.world.delay_tasks(false);
         self.world.note("healing all faults");
         chaos.heal();
+        let outage = self.begin_outage(&chaos).await;
         self.stop_clients(self.world.now_nanos()).await;
+        if let Some(outage) = outage {
+            self.check_liveness(outage).await;
+        }
         // Restart any broker that was still shutting down at the first `heal`.
         chaos.heal();
     }

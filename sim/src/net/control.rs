@@ -2,6 +2,7 @@
 
 use super::connection::Handshake;
 use super::params::{LinkParams, NetParams};
+use super::traffic::Traffic;
 use crate::runtime::{NodeId, World};
 
 /// A cheap handle that controls the network. Changes take effect immediately.
@@ -45,6 +46,30 @@ impl NetControl {
         self.world.shared.lock().link(from, to).blocked = false;
     }
 
+    /// Blocks this traffic from `from` to `to`. Calls add up: the traffic flows again when
+    /// [`unblock_traffic`](NetControl::unblock_traffic) has undone each of them. `unblock` undoes none.
+    pub fn block_traffic(&self, from: NodeId, to: NodeId, traffic: Traffic) {
+        assert_ne!(from, to, "cannot block the loopback link");
+        self.world.shared.lock().link(from, to).filters.push(traffic);
+    }
+
+    /// Undoes one call of `block_traffic` with the same arguments, if there was one.
+    pub fn unblock_traffic(&self, from: NodeId, to: NodeId, traffic: Traffic) {
+        let mut state = self.world.shared.lock();
+        let filters = &mut state.link(from, to).filters;
+        if let Some(at) = filters.iter().position(|filter| *filter == traffic) {
+            filters.swap_remove(at);
+        }
+    }
+
+    /// Whether `client` can send a request to the listener at `port` of `server`, and get the response.
+    pub fn reaches(&self, client: NodeId, server: NodeId, port: u16) -> bool {
+        let mut state = self.world.shared.lock();
+        [(client, server, 0), (server, client, 1)].into_iter().all(|(from, to, side)| {
+            !state.link(from, to).drops(port, side) && !state.link_params(from, to).breaks
+        })
+    }
+
     /// Blocks both directions between every pair of the two groups.
     pub fn partition(&self, left: &[NodeId], right: &[NodeId]) {
         for (a, b) in left.iter().flat_map(|a| right.iter().map(move |b| (*a, *b))) {
@@ -60,7 +85,7 @@ impl NetControl {
         self.world.shared.lock().unblock_links();
     }
 
-    /// Whether traffic from `from` to `to` is blocked.
+    /// Whether `block` has blocked all traffic from `from` to `to`.
     pub fn is_blocked(&self, from: NodeId, to: NodeId) -> bool {
         self.world.shared.lock().link(from, to).blocked
     }

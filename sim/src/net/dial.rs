@@ -109,8 +109,7 @@ impl State {
         let wait = 1_000_000_000u64 << *tries;
         *tries += 1;
         *retry = self.queue.insert(at + wait, ScheduledEvent::Net(NetDue::SynRetry { connection: id }));
-        let (from, to) = (connection.ends[0].node, connection.ends[1].node);
-        self.send_once(from, to, NetDue::Syn { connection: id });
+        self.send_once(id, 0, NetDue::Syn { connection: id });
     }
 
     pub(super) fn syn_arrives(&mut self, id: u64) {
@@ -120,7 +119,7 @@ impl State {
         }
         let (from, to) = (connection.ends[0].node, connection.ends[1].node);
         let port = connection.ends[1].addr.port();
-        if !self.machine(to).powered || self.is_blocked(from, to) {
+        if !self.machine(to).powered || self.is_blocked(id, 0) {
             return;
         }
         let backlog = self.net.params.backlog;
@@ -130,7 +129,7 @@ impl State {
             Some(_) => true,
             None => false,
         };
-        self.send_once(to, from, NetDue::SynResponse { connection: id, accepted });
+        self.send_once(id, 1, NetDue::SynResponse { connection: id, accepted });
     }
 
     pub(super) fn syn_response_arrives(&mut self, id: u64, accepted: bool) {
@@ -138,8 +137,7 @@ impl State {
         if !matches!(connection.handshake, Handshake::Dialling { .. }) {
             return;
         }
-        let (from, to) = (connection.ends[0].node, connection.ends[1].node);
-        if self.is_blocked(to, from) {
+        if self.is_blocked(id, 1) {
             return;
         }
         if !accepted {

@@ -4,6 +4,7 @@
 use super::connection::{Connection, End, Handshake, Segment, Side, SocketState};
 use super::connections::Connections;
 use super::params::{LOOPBACK, LinkParams, NetParams};
+use super::traffic::Traffic;
 use crate::random::Stream;
 use crate::runtime::{NodeId, ScheduledEvent, State};
 use std::collections::{BTreeMap, VecDeque};
@@ -27,12 +28,21 @@ pub(crate) struct Fabric {
 pub(super) struct Link {
     pub(super) params: Option<LinkParams>,
     pub(super) blocked: bool,
+    /// The traffic that is blocked even if `blocked` is not set, once for each caller that blocked it.
+    pub(super) filters: Vec<Traffic>,
     /// Decides latency and loss on this link, and nothing else.
     pub(super) wire: Stream,
     /// Decides the size of partial reads and writes over this link.
     pub(super) calls: Stream,
     /// True time, in nanoseconds, until which the link is busy transmitting.
     pub(super) busy_until: u64,
+}
+
+impl Link {
+    /// Whether the link drops what end `side` of a connection to the listener at `port` sends.
+    pub(super) fn drops(&self, port: u16, side: Side) -> bool {
+        self.blocked || self.filters.iter().any(|traffic| traffic.includes(port, side))
+    }
 }
 
 /// A listening socket.
@@ -108,6 +118,7 @@ impl State {
             Box::new(Link {
                 params: None,
                 blocked: false,
+                filters: Vec::new(),
                 wire: Stream::new(seed, &format!("wire/{pair}")),
                 calls: Stream::new(seed, &format!("calls/{pair}")),
                 busy_until: 0,
@@ -123,6 +134,7 @@ impl State {
     pub(super) fn unblock_links(&mut self) {
         for link in self.net.links.iter_mut().flatten().flatten() {
             link.blocked = false;
+            link.filters.clear();
         }
     }
 

@@ -17,6 +17,7 @@ mod listener;
 mod params;
 mod stream;
 mod tap;
+mod traffic;
 mod wire;
 
 pub use control::NetControl;
@@ -24,6 +25,7 @@ pub use dial::Dial;
 pub use listener::SimListener;
 pub use params::{Latency, LinkParams, NetParams};
 pub use stream::{SimReader, SimStream, SimWriter};
+pub use traffic::Traffic;
 
 pub(crate) use fabric::{Fabric, NetDue};
 pub(crate) use tap::{SocketCall, Transfer};

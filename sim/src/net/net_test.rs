@@ -567,3 +567,5 @@ fn failed_accept_loses_no_connection() {
 
 #[path = "middlebox_test.rs"]
 mod middlebox;
+#[path = "traffic_test.rs"]
+mod traffic;

@@ -23,12 +23,19 @@ impl State {
         }
     }
 
-    /// The transit time of one packet in nanoseconds; `None` if it is lost.
-    pub(super) fn transit_time(&mut self, from: NodeId, to: NodeId, bytes: usize) -> Option<u64> {
+    /// The sender and the receiver of what this end sends, and the port of the connection's listener.
+    fn route(&self, id: u64, side: Side) -> (NodeId, NodeId, u16) {
+        let ends = &self.net.connections[id].ends;
+        (ends[side].node, ends[side ^ 1].node, ends[1].addr.port())
+    }
+
+    /// The transit time of one packet from this end, in nanoseconds; `None` if it is lost.
+    fn transit_time(&mut self, id: u64, side: Side, bytes: usize) -> Option<u64> {
+        let (from, to, port) = self.route(id, side);
         let params = self.link_params(from, to);
         let now = self.queue.now();
         let link = self.link(from, to);
-        if link.blocked || link.wire.chance(params.loss_ppm) {
+        if link.drops(port, side) || link.wire.chance(params.loss_ppm) {
             return None;
         }
         let mut wait = params.latency.sample(&mut link.wire);
@@ -41,22 +48,23 @@ impl State {
         Some(wait)
     }
 
-    pub(super) fn is_blocked(&mut self, from: NodeId, to: NodeId) -> bool {
-        self.link(from, to).blocked
+    /// Whether the network drops what this end sends.
+    pub(super) fn is_blocked(&mut self, id: u64, side: Side) -> bool {
+        let (from, to, port) = self.route(id, side);
+        self.link(from, to).drops(port, side)
     }
 
     /// Sends a packet without retransmission: a SYN or its response (the client's SYN timer covers those), or
     /// a reset.
-    pub(super) fn send_once(&mut self, from: NodeId, to: NodeId, due: NetDue) {
-        if let Some(wait) = self.transit_time(from, to, 0) {
+    pub(super) fn send_once(&mut self, id: u64, side: Side, due: NetDue) {
+        if let Some(wait) = self.transit_time(id, side, 0) {
             self.net_after(wait, due);
         }
     }
 
     fn transmit(&mut self, id: u64, side: Side, segment: Segment) {
-        let connection = &self.net.connections[id];
-        let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
-        let trip = if connection.forgotten { None } else { self.transit_time(from, to, segment.bytes()) };
+        let forgotten = self.net.connections[id].forgotten;
+        let trip = if forgotten { None } else { self.transit_time(id, side, segment.bytes()) };
         let status = match (&segment, trip) {
             (_, None) => SegmentStatus::Lost,
             (Segment::Reset, _) => SegmentStatus::Reset,
@@ -124,7 +132,7 @@ impl State {
         }
         let forgotten = connection.forgotten;
         let (from, to) = (connection.ends[side].node, connection.ends[side ^ 1].node);
-        let blocked = forgotten || self.is_blocked(from, to) || !self.machine(to).powered;
+        let blocked = forgotten || self.is_blocked(id, side) || !self.machine(to).powered;
         let connection = self.net.connections.get_mut(id).expect("the connection was looked up above");
         if blocked {
             let dead = connection.ends[side].kernel == SocketState::Absent;
@@ -183,17 +191,15 @@ impl State {
 
     /// Sends a reset to `side` from the other kernel, which does not know the connection.
     pub(super) fn reply_reset(&mut self, id: u64, side: Side) {
-        let ends = &self.net.connections[id].ends;
-        let (from, to) = (ends[side ^ 1].node, ends[side].node);
         self.trace_segment(id, side ^ 1, 0, SegmentStatus::Reset);
-        self.send_once(from, to, NetDue::Reset { connection: id, side });
+        self.send_once(id, side ^ 1, NetDue::Reset { connection: id, side });
     }
 
     pub(super) fn reset_arrives(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get(id) else { return };
-        let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
+        let to = connection.ends[side].node;
         if connection.ends[side].kernel != SocketState::Absent
-            && !self.is_blocked(from, to)
+            && !self.is_blocked(id, side ^ 1)
             && self.machine(to).powered
         {
             self.fail_end(id, side, ErrorKind::ConnectionReset);
@@ -222,8 +228,7 @@ impl State {
 
     pub(super) fn window_opens(&mut self, id: u64, side: Side) {
         let Some(connection) = self.net.connections.get(id) else { return };
-        let (from, to) = (connection.ends[side ^ 1].node, connection.ends[side].node);
-        if self.is_blocked(from, to) || self.net.connections[id].forgotten {
+        if connection.forgotten || self.is_blocked(id, side ^ 1) {
             // The sender probes a closed window about this often.
             let again = self.net.params.rto_min_us * 1000;
             return self.net_after(again, NetDue::Window { connection: id, side });

@@ -4,10 +4,11 @@
 //! The recorder never calls the world while it holds its own lock, because the world calls the recorder with
 //! each record.
 
+mod quorum_leaders;
 pub(crate) mod triggers;
 
 use crate::checkers::{
-    Audited, Checkers, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
+    Audited, Checkers, Finding, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
 };
 use crate::history::{Call, Entry, Note, Step};
 use crate::oracle::data_dir::Replay;
@@ -17,6 +18,7 @@ use crate::timeline::Timeline;
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use ::runtime::Event;
 use model::{Offset, PartitionKey, TopicId, Uuid};
+use quorum_leaders::QuorumLeaders;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,6 +33,7 @@ pub struct Recorder {
 struct Inner {
     checkers: Checkers,
     triggers: Triggers,
+    quorum_leaders: QuorumLeaders,
     hasher: TraceHasher,
     timeline: Option<Timeline>,
     brokers: BTreeMap<NodeId, i32>,
@@ -85,6 +88,7 @@ impl Recorder {
         let inner = Inner {
             checkers,
             triggers,
+            quorum_leaders: QuorumLeaders::default(),
             hasher: TraceHasher::default(),
             timeline,
             brokers: BTreeMap::new(),
@@ -263,6 +267,21 @@ impl Recorder {
         self.observe(&Seen::Stuck { what });
     }
 
+    /// Reports what the harness found in the liveness phase.
+    pub(crate) fn found(&self, finding: &Finding<'_>) {
+        self.observe(&Seen::Liveness(finding));
+    }
+
+    /// The broker that was elected last as leader of the metadata quorum. It may have resigned or died since.
+    pub(crate) fn last_controller(&self) -> Option<i32> {
+        self.lock().quorum_leaders.latest()
+    }
+
+    /// The epoch in which a broker acts as leader of the metadata quorum, if it does.
+    pub(crate) fn quorum_leadership(&self, broker: i32) -> Option<model::LeaderEpoch> {
+        self.lock().quorum_leaders.epoch_of(broker)
+    }
+
     /// A probe's request has ended.
     pub fn probed(&self, probed: &Probed<'_>) {
         self.observe(&Seen::Probed(probed));
@@ -373,6 +392,7 @@ impl Inner {
             timeline.record(record);
         }
         let Some(broker) = self.brokers.get(&record.node).copied() else { return Vec::new() };
+        self.quorum_leaders.record(broker, &record.what);
         match &record.what {
             RecordKind::Event(event) => {
                 if let Event::Cleaned { partition, to } = event {

@@ -5,12 +5,14 @@ pub use crate::deprecated::runtime::*;
 
 mod event_queue;
 mod process;
+mod scheduler;
 mod seed;
 mod sleep;
 mod state;
 mod world;
 
 pub use process::{SimRuntime, SimTask};
+pub use scheduler::Scheduler;
 pub use seed::{Finished, SeedFailure, run_seed};
 pub use world::{ClockControl, NodeHandle, NodeId, World, WorldParams};
 

@@ -1,6 +1,7 @@
 //! The `Runtime` of one simulated process. Every operation first checks that the process is alive.
 
 use super::Shared;
+use super::scheduler::ProcessScheduler;
 use super::sleep::Sleep;
 use super::world::NodeId;
 use crate::disk::SimDisk;
@@ -55,6 +56,7 @@ struct RuntimeInner {
     spawner: madsim::runtime::NodeHandle,
     disk: SimDisk,
     rng: Mutex<Stream>,
+    scheduler: Option<ProcessScheduler>,
 }
 
 impl SimRuntime {
@@ -65,7 +67,19 @@ impl SimRuntime {
             Stream::new(state.seed, &format!("process/{name}/{}", process.incarnation))
         };
         let disk = SimDisk::new(process.clone());
-        SimRuntime { inner: Arc::new(RuntimeInner { process, spawner, disk, rng: Mutex::new(rng) }) }
+        let scheduler = ProcessScheduler::of(&process);
+        SimRuntime {
+            inner: Arc::new(RuntimeInner { process, spawner, disk, rng: Mutex::new(rng), scheduler }),
+        }
+    }
+
+    /// Spawns a task under the process's scheduler, if it has one.
+    fn spawn_boxed<T: Send + 'static>(&self, name: &str, task: Boxed<T>) -> JoinHandle<T> {
+        let task = match &self.inner.scheduler {
+            Some(scheduler) => scheduler.schedule(name, task),
+            None => task,
+        };
+        self.inner.spawner.spawn(task)
     }
 
     /// The machine on which it runs.
@@ -105,21 +119,21 @@ impl Runtime for SimRuntime {
         Sleep::new(self.inner.process.clone(), deadline)
     }
 
-    fn spawn<F>(&self, _name: &'static str, future: F) -> SimTask<F::Output>
+    fn spawn<F>(&self, name: &'static str, future: F) -> SimTask<F::Output>
     where
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
         // Spawn on this process's node, whichever task is running. A dead process's `Drop` code may also
         // spawn, and those tasks must never run.
-        SimTask::new(self.inner.spawner.spawn(boxed(future)))
+        SimTask::new(self.spawn_boxed(name, boxed(future)))
     }
 
-    fn spawn_detached<F>(&self, _name: &'static str, future: F)
+    fn spawn_detached<F>(&self, name: &'static str, future: F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        drop(self.inner.spawner.spawn(boxed(future)));
+        drop(self.spawn_boxed(name, boxed(future)));
     }
 
     fn draw(&self) -> u64 {

@@ -4,7 +4,7 @@
 //! `Send + Sync`. Wakers and subscribers run after it is released (see `Locked`), so they may lock it again.
 
 use super::world::{NodeId, WorldParams};
-use super::{EventQueue, Shared};
+use super::{EventQueue, Scheduler, Shared};
 use crate::clock::Clock;
 use crate::disk::DiskState;
 use crate::net::{Fabric, NetDue};
@@ -39,6 +39,8 @@ pub(crate) struct Machine {
     /// Number of power losses so far.
     pub(crate) power_cuts: u32,
     pub(crate) paused: bool,
+    /// Delays the tasks of the machine's processes.
+    pub(crate) scheduler: Option<Scheduler>,
     /// madsim's id of the machine; none before the first boot.
     pub(crate) executor: Option<madsim::task::NodeId>,
     /// Tasks waiting for the process to end.
@@ -56,6 +58,8 @@ pub(crate) struct State {
     pub(crate) by_ip: BTreeMap<IpAddr, NodeId>,
     pub(crate) hasher: TraceHasher,
     pub(crate) watch_wire: bool,
+    /// Whether the machines' schedulers delay tasks at present.
+    pub(crate) delays_tasks: bool,
     /// Records not yet delivered to subscribers.
     pub(crate) records: VecDeque<Record>,
     /// Tasks to wake once the lock is released.

@@ -3,7 +3,7 @@
 use super::process::{Boxed, SimRuntime, SimTask, boxed};
 use super::sleep::TrueSleep;
 use super::state::{Locked, Machine};
-use super::{EventQueue, Process, ScheduledEvent, State};
+use super::{EventQueue, Process, ScheduledEvent, Scheduler, State};
 use crate::clock::Clock;
 use crate::disk::{DiskControl, DiskParams, DiskState};
 use crate::net::{Fabric, NetControl, NetParams};
@@ -112,6 +112,7 @@ impl World {
             by_ip: BTreeMap::new(),
             hasher: TraceHasher::default(),
             watch_wire: false,
+            delays_tasks: false,
             records: VecDeque::new(),
             wakes: Vec::new(),
         };
@@ -149,6 +150,7 @@ impl World {
             powered: false,
             power_cuts: 0,
             paused: false,
+            scheduler: None,
             executor: None,
             exit_waiters: Vec::new(),
         };
@@ -224,6 +226,11 @@ impl World {
     /// changes the hash.
     pub fn watch_wire(&self, on: bool) {
         self.shared.lock().watch_wire = on;
+    }
+
+    /// Sets whether the machines' [schedulers](NodeHandle::set_scheduler) delay tasks. Off by default.
+    pub fn delay_tasks(&self, on: bool) {
+        self.shared.lock().delays_tasks = on;
     }
 
     /// Adds a harness note to the trace.
@@ -310,6 +317,11 @@ impl NodeHandle {
     /// Its address.
     pub fn ip(&self) -> IpAddr {
         self.world.shared.lock().machine(self.id).ip
+    }
+
+    /// Sets the scheduler of the processes that start from now on.
+    pub fn set_scheduler(&self, scheduler: Option<Scheduler>) {
+        self.world.shared.lock().machine_mut(self.id).scheduler = scheduler;
     }
 
     /// Starts a process: `main` gets its Runtime and the process exits when the future ends. Switches the

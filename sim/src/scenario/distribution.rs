@@ -9,6 +9,8 @@ use super::audits::Audits;
 use super::environment::Rough;
 use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
+use super::liveness::LivenessDistribution;
+use super::schedulers::Schedulers;
 use super::stalls::Stalls;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
@@ -53,6 +55,8 @@ pub struct Distribution {
     rough: Rough,
     #[serde(default)]
     faults: Vec<FaultDistribution>,
+    liveness: Option<LivenessDistribution>,
+    scheduler: Option<Schedulers>,
     #[serde(default = "budget")]
     budget: Usage,
 }
@@ -180,6 +184,7 @@ impl Distribution {
         for (n, fault) in distribution.faults.iter().enumerate() {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
+        distribution.scheduler.iter().try_for_each(Schedulers::validate)?;
         Ok(distribution)
     }
 
@@ -225,6 +230,8 @@ impl Distribution {
             disk: self.rough.disk(&mut stream("disk")),
             clients: self.load.sample(&stream).into_iter().chain(stalls).collect(),
             faults,
+            liveness: None,
+            scheduler: None,
             duration_ms,
             quiesce_ms: 1000 * self.quiesce_s,
             budget: self.budget,
@@ -233,6 +240,10 @@ impl Distribution {
         };
         self.audits.add_to(&mut scenario, &stream);
         self.extremes.add_to(&mut scenario, &stream);
+        scenario.liveness =
+            self.liveness.as_ref().and_then(|phase| phase.sample(&mut stream("liveness"), &scenario));
+        scenario.scheduler =
+            self.scheduler.as_ref().and_then(|all| all.sample(&mut stream("scheduler"), &scenario));
         assert_eq!(scenario.validate(), Ok(()));
         scenario
     }

@@ -3,6 +3,7 @@
 //! Every fault includes its own duration, so it is a single item that can be removed from a scenario without
 //! leaving anything half done.
 
+use super::partition::Partition;
 use crate::disk::NextFailure;
 use serde::{Deserialize, Serialize};
 
@@ -200,6 +201,13 @@ pub enum Action {
     Peers {
         /// The kind of fault.
         fault: LinkFault,
+        /// Duration, in milliseconds.
+        for_ms: u64,
+    },
+    /// A partial network partition, which blocks a set of directed links.
+    Partition {
+        /// The blocked links.
+        partition: Partition,
         /// Duration, in milliseconds.
         for_ms: u64,
     },

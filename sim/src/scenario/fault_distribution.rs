@@ -2,6 +2,7 @@
 
 use super::distribution::{PERCENT, Range, range};
 use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+use super::partition_shapes::{ListenerChoice, Shape, Shapes};
 use crate::disk::{DiskOp, NextFailure};
 use crate::random::Stream;
 use serde::Deserialize;
@@ -69,6 +70,10 @@ enum Among {
 
 fn always() -> u32 {
     100
+}
+
+fn quarter() -> u32 {
+    25
 }
 
 fn half() -> u32 {
@@ -148,6 +153,22 @@ enum ActionDistribution {
     BreakPeers { for_ms: Range },
     /// Like `forget`, but only between brokers. Client connections are unaffected.
     ForgetPeers {},
+    /// Blocks a set of directed links around the target.
+    Partition {
+        /// Each fault has one of these shapes. By default, any.
+        #[serde(default)]
+        shapes: Vec<Shape>,
+        /// Each fault blocks one of these. By default, any.
+        #[serde(default)]
+        listeners: Vec<ListenerChoice>,
+        /// Percentage of the faults that block only one direction of each link.
+        #[serde(default = "quarter")]
+        one_way_percent: u32,
+        /// The center of the shape is the active controller and not the target.
+        #[serde(default)]
+        around_controller: bool,
+        for_ms: Range,
+    },
 }
 
 /// Samples the target brokers of faults.
@@ -194,7 +215,7 @@ impl FaultDistribution {
             let waits = !self.events.is_empty() && stream.chance(self.event_percent * PERCENT);
             let from_ms = self.from_ms.unwrap_or(Range(0, duration_ms)).sample(stream);
             let mut trigger = if waits { self.event_trigger(stream, from_ms) } else { Trigger::At(from_ms) };
-            let action = self.action.sample(stream);
+            let action = self.action.sample(stream, &targets, broker);
             if self.everywhere {
                 if let Trigger::Event { teller, .. } = &mut trigger {
                     *teller = Some(broker);
@@ -212,12 +233,13 @@ impl FaultDistribution {
                 let every_ms = duration_ms.saturating_sub(from_ms) / targets.brokers.len() as u64;
                 for (n, broker) in (0..).zip(targets.brokers) {
                     let (name, trigger) = (format!("{name}.b{broker}"), Trigger::At(from_ms + n * every_ms));
-                    into.push(Fault { name, broker: *broker, trigger, action: self.action.sample(stream) });
+                    let action = self.action.sample(stream, &targets, *broker);
+                    into.push(Fault { name, broker: *broker, trigger, action });
                 }
                 continue;
             }
             into.push(Fault { name: name.clone(), broker, trigger, action });
-            self.sample_dependents(stream, &name, broker, into);
+            self.sample_dependents(stream, &name, &targets, broker, into);
         }
     }
 
@@ -244,7 +266,14 @@ impl FaultDistribution {
     }
 
     /// Samples the `then` and `meanwhile` faults of the fault `parent`.
-    fn sample_dependents(&self, stream: &mut Stream, parent: &str, broker: i32, into: &mut Vec<Fault>) {
+    fn sample_dependents(
+        &self,
+        stream: &mut Stream,
+        parent: &str,
+        targets: &TargetSampler<'_>,
+        broker: i32,
+        into: &mut Vec<Fault>,
+    ) {
         let then = self.then.iter().map(|dependent| ("then", dependent));
         let meanwhile = self.meanwhile.iter().map(|dependent| ("meanwhile", dependent));
         for (n, (how, dependent)) in then.enumerate().chain(meanwhile.enumerate()) {
@@ -255,9 +284,9 @@ impl FaultDistribution {
                     let waits_for = if how == "then" { since } else { during };
                     *waits_for = Some(parent.to_string());
                 }
-                let action = dependent.action.sample(stream);
+                let action = dependent.action.sample(stream, targets, broker);
                 into.push(Fault { name: name.clone(), broker, trigger, action });
-                dependent.sample_dependents(stream, &name, broker, into);
+                dependent.sample_dependents(stream, &name, targets, broker, into);
             }
         }
     }
@@ -277,7 +306,7 @@ impl FaultDistribution {
 }
 
 impl ActionDistribution {
-    fn sample(&self, stream: &mut Stream) -> Action {
+    fn sample(&self, stream: &mut Stream, targets: &TargetSampler<'_>, broker: i32) -> Action {
         let mut log = |range: &Range| range.sample_log(stream);
         match self {
             ActionDistribution::Kill { down_ms } => Action::Kill { down_ms: log(down_ms) },
@@ -337,6 +366,18 @@ impl ActionDistribution {
             ActionDistribution::ResetPeers {} => peers(LinkFault::Reset, 0),
             ActionDistribution::BreakPeers { for_ms } => peers(LinkFault::Breaks, log(for_ms)),
             ActionDistribution::ForgetPeers {} => peers(LinkFault::Forget, 0),
+            ActionDistribution::Partition {
+                shapes,
+                listeners,
+                one_way_percent,
+                around_controller,
+                for_ms,
+            } => {
+                let for_ms = log(for_ms);
+                let (one_way_percent, around_controller) = (*one_way_percent, *around_controller);
+                let shapes = Shapes { shapes, listeners, one_way_percent, around_controller };
+                Action::Partition { partition: shapes.sample(stream, targets.brokers, broker), for_ms }
+            }
         }
     }
 }

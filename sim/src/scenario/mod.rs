@@ -14,7 +14,11 @@ mod environment;
 mod extremes;
 pub mod fault;
 mod fault_distribution;
+pub mod liveness;
 pub(crate) mod load;
+pub mod partition;
+mod partition_shapes;
+mod schedulers;
 mod stalls;
 pub mod swarm;
 mod swarm_faults;
@@ -30,6 +34,8 @@ use crate::checkers::Usage;
 pub use crate::deprecated::scenario::*;
 use crate::disk::DiskParams;
 use crate::net::NetParams;
+use crate::runtime::Scheduler;
+use liveness::{LivenessPhase, Outage};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -53,6 +59,12 @@ pub struct Scenario {
     pub clients: Vec<ClientSpec>,
     /// The faults to inject.
     pub faults: Vec<Fault>,
+    /// The liveness phase, which follows the fault phase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub liveness: Option<LivenessPhase>,
+    /// How the brokers' tasks are delayed in the fault phase. Without one, ready tasks run in random order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scheduler: Option<Scheduler>,
     /// Length of the fault phase, in simulated milliseconds.
     pub duration_ms: u64,
     /// Time limit for everything to be readable after the last fault has healed, in simulated milliseconds.
@@ -73,11 +85,20 @@ impl Scenario {
         self.faults.iter().filter(|fault| fault.empties()).map(|fault| fault.broker).collect()
     }
 
+    /// Whether a client checks its latency, which no fault or delay may then raise.
+    fn has_probes(&self) -> bool {
+        self.clients.iter().any(|client| matches!(client.kind, ClientKind::Probe { .. }))
+    }
+
     /// Whether the scenario is calm: its faults only end processes or reset connections, so every live broker
     /// can always respond.
     pub fn is_calm(&self) -> bool {
         // Even rare packet loss can drop all of one broker's messages for a while.
         if self.net.link.loss_ppm > 0 {
+            return false;
+        }
+        let ends_processes = |phase: &LivenessPhase| matches!(phase.outage, Outage::Kill | Outage::PowerLoss);
+        if !self.liveness.iter().all(ends_processes) || self.scheduler.is_some_and(Scheduler::may_time_out) {
             return false;
         }
         self.faults.iter().all(|fault| match fault.action {
@@ -93,7 +114,9 @@ impl Scenario {
                 self.topology.voters() == [fault.broker]
                     && matches!(disk, DiskFault::HungSync | DiskFault::HungWrite)
             }
-            Action::Pause { .. } | Action::Clock { .. } | Action::Fail { .. } => false,
+            Action::Pause { .. } | Action::Clock { .. } | Action::Fail { .. } | Action::Partition { .. } => {
+                false
+            }
         })
     }
 
@@ -270,9 +293,18 @@ impl Scenario {
                 topic.name
             ));
         }
+        if let Some(phase) = &self.liveness {
+            phase.validate(&self.topology).map_err(|why| format!("liveness: {why}"))?;
+        }
+        if let Some(scheduler) = self.scheduler {
+            scheduler.validate().map_err(|why| format!("scheduler: {why}"))?;
+        }
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
                 return Err(format!("{}: there is no broker {}", fault.name, fault.broker));
+            }
+            if let Action::Partition { partition, .. } = &fault.action {
+                partition.validate(&self.topology.brokers).map_err(|why| format!("{}: {why}", fault.name))?;
             }
             if matches!(&fault.trigger, Trigger::Event { nth: 0, .. }) {
                 return Err(format!("{}: events are counted from 1", fault.name));

@@ -3,7 +3,7 @@
 //! This works because each part is triggered by a time or an event and has its own random stream, so removing
 //! one does not change the others.
 
-use crate::scenario::Scenario;
+use crate::scenario::{Action, Scenario};
 use std::fmt;
 
 /// A removable part of a scenario.
@@ -84,6 +84,12 @@ pub fn keep(scenario: &Scenario, kind: Kind, kept: &[Part]) -> Scenario {
         Kind::Brokers => {
             left.topology.brokers.retain(|id| keeps(Part::Broker(*id)));
             left.faults.retain(|fault| keeps(Part::Broker(fault.broker)));
+            for fault in &mut left.faults {
+                if let Action::Partition { partition, .. } = &mut fault.action {
+                    partition.retain(&left.topology.brokers);
+                }
+            }
+            left.liveness = left.liveness.take().and_then(|phase| phase.among(&left.topology.brokers));
         }
         Kind::Topics => left.topology.topics.retain(|topic| keeps(Part::Topic(topic.name.clone()))),
         Kind::Configs => {

@@ -6,6 +6,8 @@
 
 use crate::disk::DiskParams;
 use crate::net::NetParams;
+use crate::scenario::liveness::Outage;
+use crate::scenario::partition::BlockedLink;
 use crate::scenario::{Action, ClientKind, Codec, Scenario, Trigger};
 use std::collections::BTreeMap;
 
@@ -16,6 +18,8 @@ const VALUE_BYTES_MIN: u32 = 10;
 pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
     let mut edits = Edits { scenario, found: Vec::new() };
     edits.replace("net", |s| &mut s.net, [NetParams::default()]);
+    edits.replace("scheduler", |s| &mut s.scheduler, [None]);
+    edits.liveness();
     edits.replace("disk", |s| &mut s.disk, [DiskParams::default()]);
     edits.lower("shards", |s| &mut s.knobs.shards, 1);
     edits.replace("formatted", |s| &mut s.knobs.formatted, [false]);
@@ -105,6 +109,33 @@ impl Edits<'_> {
         }
     }
 
+    /// Adds candidates without the first half of the links, without the second half, and without each link.
+    fn links(&mut self, place: impl Fn(&mut Scenario) -> &mut Vec<BlockedLink>) {
+        let links = place(&mut self.scenario.clone()).clone();
+        let half = links.len() / 2;
+        let halves = [links[half..].to_vec(), links[..half].to_vec()].into_iter().filter(|_| half > 1);
+        let without = |at: usize| [&links[..at], &links[at + 1..]].concat();
+        self.replace("links", place, halves.chain((0..links.len()).map(without)));
+    }
+
+    fn liveness(&mut self) {
+        let Some(phase) = &self.scenario.liveness else { return };
+        macro_rules! of {
+            ($field:ident) => {
+                |s: &mut Scenario| &mut s.liveness.as_mut().expect("the phase is still present").$field
+            };
+        }
+        self.replace("liveness", |s| &mut s.liveness, [None]);
+        self.lower("after_ms", of!(after_ms), 0);
+        self.replace("controller", of!(controller), [None]);
+        if let Outage::Links(_) = phase.outage {
+            self.links(|s| match s.liveness.as_mut().map(|phase| &mut phase.outage) {
+                Some(Outage::Links(links)) => links,
+                other => panic!("{other:?} has no links"),
+            });
+        }
+    }
+
     fn client(&mut self, index: usize) {
         self.lower("burst", move |s| &mut s.clients[index].burst, 1);
         macro_rules! of {
@@ -185,6 +216,12 @@ impl Edits<'_> {
     fn fault(&mut self, index: usize) {
         let fault = &self.scenario.faults[index];
         self.lower("fault duration", move |s| duration_of(&mut s.faults[index].action), 1);
+        if let Action::Partition { .. } = fault.action {
+            self.links(move |s| match &mut s.faults[index].action {
+                Action::Partition { partition, .. } => &mut partition.links,
+                other => panic!("{other:?} has no links"),
+            });
+        }
         macro_rules! of {
             ($field:ident) => {
                 move |s: &mut Scenario| match &mut s.faults[index].trigger {
@@ -215,7 +252,8 @@ fn duration_of(action: &mut Action) -> &mut u64 {
         | Action::Disk { for_ms, .. }
         | Action::Fail { for_ms, .. }
         | Action::Link { for_ms, .. }
-        | Action::Peers { for_ms, .. } => for_ms,
+        | Action::Peers { for_ms, .. }
+        | Action::Partition { for_ms, .. } => for_ms,
     }
 }
 

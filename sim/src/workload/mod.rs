@@ -14,6 +14,7 @@ mod group_consumer;
 mod hostile;
 mod idempotent_producer;
 mod lister;
+pub(crate) mod majority;
 mod odd_batches;
 mod offset_monitor;
 mod probe;

@@ -43,3 +43,15 @@ fn unresponsive_system_violates_i23() {
     assert_eq!(outcome.violations.len(), 1);
     assert_eq!(outcome.violations[0].invariant, "I23");
 }
+
+#[test]
+fn liveness_phase_passes_with_a_majority_and_violates_i31_without_one() {
+    let text = "name = \"outage\"\nclaim = \"\"\nduration_s = 1\nbrokers = { count = 3 }\n\
+                liveness = { outages = [\"kill\"], controller_percent = 0 }";
+    let mut scenario = Distribution::from_toml(text).unwrap().sample(3);
+    assert_eq!(outcome(&scenario, system::broker).1.violations, []);
+    // `Scenario::validate` would reject this.
+    scenario.liveness.as_mut().unwrap().faulty = vec![1, 2];
+    let violations = outcome(&scenario, system::broker).1.violations;
+    assert_eq!(violations.iter().map(|violation| &*violation.invariant).collect::<Vec<_>>(), ["I31"]);
+}
