@@ -1,7 +1,7 @@
 //! Chooses triggers for the swarm's faults, and chains faults to each other.
 //!
-//! Most bugs need a fault within milliseconds of a particular step, often followed by a second fault. A random
-//! time rarely hits such a step, so most faults wait for a broker event instead.
+//! Most bugs need a fault within milliseconds of a particular step, often followed by a second fault. A
+//! random time rarely hits such a step, so most faults wait for a broker event instead.
 
 use super::distribution::PERCENT;
 use crate::random::Stream;

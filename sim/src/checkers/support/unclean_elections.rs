@@ -1,7 +1,8 @@
 //! Tracks the losses that `unclean.leader.election.enable=true` permits.
 //!
-//! An election is unclean if the new ISR has no member of the previous one. It may lose committed records. Until
-//! the replaced leader learns of it, that leader may also acknowledge and serve records that are then lost.
+//! An election is unclean if the new ISR has no member of the previous one. It may lose committed records.
+//! Until the replaced leader learns of it, that leader may also acknowledge and serve records that are then
+//! lost.
 
 use ::runtime::Event;
 use model::{BrokerId, LeaderEpoch, PartitionKey, TopicId};
