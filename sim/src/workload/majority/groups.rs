@@ -87,7 +87,6 @@ impl Majority {
         let assignment = SyncGroupRequestAssignment {
             member_id: joined.member_id.clone(),
             assignment: Bytes::from_static(b"all"),
-            ..Default::default()
         };
         let sync = SyncGroupRequest {
             group_id: group.to_string(),
