@@ -25,6 +25,9 @@ struct Options {
     /// Number of combined broker and controller nodes: 3, 4 or 5
     #[arg(long, value_name = "N", default_value = "3")]
     nodes: String,
+    /// Partitions of each of the two topics, from 5 to 5000 [default: one per node]
+    #[arg(long, value_name = "N")]
+    partitions: Option<String>,
     /// Seed for the fault schedule [default: the current time]
     #[arg(long, value_name = "S")]
     seed: Option<u64>,
@@ -62,6 +65,9 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     command.args(["--minutes", &options.minutes, "--nodes", &options.nodes, "--rate", &options.rate]);
     command.args(["--seed", &options.seed.unwrap_or_else(seed).to_string()]);
     command.args(["--clients", &options.clients.join(","), "--full-disks", &options.full_disks]);
+    if let Some(partitions) = &options.partitions {
+        command.args(["--partitions", partitions]);
+    }
     command.arg("--keep").arg(&keep);
     let sources = cargo::root().join("tests").join("chaos").join("clients");
     for client in &options.clients {

@@ -15,9 +15,11 @@ fn omitted_options_have_defaults() {
 
 #[test]
 fn option_values_are_parsed() {
-    let options = parse("--seed 7 --clients java,librdkafka --keep kept").expect("valid options");
+    let options =
+        parse("--seed 7 --clients java,librdkafka --keep kept --partitions 1000").expect("valid options");
     assert_eq!((options.seed, options.keep), (Some(7), Some(PathBuf::from("kept"))));
     assert_eq!(options.clients, ["java", "librdkafka"]);
+    assert_eq!(options.partitions.as_deref(), Some("1000"));
 }
 
 #[test]

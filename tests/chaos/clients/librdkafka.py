@@ -19,7 +19,7 @@ import threading
 import time
 from pathlib import Path
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "clients"))
 from history import History  # noqa: E402
@@ -120,7 +120,7 @@ class Reading:
         self.consumer.close()
 
     def read_all(self):
-        ends = {partition: self.end(partition) for partition in self.next}
+        ends = self.ends()
         progress = time.monotonic()
         while any(self.next[partition] < end for partition, end in ends.items()):
             if self.poll():
@@ -160,12 +160,19 @@ class Reading:
         reply = {"high_watermark": self.told[partition], "log_start": 0, "records": labels}
         self.history.ok(self.client, op, {"fetched": reply})
 
-    def end(self, partition):
-        """The end that a partition's leader tells. One that was elected just now may not know it yet."""
+    def ends(self):
+        """The end offset of every partition. A leader that was elected just now may not know it yet.
+
+        One call requests them all, because each request waits behind a long poll on its connection."""
+        latest = [TopicPartition(self.options.topic, partition, OFFSET_END) for partition in self.next]
         deadline = time.monotonic() + DEADLINE_S
         while True:
             try:
-                return self.consumer.get_watermark_offsets(TopicPartition(self.options.topic, partition), DEADLINE_S)[1]
+                ends = self.consumer.offsets_for_times(latest, DEADLINE_S)
+                for end in ends:
+                    if end.error is not None or end.offset < 0:
+                        raise KafkaException(end.error)
+                return {end.partition: end.offset for end in ends}
             except KafkaException:
                 if time.monotonic() > deadline:
                     raise

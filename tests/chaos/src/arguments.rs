@@ -24,6 +24,10 @@ pub struct Arguments {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=5))]
     pub nodes: u8,
 
+    /// Partitions of each of the two topics [default: one per node].
+    #[arg(long, value_parser = clap::value_parser!(u32).range(5..=5000))]
+    pub partitions: Option<u32>,
+
     /// Seed for the fault schedule.
     #[arg(long)]
     pub seed: u64,
@@ -59,4 +63,11 @@ pub struct Arguments {
     /// The compiled franz-go client.
     #[arg(long)]
     pub franz_go: Option<PathBuf>,
+}
+
+impl Arguments {
+    /// The partitions of each topic. There is at least one per node, so each node initially leads one.
+    pub fn partitions(&self) -> u32 {
+        self.partitions.unwrap_or(self.nodes.into())
+    }
 }

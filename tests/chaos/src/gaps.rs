@@ -12,6 +12,12 @@ use std::collections::BTreeMap;
 /// A gap that was already longer than this when a fault began is not attributed to that fault.
 const BEFORE_MAX_NS: u64 = 100_000_000;
 
+/// Whether a producer at this rate writes to each partition often enough for a gap to show a fault. A rate of
+/// 0 is unlimited.
+pub fn are_measurable(rate: u32, partitions: u32) -> bool {
+    rate == 0 || u64::from(partitions) * 1_000_000_000 / u64::from(rate) <= BEFORE_MAX_NS
+}
+
 /// A period without acknowledgements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gap {

@@ -58,3 +58,9 @@ fn gap_outside_any_fault_is_unattributed() {
     assert_eq!(longest_ms(&gaps), [0]);
     assert_eq!(gaps.unattributed_ns, 400 * MS);
 }
+
+#[test]
+fn gaps_need_ten_records_per_second_and_partition() {
+    assert!(are_measurable(100, 5) && are_measurable(10_000, 1000) && are_measurable(0, 1000));
+    assert!(!are_measurable(100, 1000));
+}

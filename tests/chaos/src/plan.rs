@@ -8,7 +8,7 @@ use crate::random::Stream;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// The number of topics. Each has one partition per node.
+/// The number of topics. Each has at least one partition per node.
 pub const TOPICS: u32 = 2;
 
 /// The maximum pause between two faults.

@@ -18,6 +18,8 @@ pub struct Report {
     pub compared_bytes: u64,
     /// The longest gap that began outside any fault, in nanoseconds.
     pub unattributed_ns: u64,
+    /// Whether the producers write too rarely to each partition to measure gaps.
+    pub omits_gaps: bool,
     /// Each fault, and its longest gap.
     pub faults: Vec<(InjectedFault, Gap)>,
     /// One line per producer, with its library and topic.
@@ -34,11 +36,34 @@ impl Report {
         let mut faults: Vec<_> = self.faults.iter().collect();
         faults.sort_by_key(|(fault, _)| fault.begin_ns);
         let line = |(fault, gap): &(InjectedFault, Gap)| {
+            if self.omits_gaps {
+                return format!("{}\n", fault.description);
+            }
             let Gap { ns, producer, partition } = gap;
             format!("{}; longest gap {} ms ({producer}, partition {partition})\n", fault.description, ms(*ns))
         };
         let producers = self.producers.iter().map(|producer| format!("{producer}\n"));
         faults.into_iter().map(line).chain(producers).collect()
+    }
+
+    fn write_gaps(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "Longest gap between a producer's acknowledgements on a partition, for each fault.")?;
+        writeln!(f, "The columns on the right include only faults that began with every replica in sync.\n")?;
+        writeln!(
+            f,
+            "{:<44} {:>4} {:>10} {:>10}   {:>4} {:>10} {:>10}",
+            "fault", "n", "median", "max", "n", "median", "max"
+        )?;
+        let mut kinds: BTreeMap<&str, (Vec<u64>, Vec<u64>)> = BTreeMap::new();
+        for (fault, gap) in &self.faults {
+            let (all, from_healthy) = kinds.entry(&fault.kind).or_default();
+            all.push(gap.ns);
+            from_healthy.extend(fault.healthy.then_some(gap.ns));
+        }
+        for (kind, (all, from_healthy)) in kinds {
+            writeln!(f, "{kind:<44} {}   {}", summarize(all), summarize(from_healthy))?;
+        }
+        writeln!(f, "{:<44} {:>4} {:>10} {:>7} ms\n", "none", "", "", ms(self.unattributed_ns))
     }
 }
 
@@ -65,23 +90,14 @@ impl fmt::Display for Report {
         writeln!(f, "client errors             {:>12}", self.client_errors)?;
         writeln!(f, "identical replica bytes   {:>12}", self.compared_bytes)?;
         writeln!(f, "faults                    {:>12}\n", self.faults.len())?;
-        writeln!(f, "Longest gap between a producer's acknowledgements on a partition, for each fault.")?;
-        writeln!(f, "The columns on the right include only faults that began with every replica in sync.\n")?;
-        writeln!(
-            f,
-            "{:<44} {:>4} {:>10} {:>10}   {:>4} {:>10} {:>10}",
-            "fault", "n", "median", "max", "n", "median", "max"
-        )?;
-        let mut kinds: BTreeMap<&str, (Vec<u64>, Vec<u64>)> = BTreeMap::new();
-        for (fault, gap) in &self.faults {
-            let (all, from_healthy) = kinds.entry(&fault.kind).or_default();
-            all.push(gap.ns);
-            from_healthy.extend(fault.healthy.then_some(gap.ns));
+        if self.omits_gaps {
+            writeln!(
+                f,
+                "Gaps are not measured: they need ten records per second, producer and partition.\n"
+            )?;
+        } else {
+            self.write_gaps(f)?;
         }
-        for (kind, (all, from_healthy)) in kinds {
-            writeln!(f, "{kind:<44} {}   {}", summarize(all), summarize(from_healthy))?;
-        }
-        writeln!(f, "{:<44} {:>4} {:>10} {:>7} ms\n", "none", "", "", ms(self.unattributed_ns))?;
         writeln!(f, "{}", self.checker_output.trim_end())?;
         match &self.failure {
             None => writeln!(f, "no acknowledged record was lost, duplicated or out of order"),

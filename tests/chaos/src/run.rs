@@ -12,14 +12,14 @@ use crate::clients::{self, Client, ClientTask, Library, Programs};
 use crate::cluster::Cluster;
 use crate::event_log::now_ns;
 use crate::fault::Fault;
-use crate::gaps::Gaps;
+use crate::gaps::{self, Gaps};
 use crate::interrupt::Interrupt;
 use crate::nemesis::{InjectedFault, Nemesis};
 use crate::plan::{self, Plan, Step};
 use crate::report::Report;
 use crate::resources::RunResources;
 use crate::tools::path_error;
-use crate::topics::Partition;
+use crate::topics::{self, Partition};
 use crate::{history, replicas};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -70,15 +70,17 @@ impl<'a> Run<'a> {
         };
         let clients: Vec<String> = arguments.clients.iter().map(|library| library.to_string()).collect();
         let title = format!(
-            "seed {}: {} nodes, {} minutes of faults, {}, {} records/s per producer",
+            "seed {}: {} nodes, {} partitions per topic, {} minutes of faults, {}, {} records/s per producer",
             arguments.seed,
             arguments.nodes,
+            arguments.partitions(),
             arguments.minutes,
             clients.join(", "),
             arguments.rate
         );
         println!("{title}");
-        let report = Report { title, ..Report::default() };
+        let omits_gaps = !gaps::are_measurable(arguments.rate, arguments.partitions());
+        let report = Report { title, omits_gaps, ..Report::default() };
         let (producers, watchers, histories, injected) = Default::default();
         Ok(Run { arguments, interrupt, programs, files, producers, watchers, histories, injected, report })
     }
@@ -116,25 +118,20 @@ impl<'a> Run<'a> {
     fn form(&self, cluster: &Cluster) -> Result<(), String> {
         cluster.start()?;
         for topic in TOPICS {
-            cluster.create(topic, self.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
+            cluster.create(topic, self.arguments.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
         }
         self.wait_until_in_sync(cluster)
     }
 
-    /// One partition per node, so each node initially leads one.
-    fn partitions(&self) -> u32 {
-        self.arguments.nodes.into()
-    }
-
     /// Waits until every partition has a leader and all of its replicas are in sync.
     fn wait_until_in_sync(&self, cluster: &Cluster) -> Result<(), String> {
-        let expected = TOPICS.len() * self.partitions() as usize;
+        let expected = TOPICS.len() * self.arguments.partitions() as usize;
         let mut last_state = String::new();
         let settled = self.interrupt.until("every replica is in sync", RECOVERY_TIMEOUT, || {
             cluster.check()?;
             let partitions = cluster.partitions();
             std::thread::sleep(POLL_INTERVAL);
-            last_state = format!("{partitions:?}");
+            last_state = partitions.as_deref().map_or_else(String::clone, topics::summary);
             // `__consumer_offsets` also exists if a client has used a group.
             let all_in_sync =
                 |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_healthy);
@@ -148,7 +145,7 @@ impl<'a> Run<'a> {
         let libraries = self.arguments.clients.clone();
         let pairs = libraries.iter().flat_map(|library| TOPICS.map(|(topic, _)| (*library, topic)));
         for (at, (library, topic)) in pairs.enumerate() {
-            let (partitions, number) = (self.partitions(), at + 1);
+            let (partitions, number) = (self.arguments.partitions(), at + 1);
             let watch = ClientTask { library, mode: "watch", topic, partitions, number, rate: None };
             self.report.producers.push(format!("p{number}: {library}, {topic}"));
             let produce = ClientTask { mode: "produce", rate: Some(self.arguments.rate), ..watch.clone() };
@@ -159,7 +156,7 @@ impl<'a> Run<'a> {
             // Only the Java client exposes the group generation.
             for number in 1..=MEMBERS {
                 let (topic, _) = TOPICS[0];
-                let (library, partitions) = (Library::Java, self.partitions());
+                let (library, partitions) = (Library::Java, self.arguments.partitions());
                 let member = ClientTask { library, mode: "member", topic, partitions, number, rate: None };
                 self.watchers.push(self.programs.start(cluster, &member, &self.files)?);
             }
@@ -225,7 +222,7 @@ impl<'a> Run<'a> {
     /// Reads all topics with each library.
     fn read(&mut self, cluster: &Cluster) -> Result<(), String> {
         for (at, library) in self.arguments.clients.iter().enumerate() {
-            let (library, partitions, number) = (*library, self.partitions(), at + 1);
+            let (library, partitions, number) = (*library, self.arguments.partitions(), at + 1);
             println!("reading all topics with {library}");
             cluster.events.round("read_all", number);
             for (topic, _) in TOPICS {

@@ -24,6 +24,13 @@ impl Partition {
     }
 }
 
+/// Counts the partitions that are not healthy, and describes the first ten.
+pub fn summary(partitions: &[Partition]) -> String {
+    let unhealthy: Vec<&Partition> = partitions.iter().filter(|partition| !partition.is_healthy()).collect();
+    let first = &unhealthy[..unhealthy.len().min(10)];
+    format!("{} of {} partitions lack a leader or a full ISR: {first:?}", unhealthy.len(), partitions.len())
+}
+
 /// Parses the output of `tidemark topics describe`.
 pub fn parse(output: &str) -> Result<Vec<Partition>, String> {
     let lines = output.lines().filter(|line| line.starts_with('\t'));

@@ -23,3 +23,10 @@ fn malformed_partition_line_is_rejected() {
     assert!(parse("\tTopic: tide\tPartition: 1\n").is_err());
     assert_eq!(parse("").expect("nothing"), []);
 }
+
+#[test]
+fn summary_describes_only_ten_unhealthy_partitions() {
+    let summary = summary(&parse(&OUTPUT.repeat(100)).expect("valid output"));
+    assert!(summary.starts_with("200 of 300 partitions"), "{summary}");
+    assert_eq!(summary.matches("topic:").count(), 10);
+}
