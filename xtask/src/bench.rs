@@ -1,90 +1,66 @@
 //! `cargo xtask bench`: compares the release binary's throughput, latency, cost and startup with Apache
-//! Kafka's.
+//! Kafka's. The load comes from `tests/bench`. There are two kinds of rows.
 //!
-//! The load comes from `tests/bench` (stock librdkafka). On shared cores, absolute rates drift from minute to
-//! minute. Each benchmark (a row) is therefore measured in interleaved pairs (Tidemark, Kafka, Tidemark,
-//! Kafka, ...) and reported as a ratio of medians. CPU seconds per gigabyte are more stable than rates. Each
-//! row also has a bound: librdkafka against its own mock broker, or a null broker that only receives, appends
-//! and fsyncs.
+//! *Workloads* (`workloads.rs`) compare Tidemark's defaults with Kafka's. They run one system at a time, on
+//! one cluster per size, and the performance targets (`targets.rs`) are computed from them.
+//!
+//! *Paired rows* (`rows.rs`) give both brokers the same durability mode. On shared cores, absolute rates
+//! drift from minute to minute. Each of these rows is therefore measured in interleaved pairs (Tidemark,
+//! Kafka, Tidemark, Kafka, ...) and reported as a ratio of medians. CPU seconds per gigabyte are more stable
+//! than rates. Each row also has a bound: librdkafka against its own mock broker, or a null broker that only
+//! receives, appends and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. `docs/benchmarks.md` is updated row by row, and rows that were not measured keep their lines.
 
 mod broker;
+mod charts;
+mod clients;
 mod cluster;
 mod kafka;
 mod machine;
+mod options;
 mod page;
 mod report;
 mod restart;
+mod results;
 mod rows;
 mod run;
 mod sample;
+mod scale;
+mod steady;
+mod summary;
+mod svg;
+mod targets;
+mod traffic;
+mod usage;
+mod workloads;
 
-use crate::{Outcome, arguments, cargo};
-use clap::Parser;
-use clap::builder::PossibleValuesParser;
+use crate::{Outcome, cargo};
+use clients::Clients;
 use kafka::Kafka;
-use rows::{ROWS, Row};
+use options::{DISK_COSTS, Options};
+use results::{Results, nodes_label};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-
-/// The measurements of the runtime's disk costs, which are not rows of the table.
-const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
-
-/// Compares the release binary with Apache Kafka, and updates docs/benchmarks.md and the README.
-#[derive(Debug, Parser)]
-#[command(bin_name = "cargo xtask bench", args_override_self = true)]
-struct Options {
-    /// Rows to measure, all by default. sync-many and inline-write measure disk costs and must stand alone
-    #[arg(value_name = "ROW")]
-    #[arg(value_parser = PossibleValuesParser::new(ROWS.iter().map(|row| row.name).chain(DISK_COSTS)))]
-    names: Vec<String>,
-    /// Number of pairs for every row
-    #[arg(long, value_name = "N")]
-    pairs: Option<NonZeroUsize>,
-    /// Run a tenth of the load and one pair, and write no page
-    #[arg(long)]
-    quick: bool,
-    /// Measure only Tidemark
-    #[arg(long)]
-    no_peer: bool,
-}
-
-impl Options {
-    fn parse_arguments(args: &[String]) -> Result<Options, String> {
-        let mut options: Options = arguments::parse(args)?;
-        // Both options set the number of pairs, and the later one wins.
-        let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
-        if last.is_some_and(|word| word == "--quick") {
-            options.pairs = Some(NonZeroUsize::MIN);
-        }
-        Ok(options)
-    }
-
-    /// The selected rows, in the order given.
-    fn rows(&self) -> Result<Vec<&'static Row>, String> {
-        if self.names.is_empty() {
-            return Ok(ROWS.iter().collect());
-        }
-        let find = |name: &String| {
-            ROWS.iter().find(|row| row.name == name).ok_or_else(|| format!("{name} takes no other argument"))
-        };
-        self.names.iter().map(find).collect()
-    }
-}
+use std::time::Instant;
+use workloads::{Case, Library, System};
 
 /// The programs that a run needs.
 struct Programs {
     /// The broker.
     tidemark: PathBuf,
+    /// Another build of the broker, for comparison.
+    baseline: Option<PathBuf>,
     /// The load generator.
     generator: PathBuf,
-    /// Apache Kafka, if available.
+    /// Apache Kafka, if it is selected and available.
     kafka: Option<Kafka>,
+    /// The class path of the Java client, if it is needed and available.
+    java_client: Option<String>,
     /// The directory for the brokers' data.
     scratch: PathBuf,
-    /// The commit that the programs were built from.
+    /// The commit that the broker was built from.
     commit: String,
 }
 
@@ -95,20 +71,74 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         return disk_costs(measure);
     }
     let options = Options::parse_arguments(args)?;
-    let rows = options.rows()?;
-    let load_divisor = if options.quick { 10 } else { 1 };
     let programs = prepare(&options)?;
+    let (mut results, began) = (Results::default(), Instant::now());
+    let measured = measure_workloads(&options, &programs, &mut results)
+        .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
+    let _ = std::fs::remove_dir_all(&programs.scratch);
+    let mut failed = measured?;
+    summarize(&options, &programs, &results)?;
+    println!("measured in {} s", began.elapsed().as_secs());
+    for run in results.runs.iter().filter(|run| run.outcome.is_err()) {
+        if !failed.contains(&run.case.workload.name) {
+            failed.push(run.case.workload.name);
+        }
+    }
+    if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(" "))) }
+}
+
+/// Measures the selected workloads, and rewrites the report after each cluster.
+fn measure_workloads(options: &Options, programs: &Programs, results: &mut Results) -> Outcome {
+    let has_traffic = |case: &Case| case.library().is_some();
+    let is_available = |system: &System| *system != System::Kafka || programs.kafka.is_some();
+    let systems: Vec<System> = System::ALL.into_iter().filter(is_available).collect();
+    let heading = |system: System, nodes| println!("\n── {}, {} ──", system.label(), nodes_label(nodes));
+    let mut clients = Clients::default();
+    for nodes in [1, 3] {
+        for &system in &systems {
+            let mut cases = options.cases(system);
+            cases.retain(|case| has_traffic(case) && case.nodes == nodes);
+            if cases.is_empty() {
+                continue;
+            }
+            heading(system, nodes);
+            if let Err(why) = traffic::measure(system, &cases, options, programs, &mut clients, results) {
+                println!("{why}");
+                results.fail_remaining(&cases, system, &why);
+            }
+            summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+        }
+    }
+    drop(clients);
+    for &system in &systems {
+        for case in options.cases(system).into_iter().filter(|case| !has_traffic(case)) {
+            heading(system, case.nodes);
+            for _ in 0..options.pairs.map_or(1, NonZeroUsize::get) {
+                results.add(case, system, scale::measure(case, system, options, programs));
+            }
+            summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+        }
+    }
+    Ok(())
+}
+
+/// Measures the selected paired rows, and returns the names of those that failed.
+fn measure_paired_rows(
+    options: &Options,
+    programs: &Programs,
+    results: &mut Results,
+) -> Result<Vec<&'static str>, String> {
     let mut failed = Vec::new();
-    for row in rows {
+    for (row, pairs) in options.rows() {
         println!("\n── {} ──", row.name);
-        let pairs = options.pairs.map_or(row.load.pairs(), NonZeroUsize::get);
-        match run::row(row, &programs, pairs, load_divisor) {
+        match run::row(row, programs, pairs, options.divisor()) {
             Ok(measured) => {
                 let lines = report::lines(row, &measured, &programs.commit);
                 print!("{}", report::terminal(&lines));
-                if !options.quick {
-                    page::record(row.name, &lines, &setup(&programs))?;
+                if options.publishes_rows() {
+                    page::record(row.name, &lines, &setup(programs))?;
                 }
+                results.paired.push((row.name, measured));
             }
             Err(why) => {
                 println!("{why}");
@@ -116,8 +146,31 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             }
         }
     }
-    let _ = std::fs::remove_dir_all(&programs.scratch);
-    if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(" "))) }
+    Ok(failed)
+}
+
+/// Prints the workloads and the targets, and writes them to the report and, for a complete run, to the docs.
+fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outcome {
+    let verdicts = targets::table(results, options.has_all_targets());
+    for (title, table) in [("workloads", results.table()), ("targets", verdicts)] {
+        if table.len() > 1 {
+            print!("\n── {title} ──\n{}", report::aligned(&table));
+        }
+    }
+    if results.runs.is_empty() {
+        return Ok(());
+    }
+    let setup = workloads_setup(options, programs);
+    summary::write_report(&report_dir(), results, &setup)?;
+    println!("\nThe report and its charts are in {}.", report_dir().display());
+    if options.publishes_workloads() && programs.kafka.is_some() {
+        summary::publish(results, &setup)?;
+    }
+    Ok(())
+}
+
+fn report_dir() -> PathBuf {
+    cargo::target_dir().join("bench-report")
 }
 
 /// Describes the machine and the Kafka version for the results table.
@@ -129,29 +182,41 @@ fn setup(programs: &Programs) -> String {
     }
 }
 
-/// Builds the broker and the load generator, and locates Apache Kafka.
+fn workloads_setup(options: &Options, programs: &Programs) -> String {
+    format!("{}; commit {}; runs of {} s.", setup(programs), programs.commit, options.seconds())
+}
+
+/// Builds the broker and the load generator unless they are given, and locates Apache Kafka.
 fn prepare(options: &Options) -> Result<Programs, String> {
-    let commit = report::commit();
-    for package in ["tidemark", "tidemark-bench"] {
-        let built = cargo::command(&["build", "--release", "--package", package]).status();
-        if !built.map_err(|error| error.to_string())?.success() {
-            return Err(format!("cannot build {package}"));
-        }
-    }
-    let release = cargo::target_dir().join("release");
+    let commit = if options.binary.is_some() { "unknown".to_string() } else { report::commit() };
+    let existing = |path: &PathBuf| path.canonicalize().map_err(|why| format!("{}: {why}", path.display()));
+    let baseline = options.baseline.as_ref().filter(|_| options.measures(System::Baseline));
+    let baseline = baseline.map(existing).transpose()?;
+    let tidemark = options.binary.as_ref().map_or_else(|| build("tidemark"), existing)?;
+    let generator = options.generator.as_ref().map_or_else(|| build("tidemark-bench"), existing)?;
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
-    let kafka = if options.no_peer { None } else { Kafka::find(&cargo::target_dir().join("peer")) };
-    if !options.no_peer && kafka.is_none() {
-        println!("measuring only Tidemark: Apache Kafka needs a JDK (17 or later) and Maven");
+    let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
+    let needs_jars =
+        options.measures(System::Kafka) || cases.any(|case| case.library() == Some(Library::Java));
+    let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
+    if needs_jars && kafka.is_none() {
+        println!(
+            "Apache Kafka and its Java client are not measured: they need a JDK (17 or later) and Maven"
+        );
     }
-    Ok(Programs {
-        tidemark: release.join("tidemark"),
-        generator: release.join("tidemark-bench"),
-        kafka,
-        scratch,
-        commit,
-    })
+    let java_client = kafka.as_ref().map(Kafka::class_path);
+    let kafka = kafka.filter(|_| options.measures(System::Kafka));
+    Ok(Programs { tidemark, baseline, generator, kafka, java_client, scratch, commit })
+}
+
+/// Builds a package's release binary.
+fn build(package: &str) -> Result<PathBuf, String> {
+    let built = cargo::command(&["build", "--release", "--package", package]).status();
+    match built.map_err(|error| error.to_string())?.success() {
+        true => Ok(cargo::target_dir().join("release").join(package)),
+        false => Err(format!("cannot build {package}")),
+    }
 }
 
 /// Runs the measurements behind the runtime's choices of how to fsync and on which thread to write.
@@ -162,7 +227,3 @@ fn disk_costs(measure: &str) -> Outcome {
     let ran = cargo::command(&words).arg(&dir).status().map_err(|error| error.to_string())?;
     if ran.success() { Ok(()) } else { Err(format!("{measure} failed")) }
 }
-
-#[cfg(test)]
-#[path = "bench_test.rs"]
-mod tests;

@@ -21,6 +21,10 @@ const MEASUREMENTS: &[(&str, &str)] = &[
     ("rejoined", "time until a restarted node is back in every ISR"),
     ("led", "time until a restarted node leads all its partitions"),
     ("null", "one thread that only receives, appends and fsyncs"),
+    ("traffic", "throughput or latency of keyed records with default batching, for a fixed time"),
+    ("create", "creates a topic and writes one record to each partition"),
+    ("delete", "deletes a topic"),
+    ("evict", "evicts the segment files below a directory from the page cache"),
 ];
 
 /// Every measurement accepts all options, ignores those that it does not use, and has its own defaults.
@@ -32,13 +36,16 @@ const OPTIONS: &[(&str, &str)] = &[
     ("bytes", "bytes to write"),
     ("client", "a program to run as the producer"),
     ("codec", "the compression type"),
+    ("consumers", "number of consumers that share the partitions"),
     ("count", "number of messages or connections"),
-    ("dir", "directory for the files of the null broker"),
+    ("dir", "directory for the files of the null broker, or to evict"),
     ("duty", "what the null broker does with the bytes that it receives"),
     ("idempotence", "the producer's enable.idempotence"),
     ("linger-ms", "the producer's linger.ms"),
     ("nodes", "ID=ADDRESS=PID,… of the cluster"),
     ("partitions", "partitions per topic"),
+    ("producers", "number of producers"),
+    ("ramp-seconds", "duration of the load before the measurement"),
     ("rate", "messages per second"),
     ("replicas", "the replication factor"),
     ("seconds", "duration of the measurement"),

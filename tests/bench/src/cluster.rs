@@ -195,7 +195,7 @@ fn until_all(nodes: &[Node], condition: impl Fn(&ClusterView) -> bool) -> Result
 }
 
 /// Polls until `poll` returns a value, retrying on errors until the timeout.
-fn until<T>(what: &str, mut poll: impl FnMut() -> Result<Option<T>, String>) -> Result<T, String> {
+pub(crate) fn until<T>(what: &str, mut poll: impl FnMut() -> Result<Option<T>, String>) -> Result<T, String> {
     let began = Instant::now();
     loop {
         match poll() {

@@ -19,9 +19,11 @@ mod leader_loss;
 mod nodes;
 mod null;
 mod null_kafka;
+mod prepare;
 mod produce;
 mod start;
 mod topic;
+mod traffic;
 mod usage;
 mod wire;
 
@@ -56,6 +58,10 @@ fn main() -> ExitCode {
         "lost" => leader_loss::run(&arguments),
         "rejoined" => cluster::rejoined(&arguments),
         "led" => cluster::led(&arguments),
+        "traffic" => traffic::run(&arguments),
+        "create" => prepare::create(&arguments),
+        "delete" => prepare::delete(&arguments),
+        "evict" => prepare::evict(&arguments),
         _ => Err("unknown measurement".to_string()),
     };
     match measured {

@@ -45,6 +45,17 @@ pub(crate) fn ceiling(arguments: &Arguments) -> Result<Value, String> {
     measure(&mock.bootstrap_servers(), "ceiling", arguments, || Meter::start(None))
 }
 
+/// Writes one small record to each partition with acks=all.
+pub(crate) fn one_to_each_partition(brokers: &str, topic: &str, partitions: i32) -> Result<(), String> {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", brokers);
+    let deliveries = Deliveries::default();
+    let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
+        .map_err(|error| error.to_string())?;
+    send_all(&producer, topic, partitions, &[b"first".to_vec()], partitions as u64)?;
+    deliveries.wait(partitions as u64, TIMEOUT)
+}
+
 fn measure(
     brokers: &str,
     topic: &str,

@@ -1,8 +1,9 @@
-//! Creates the benchmark topics with an admin client.
+//! Creates and deletes the benchmark topics with an admin client.
 
 use rdkafka::ClientConfig;
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::admin::{AdminClient, AdminOptions, NewPartitions, NewTopic, TopicReplication, TopicResult};
 use rdkafka::client::DefaultClientContext;
+use rdkafka::error::KafkaResult;
 use rdkafka::types::RDKafkaErrorCode;
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -61,13 +62,30 @@ impl Admin {
         Ok(topic.partitions().first().map_or(-1, |partition| partition.leader()))
     }
 
+    /// Adds partitions to a topic, up to a total of `partitions`.
+    pub(crate) fn grow(&self, name: &str, partitions: usize) -> Result<(), String> {
+        let request = NewPartitions::new(name, partitions);
+        outcome("grow", self.runtime.block_on(self.client.create_partitions([&request], &options(TIMEOUT))))
+    }
+
+    pub(crate) fn delete(&self, name: &str) -> Result<(), String> {
+        outcome("delete", self.runtime.block_on(self.client.delete_topics(&[name], &options(TIMEOUT))))
+    }
+
     fn create_topic(&self, topic: &NewTopic<'_>, timeout: Duration) -> Result<(), String> {
-        let options = AdminOptions::new().operation_timeout(Some(TIMEOUT)).request_timeout(Some(timeout));
-        let created = self.runtime.block_on(self.client.create_topics([topic], &options));
-        match created.map_err(|error| error.to_string())?.into_iter().next() {
-            Some(Ok(_)) | Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
-            Some(Err((name, code))) => Err(format!("cannot create topic {name}: {code}")),
-            None => Err("the response does not contain the topic".to_string()),
-        }
+        outcome("create", self.runtime.block_on(self.client.create_topics([topic], &options(timeout))))
+    }
+}
+
+fn options(timeout: Duration) -> AdminOptions {
+    AdminOptions::new().operation_timeout(Some(TIMEOUT)).request_timeout(Some(timeout))
+}
+
+/// The outcome of a request for one topic. A topic that already exists counts as created.
+fn outcome(verb: &str, response: KafkaResult<Vec<TopicResult>>) -> Result<(), String> {
+    match response.map_err(|error| error.to_string())?.into_iter().next() {
+        Some(Ok(_)) | Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
+        Some(Err((name, code))) => Err(format!("cannot {verb} topic {name}: {code}")),
+        None => Err("the response does not contain the topic".to_string()),
     }
 }

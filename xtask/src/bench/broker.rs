@@ -22,28 +22,32 @@ pub(super) const CLUSTER_ID: &str = "dGlkZW1hcmstYmVuY2gtMQ";
 pub(super) enum Implementation {
     Tidemark,
     Kafka,
+    /// Another build of Tidemark.
+    Baseline,
 }
 
 /// The command, address and data directory of a broker.
 pub(super) struct LaunchSpec {
     pub(super) command: Vec<String>,
     pub(super) addr: SocketAddr,
+    implementation: Implementation,
     dir: PathBuf,
 }
 
-/// A node's ID and ports. Every node is also a controller.
+/// A node's ID and ports. The first nodes are also controllers.
 pub(super) struct NodeConfig {
     /// The node ID, from 1.
     pub(super) id: usize,
     /// The client listener port.
     pub(super) port: u16,
-    /// The controller listener ports of all nodes, in ID order.
+    /// The controller listener ports of all controllers, in ID order.
     pub(super) controllers: Vec<u16>,
 }
 
 impl NodeConfig {
-    pub(super) fn controller_port(&self) -> u16 {
-        self.controllers[self.id - 1]
+    /// The controller listener port, unless the node is only a broker.
+    pub(super) fn controller_port(&self) -> Option<u16> {
+        self.controllers.get(self.id - 1).copied()
     }
 
     /// `controller.quorum.voters`.
@@ -84,16 +88,37 @@ impl LaunchSpec {
         fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let command = match implementation {
             Implementation::Tidemark => tidemark(&programs.tidemark, &dir, config, mode),
+            Implementation::Baseline => {
+                tidemark(programs.baseline.as_ref().ok_or("there is no baseline")?, &dir, config, mode)
+            }
             Implementation::Kafka => {
                 let kafka = programs.kafka.as_ref().ok_or("Apache Kafka is not available")?;
                 kafka.node(&dir, config, mode.flush_interval())?
             }
         };
-        Ok(LaunchSpec { command, addr: SocketAddr::from((Ipv4Addr::LOCALHOST, port)), dir })
+        Ok(LaunchSpec { command, addr: SocketAddr::from((Ipv4Addr::LOCALHOST, port)), implementation, dir })
     }
-}
 
-impl LaunchSpec {
+    /// Adds a broker setting, given as `name=value`.
+    pub(super) fn set(&mut self, setting: &str) {
+        let option = if self.implementation == Implementation::Kafka { "--override" } else { "--set" };
+        self.command.extend([option, setting].map(str::to_string));
+    }
+
+    /// By default Tidemark reserves half of its file descriptors for connections, which leaves too few for
+    /// 10,000 partitions under a limit of 20,000.
+    pub(super) fn limit_connections(&mut self) {
+        if self.implementation != Implementation::Kafka {
+            self.set("max.connections=1000");
+        }
+    }
+
+    /// Sets the soft and the hard limit on open files. The shell replaces itself, so the process ID stays.
+    pub(super) fn limit_open_files(&mut self, files: u64) {
+        let script = format!("ulimit -n {files} && exec \"$@\"");
+        self.command.splice(0..0, ["sh", "-c", &script, "sh"].map(str::to_string));
+    }
+
     /// The file that receives the process's output.
     fn output_path(&self) -> PathBuf {
         self.dir.join("said")
@@ -132,13 +157,33 @@ impl Broker {
         while TcpStream::connect_timeout(&self.spec.addr, Duration::from_millis(200)).is_err() {
             let ended = self.child.try_wait().ok().flatten();
             if ended.is_some() || began.elapsed() > START_TIMEOUT {
-                let output = fs::read_to_string(self.spec.output_path()).unwrap_or_default();
-                let tail: Vec<&str> = output.lines().rev().take(5).collect();
-                return Err(format!("{} did not start: {}", self.spec.command[0], tail.join(" | ")));
+                return Err(self.failure("did not start"));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
         Ok(())
+    }
+
+    /// Returns an error if the process has exited.
+    pub(super) fn check(&mut self) -> Result<(), String> {
+        match self.child.try_wait().map_err(|error| error.to_string())? {
+            Some(status) => Err(self.failure(&format!("exited with {status}"))),
+            None => Ok(()),
+        }
+    }
+
+    /// An error message with the last lines of the broker's output.
+    fn failure(&self, what: &str) -> String {
+        let output = fs::read_to_string(self.spec.output_path()).unwrap_or_default();
+        let tail: Vec<&str> = output.lines().rev().take(5).collect();
+        format!("{:?} {what}: {}", self.spec.implementation, tail.join(" | "))
+    }
+
+    /// Whether the log directory has a partition of the topic, including one that is being deleted.
+    pub(super) fn has_files_of(&self, topic: &str) -> bool {
+        let prefix = format!("{topic}-");
+        let mut entries = fs::read_dir(self.spec.dir.join("data")).into_iter().flatten().flatten();
+        entries.any(|entry| entry.file_name().to_string_lossy().starts_with(&prefix))
     }
 
     /// Sends SIGKILL, unless the process has exited.
@@ -154,7 +199,7 @@ impl Broker {
         let began = Instant::now();
         while self.child.try_wait().map_err(|error| error.to_string())?.is_none() {
             if began.elapsed() > STOP_TIMEOUT {
-                return Err(format!("{} did not stop", self.spec.command[0]));
+                return Err(self.failure("did not stop"));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -200,10 +245,14 @@ fn tidemark(program: &Path, dir: &Path, config: &NodeConfig, mode: Mode) -> Vec<
     if config.controllers.len() == 1 {
         settings.push(format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
     } else {
-        let controller = config.controller_port();
+        let mut listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port}");
+        match config.controller_port() {
+            Some(controller) => listeners += &format!(",CONTROLLER://127.0.0.1:{controller}"),
+            None => settings.push("process.roles=broker".to_string()),
+        }
         settings.extend([
             format!("node.id={}", config.id),
-            format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}"),
+            listeners,
             "controller.listener.names=CONTROLLER".to_string(),
             format!("controller.quorum.voters={}", config.voters()),
             format!("tidemark.cluster.id={CLUSTER_ID}"),

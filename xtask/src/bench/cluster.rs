@@ -1,4 +1,4 @@
-//! The three-node benchmarks: replication, failover and idle cost.
+//! Starts clusters, and measures the paired rows on three nodes: replication, failover and idle cost.
 //!
 //! Every node is a broker and a controller. If a run leaves the cluster reusable, the Tidemark and Kafka
 //! clusters both stay up and their runs alternate. Otherwise each run gets a new cluster.
@@ -25,7 +25,7 @@ pub(super) fn measure(
     pairs: usize,
     measured: &mut Measured,
 ) -> Result<(), String> {
-    let mut both = None;
+    let (mut both, mut baseline) = (None, None);
     if matches!(load, Load::ControllerFailover | Load::Replicated { .. } | Load::LeaderLost(_)) {
         let kafka = programs
             .kafka
@@ -39,6 +39,10 @@ pub(super) fn measure(
             if let Some(kafka) = &mut clusters.1 {
                 kafka.run_once(warm, 0, &[], programs)?;
             }
+            if programs.baseline.is_some() {
+                let cluster = baseline.insert(Cluster::start(Implementation::Baseline, mode, programs)?);
+                cluster.run_once(warm, 0, &[], programs)?;
+            }
         }
         both = Some(clusters);
     }
@@ -49,6 +53,9 @@ pub(super) fn measure(
             Some((tidemark, kafka)) => {
                 let beside = kafka.as_ref().map_or(Vec::new(), Cluster::pids);
                 measured.tidemark.push(tidemark.run_once(load, pair, &beside, programs)?);
+                if let Some(baseline) = &mut baseline {
+                    measured.baseline.push(baseline.run_once(load, pair, &beside, programs)?);
+                }
                 let beside = tidemark.pids();
                 if let Some(kafka) = kafka {
                     measured.kafka.push(kafka.run_once(load, pair, &beside, programs)?);
@@ -102,18 +109,31 @@ fn run_on_new_cluster(
     }
 }
 
-/// A three-node cluster.
-struct Cluster {
+/// A cluster. Its first three nodes are also controllers.
+pub(super) struct Cluster {
     nodes: Vec<Broker>,
 }
 
 impl Cluster {
     fn start(implementation: Implementation, mode: Mode, programs: &Programs) -> Result<Cluster, String> {
-        let controllers: Vec<u16> = (0..NODES).map(|_| free_port()).collect::<Result<_, _>>()?;
+        Cluster::start_with(NODES, implementation, mode, programs, |_| {})
+    }
+
+    /// Starts `count` nodes after `configure` has changed each, and waits until all have joined.
+    pub(super) fn start_with(
+        count: usize,
+        implementation: Implementation,
+        mode: Mode,
+        programs: &Programs,
+        configure: impl Fn(&mut LaunchSpec),
+    ) -> Result<Cluster, String> {
+        let controllers: Vec<u16> = (0..count.min(NODES)).map(|_| free_port()).collect::<Result<_, _>>()?;
         let mut nodes = Vec::new();
-        for id in 1..=NODES {
+        for id in 1..=count {
             let config = NodeConfig { id, port: free_port()?, controllers: controllers.clone() };
-            nodes.push(Broker::spawn(LaunchSpec::for_node(&config, implementation, mode, programs)?)?);
+            let mut spec = LaunchSpec::for_node(&config, implementation, mode, programs)?;
+            configure(&mut spec);
+            nodes.push(Broker::spawn(spec)?);
         }
         let mut cluster = Cluster { nodes };
         cluster.nodes.iter_mut().try_for_each(Broker::wait)?;
@@ -183,7 +203,7 @@ impl Cluster {
         self.ready(0, 1, programs)
     }
 
-    fn generate(
+    pub(super) fn generate(
         &self,
         command: &str,
         options: &[(&str, &str)],
@@ -198,7 +218,31 @@ impl Cluster {
         generate(programs, &words)
     }
 
-    fn pids(&self) -> Vec<u32> {
+    /// Creates a topic, with three replicas if the cluster has enough nodes, and writes to each partition.
+    pub(super) fn create(&self, topic: &str, partitions: u64, programs: &Programs) -> Result<(), String> {
+        self.generate("create", &[("topic", topic), ("partitions", &partitions.to_string())], programs)
+            .map(drop)
+    }
+
+    /// Returns an error if a node has exited.
+    pub(super) fn check(&mut self) -> Result<(), String> {
+        self.nodes.iter_mut().try_for_each(Broker::check)
+    }
+
+    pub(super) fn has_files_of(&self, topic: &str) -> bool {
+        self.nodes.iter().any(|node| node.has_files_of(topic))
+    }
+
+    pub(super) fn controllers(&self) -> &[Broker] {
+        &self.nodes[..self.nodes.len().min(NODES)]
+    }
+
+    /// The value of `bootstrap.servers`.
+    pub(super) fn bootstrap(&self) -> String {
+        self.nodes.iter().map(|node| node.addr().to_string()).collect::<Vec<_>>().join(",")
+    }
+
+    pub(super) fn pids(&self) -> Vec<u32> {
         self.nodes.iter().map(Broker::pid).collect()
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// The Kafka release that is fetched unless `KAFKA_LIBS` has another.
-const VERSION: &str = "4.3.0";
+const VERSION: &str = "4.4.0";
 
 /// The heap settings of Kafka's start script.
 const HEAP: &[&str] = &["-Xmx1g", "-Xms1g", "-XX:+UseG1GC"];
@@ -35,9 +35,15 @@ impl Kafka {
         Some(Kafka { version: installed_version(&libs)?, libs })
     }
 
+    /// The class path of the broker and the Java client.
+    pub(super) fn class_path(&self) -> String {
+        format!("{}/*", self.libs.display())
+    }
+
     /// Formats an empty node under `dir` and returns the command that starts it.
     pub(super) fn node(&self, dir: &Path, config: &NodeConfig, flush: &str) -> Result<Vec<String>, String> {
         let (id, port, controller_port) = (config.id, config.port, config.controller_port());
+        let controller_port = controller_port.ok_or("every Kafka node must also be a controller")?;
         let voters = config.voters();
         let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
         fs::create_dir_all(dir).map_err(with_path)?;
@@ -56,7 +62,7 @@ impl Kafka {
             dir.join("data").display()
         );
         fs::write(&properties, text).map_err(with_path)?;
-        let class_path = format!("{}/*", self.libs.display());
+        let class_path = self.class_path();
         let mut format = Command::new("java");
         format.args(["-cp", &class_path, "kafka.tools.StorageTool", "format"]);
         format.args(["-t", CLUSTER_ID, "-c"]).arg(&properties);

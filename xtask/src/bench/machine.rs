@@ -17,8 +17,13 @@ const PORTS: Range<u16> = 21_000..32_000;
 
 /// Waits until less than 30 % of one core has been busy for 0.4 s, but not longer than 12 s.
 pub(super) fn wait_until_quiet() {
+    wait_until_quiet_for(Duration::from_secs(12));
+}
+
+/// Like [`wait_until_quiet`], with another timeout.
+pub(super) fn wait_until_quiet_for(timeout: Duration) {
     let began = Instant::now();
-    while began.elapsed() < Duration::from_secs(12) {
+    while began.elapsed() < timeout {
         let before = busy_ticks();
         std::thread::sleep(Duration::from_millis(400));
         // 40 ticks of 10 ms are one whole core.
@@ -40,10 +45,15 @@ pub(super) fn settle() {
 /// on first use. That can cost 2 s/GB of system time, more than any broker's own work, and is charged to the
 /// broker that is running. The kernel reuses recently freed pages first.
 pub(super) fn back_page_cache(dir: &Path) {
+    back_page_cache_of(dir, BACKED_BYTES);
+}
+
+/// Like [`back_page_cache`], for a run that writes at most `bytes`.
+pub(super) fn back_page_cache_of(dir: &Path, bytes: usize) {
     let path = dir.join("page-cache");
     if let Ok(mut file) = fs::File::create(&path) {
         let piece = vec![0u8; 1 << 20];
-        for _ in 0..BACKED_BYTES >> 20 {
+        for _ in 0..bytes.min(BACKED_BYTES) >> 20 {
             // Ignore errors: the run itself reports a full disk.
             let _ = file.write_all(&piece);
         }
@@ -101,7 +111,8 @@ fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     line.split_once(':').map(|(_, value)| value.trim())
 }
 
-fn busy_ticks() -> u64 {
+/// The non-idle ticks of all CPUs.
+pub(super) fn busy_ticks() -> u64 {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
     let ticks: Vec<u64> = stat
         .lines()

@@ -1,8 +1,8 @@
-//! Reads and writes the results table of `docs/benchmarks.md`, and the README's summary of it.
+//! Reads and writes the results tables of `docs/benchmarks.md`, and the README's summary of them.
 //!
 //! Rows can be measured separately, so each line keeps its own setup: the machine and the Kafka version.
 
-use super::report::{HEAD, Line};
+use super::report::{HEAD, Line, markdown};
 use super::rows::ROWS;
 use super::sample::Metric;
 use crate::{Outcome, cargo};
@@ -15,6 +15,14 @@ const README: &str = "README.md";
 /// The markers around the generated part of both pages.
 const BEGIN: &str = "<!-- cargo xtask bench writes from here -->";
 const END: &str = "<!-- to here -->";
+/// The marker before the workloads in [`PAGE`], which also end at [`END`].
+const WORKLOADS_BEGIN: &str = "<!-- cargo xtask bench writes the workloads from here -->";
+/// The start of the line that describes the setup of the workloads.
+pub(super) const WORKLOADS_SETUP: &str = "Setup of the workloads: ";
+
+/// The workloads in the README, at every measured size: the description, the row and the metric.
+const WORKLOAD_HEADLINES: &[(&str, &str, Metric)] =
+    &[("MB/s", "keyed-java", Metric::Megabytes), ("p99 at 5,000 records/s, ms", "latency-java", Metric::P99)];
 
 /// The README's figures: the description, the row and the metric.
 const HEADLINES: &[(&str, &str, Metric)] = &[
@@ -54,6 +62,13 @@ pub(super) fn record(row: &str, lines: &[Line], setup: &str) -> Outcome {
     write(README, &with_headlines(&read(README)?, &page)?)
 }
 
+/// Replaces the workloads in the page, and updates the README.
+pub(super) fn record_workloads(section: &str) -> Outcome {
+    let page = with_generated(&read(PAGE)?, WORKLOADS_BEGIN, section)?;
+    write(PAGE, &page)?;
+    write(README, &with_headlines(&read(README)?, &page)?)
+}
+
 fn read(name: &str) -> Result<String, String> {
     fs::read_to_string(cargo::root().join(name)).map_err(|error| format!("{name}: {error}"))
 }
@@ -63,19 +78,19 @@ fn write(name: &str, text: &str) -> Outcome {
 }
 
 /// Splits a page into the text before, between and after the markers.
-fn split(text: &str) -> Result<(&str, &str, &str), String> {
-    let parts = text.split_once(BEGIN).and_then(|(before, rest)| Some((before, rest.split_once(END)?)));
+fn split<'a>(text: &'a str, begin: &str) -> Result<(&'a str, &'a str, &'a str), String> {
+    let parts = text.split_once(begin).and_then(|(before, rest)| Some((before, rest.split_once(END)?)));
     let (before, (generated, after)) = parts.ok_or("the page has no markers for the generated table")?;
     Ok((before, generated, after))
 }
 
-fn with_generated(text: &str, generated: &str) -> Result<String, String> {
-    let (before, _, after) = split(text)?;
-    Ok(format!("{before}{BEGIN}\n\n{generated}\n{END}{after}"))
+fn with_generated(text: &str, begin: &str, generated: &str) -> Result<String, String> {
+    let (before, _, after) = split(text, begin)?;
+    Ok(format!("{before}{begin}\n\n{generated}\n{END}{after}"))
 }
 
 fn parse(page: &str) -> Result<Vec<Entry>, String> {
-    let (_, generated, _) = split(page)?;
+    let (_, generated, _) = split(page, BEGIN)?;
     let table = generated.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
     // The first line is the header. The rule below it has no spaces.
     let entry = |line: &str| {
@@ -112,7 +127,7 @@ fn with_row(page: &str, row: &str, lines: &[Line], setup: &str) -> Result<String
     entries.retain(|entry| entry.cell("row") != row);
     entries.extend(lines.iter().map(|cells| Entry { cells: cells.clone(), setup: setup.to_string() }));
     entries.sort_by_key(|entry| ROWS.iter().position(|row| row.name == entry.cell("row")));
-    with_generated(page, &table(HEAD, &entries))
+    with_generated(page, BEGIN, &table(HEAD, &entries))
 }
 
 /// The README with the medians of [`HEADLINES`] from `page`.
@@ -127,7 +142,31 @@ fn with_headlines(readme: &str, page: &str) -> Result<String, String> {
         let cells = [*description, entry.cell("mode"), ours, theirs, entry.cell("commit")];
         headlines.push(Entry { cells: cells.map(str::to_string).to_vec(), setup: entry.setup.clone() });
     }
-    with_generated(readme, &table(&["metric", "mode", "Tidemark", "Apache Kafka", "commit"], &headlines))
+    let paired = table(&["metric", "mode", "Tidemark", "Apache Kafka", "commit"], &headlines);
+    with_generated(readme, BEGIN, &(workload_headlines(page)? + &paired))
+}
+
+/// The README's table of [`WORKLOAD_HEADLINES`] from `page`. It is empty if the page has no workloads.
+fn workload_headlines(page: &str) -> Result<String, String> {
+    let (_, section, _) = split(page, WORKLOADS_BEGIN)?;
+    let Some(setup) = section.lines().find(|line| line.starts_with(WORKLOADS_SETUP)) else {
+        return Ok(String::new());
+    };
+    let lines = section.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
+    let lines: Vec<Vec<&str>> = lines.map(|line| line.split(" | ").collect()).collect();
+    let head =
+        ["keyed 1 KiB records, Java client", "partitions", "Tidemark", "without fsync", "Apache Kafka"];
+    let mut table = vec![head.map(str::to_string).to_vec()];
+    for (description, row, metric) in WORKLOAD_HEADLINES {
+        let wanted =
+            lines.iter().filter(|cells| cells.len() > 6 && cells[0] == *row && cells[3] == metric.label());
+        for sizes in wanted.collect::<Vec<_>>().chunk_by(|one, other| one[1] == other[1]) {
+            let nodes = if sizes[0][1] == "1" { "one node" } else { "three replicas" };
+            let column = |at: usize| sizes.iter().map(|cells| cells[at]).collect::<Vec<_>>().join(" / ");
+            table.push(vec![format!("{nodes}, {description}"), column(2), column(4), column(5), column(6)]);
+        }
+    }
+    Ok(format!("{}\n{setup}\n\n", markdown(&table)))
 }
 
 #[cfg(test)]

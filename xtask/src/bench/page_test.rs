@@ -53,3 +53,18 @@ fn generated_page_readme_agrees_with_the_benchmark_table() {
     }
     assert!(read(README).unwrap() == expected, "README.md differs from {PAGE}: run `cargo xtask docs`");
 }
+
+#[test]
+fn workloads_lead_the_readme_and_leave_the_paired_rows_unchanged() {
+    let section = "Setup of the workloads: a machine\n\n\
+                   | keyed-java | 3 | 3 | MB/s | 1 | 2 | 3 | 0.33× |\n\
+                   | keyed-java | 3 | 3 | broker CPU, s/GB | 9 | 9 | 9 | 1.00× |\n\
+                   | keyed-java | 3 | 100 | MB/s | 4 | 5 | failed | – |\n";
+    let before = read(PAGE).unwrap();
+    let page = with_generated(&before, WORKLOADS_BEGIN, section).unwrap();
+    assert_eq!(parse(&page).unwrap(), parse(&before).unwrap());
+    let readme = with_headlines(&read(README).unwrap(), &page).unwrap();
+    let expected = "|---|\n| three replicas, MB/s | 3 / 100 | 1 / 4 | 2 / 5 | 3 / failed |\n\n\
+                    Setup of the workloads: a machine\n\n| metric |";
+    assert!(readme.contains(expected), "{readme}");
+}

@@ -60,7 +60,7 @@ fn metrics(load: Load) -> &'static [Metric] {
 }
 
 /// How many times better Tidemark is, whether higher or lower is better for the metric.
-fn ratio(metric: Metric, ours: f64, theirs: f64) -> String {
+pub(super) fn ratio(metric: Metric, ours: f64, theirs: f64) -> String {
     let better = if metric.rate() { ours / theirs } else { theirs / ours };
     if better.is_finite() { format!("{better:.2}×") } else { "–".to_string() }
 }
@@ -92,7 +92,7 @@ fn spread(spread: Spread) -> String {
 }
 
 /// Formats about three significant digits, which already exceeds the precision of a shared machine.
-fn number(value: f64) -> String {
+pub(super) fn number(value: f64) -> String {
     match value.abs() {
         size if size >= 100.0 => format!("{value:.0}"),
         size if size >= 10.0 => format!("{value:.1}"),
@@ -105,8 +105,20 @@ pub(super) fn terminal(lines: &[Line]) -> String {
     let shown = |line: &[String]| line[2..8].to_vec();
     let mut table = vec![HEAD[2..8].iter().map(|word| word.to_string()).collect::<Vec<String>>()];
     table.extend(lines.iter().map(|line| shown(line)));
+    aligned(&table)
+}
+
+/// Formats a header and its lines as a Markdown table.
+pub(super) fn markdown(table: &[Line]) -> String {
+    let mut lines: Vec<String> = table.iter().map(|line| format!("| {} |\n", line.join(" | "))).collect();
+    lines.insert(1, format!("{}|\n", "|---".repeat(table[0].len())));
+    lines.concat()
+}
+
+/// Formats any table as aligned columns.
+pub(super) fn aligned(table: &[Line]) -> String {
     let mut text = String::new();
-    for line in &table {
+    for line in table {
         for (column, cell) in line.iter().enumerate() {
             let width = table.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
             text.push_str(cell);

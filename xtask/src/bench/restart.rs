@@ -62,16 +62,9 @@ fn restarted(
     mode: Mode,
     programs: &Programs,
 ) -> Result<Sample, String> {
-    let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
     let mut spec = LaunchSpec::new(implementation, mode, programs)?;
-    if let Implementation::Tidemark = implementation {
-        // By default Tidemark reserves half of its file descriptors for connections, which leaves too few
-        // under a limit of 20,000.
-        spec.command.extend(["--set", "max.connections=1000"].map(str::to_string));
-    }
-    let broker = Broker::start(spec)?;
-    let mut node = Node { broker, topics, each: partitions / topics };
-    node.fill(programs, node.each, 100)?;
+    spec.limit_connections();
+    let mut node = Node::with_partitions(Broker::start(spec)?, partitions, programs)?;
     std::thread::sleep(SETTLE_TIME);
     settle();
     wait_until_quiet();
@@ -90,14 +83,26 @@ fn restarted(
 }
 
 /// The node and its topics.
-struct Node {
-    broker: Broker,
+pub(super) struct Node {
+    pub(super) broker: Broker,
     topics: u64,
     /// The number of partitions per topic.
     each: u64,
 }
 
 impl Node {
+    /// Creates the partitions on a broker, and writes one small record to each.
+    pub(super) fn with_partitions(
+        broker: Broker,
+        partitions: u64,
+        programs: &Programs,
+    ) -> Result<Node, String> {
+        let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
+        let node = Node { broker, topics, each: partitions / topics };
+        node.fill(programs, node.each, 100)?;
+        Ok(node)
+    }
+
     /// Creates the topics, and produces `count` messages of `size` bytes to each, round-robin over its
     /// partitions.
     fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
@@ -115,14 +120,14 @@ impl Node {
     }
 
     /// Restarts the stopped broker, and returns the time until it serves all partitions as leader.
-    fn restart(&mut self, programs: &Programs) -> Result<Duration, String> {
+    pub(super) fn restart(&mut self, programs: &Programs) -> Result<Duration, String> {
         let began = Instant::now();
         self.broker.respawn()?;
         self.generate("led", &[("topics", self.topics), ("partitions", self.each)], programs)?;
         Ok(began.elapsed())
     }
 
-    fn generate(
+    pub(super) fn generate(
         &self,
         command: &str,
         options: &[(&str, u64)],

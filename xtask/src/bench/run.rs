@@ -14,6 +14,8 @@ use std::process::{Command, Stdio};
 pub(super) struct Measured {
     pub(super) tidemark: Vec<Sample>,
     pub(super) kafka: Vec<Sample>,
+    /// Another build of Tidemark, in the rows that measure a rate.
+    pub(super) baseline: Vec<Sample>,
     /// librdkafka against its own mock broker.
     pub(super) ceiling: Vec<Sample>,
     /// The null broker, which only receives, appends and (in a durable row) fsyncs.
@@ -63,7 +65,11 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
         Some(_) => Some(Broker::start(LaunchSpec::new(Implementation::Kafka, row.mode, programs)?)?),
         None => None,
     };
-    let brokers: Vec<&Broker> = std::iter::once(&tidemark).chain(&kafka).collect();
+    let baseline = match (&programs.baseline, load) {
+        (None, _) | (_, Load::Latency { .. }) => None,
+        _ => Some(Broker::start(LaunchSpec::new(Implementation::Baseline, row.mode, programs)?)?),
+    };
+    let brokers: Vec<&Broker> = std::iter::once(&tidemark).chain(&baseline).chain(&kafka).collect();
     for broker in &brokers {
         warm(broker, load, row.mode, programs, quick)?;
     }
@@ -71,6 +77,9 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
         eprint!("pair {pair} of {pairs}\r");
         bounds(load, row.mode, programs, &mut measured)?;
         measured.tidemark.push(load_once(&tidemark, load, programs)?);
+        if let Some(baseline) = &baseline {
+            measured.baseline.push(load_once(baseline, load, programs)?);
+        }
         if let Some(kafka) = &kafka {
             measured.kafka.push(load_once(kafka, load, programs)?);
         }
@@ -93,7 +102,7 @@ impl Measured {
             return;
         }
         self.discarded = pairs - kept;
-        for samples in [&mut self.tidemark, &mut self.kafka] {
+        for samples in [&mut self.tidemark, &mut self.kafka, &mut self.baseline] {
             let mut pair = quiet.iter();
             samples.retain(|_| *pair.next().expect("one flag per pair"));
         }

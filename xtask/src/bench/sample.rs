@@ -46,6 +46,12 @@ impl Sample {
             Metric::LedKilled => self.number("killed_ms"),
             Metric::LedStopped => self.number("stopped_ms"),
             Metric::BusiestLoad => Some(self.number("busiest_cpu")? / self.number("seconds")? * 100.0),
+            Metric::OtherLoad => Some(self.number("other_cpu")? / self.number("seconds")? * 100.0),
+            Metric::Consumed => Some(self.number("consumed_bytes")? / 1e6 / self.number("seconds")?),
+            Metric::CatchUp => Some(self.number("catch_up_bytes")? / 1e6 / self.number("seconds")?),
+            Metric::Threads => self.number("threads"),
+            Metric::Fenced => self.number("fenced"),
+            Metric::Late => self.number("late"),
         }
     }
 }
@@ -81,6 +87,18 @@ pub(super) enum Metric {
     LedStopped,
     /// CPU load of the busiest node.
     BusiestLoad,
+    /// CPU load of the processes that are neither brokers nor clients.
+    OtherLoad,
+    /// The rate of the consumers that read the new records.
+    Consumed,
+    /// The rate of the consumer that reads from the start of the topic.
+    CatchUp,
+    /// The most threads of one broker.
+    Threads,
+    /// The number of times that a controller fenced a living broker.
+    Fenced,
+    /// The records that were still unacknowledged when a latency run ended.
+    Late,
 }
 
 impl Metric {
@@ -106,12 +124,18 @@ impl Metric {
             Metric::LedKilled => "restart after a kill, ms",
             Metric::LedStopped => "restart after a clean shutdown, ms",
             Metric::BusiestLoad => "busiest node's CPU, % of a core",
+            Metric::OtherLoad => "other processes' CPU, % of a core",
+            Metric::Consumed => "consumed MB/s",
+            Metric::CatchUp => "catch-up MB/s",
+            Metric::Threads => "threads per broker",
+            Metric::Fenced => "brokers fenced",
+            Metric::Late => "unacknowledged records",
         }
     }
 
     /// Whether higher is better.
     pub(super) fn rate(self) -> bool {
-        matches!(self, Metric::Megabytes | Metric::Thousands)
+        matches!(self, Metric::Megabytes | Metric::Thousands | Metric::Consumed | Metric::CatchUp)
     }
 }
 

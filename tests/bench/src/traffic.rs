@@ -1,0 +1,238 @@
+//! Produces keyed records with librdkafka's default batching, for a fixed time, with optional consumers.
+//!
+//! `java/Traffic.java` is the same load with the Java client. Both print `begin` and `end` around the
+//! measurement, so that xtask can read the brokers' CPU time, and then the result.
+//!
+//! At a fixed rate, a record's latency runs from its scheduled send time to its acknowledgement, so a stall
+//! counts against every send that it delays. A record that is still outstanding after [`DRAIN_TIMEOUT`] is
+//! `late`, and counts with the time that it has waited until then.
+
+use crate::arguments::Arguments;
+use crate::consume::consumer;
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext};
+use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::message::DeliveryResult;
+use rdkafka::producer::{BaseRecord, Producer, ProducerContext, ThreadedProducer};
+use rdkafka::{ClientContext, Offset, TopicPartitionList};
+use serde_json::{Value, json};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+const KEYS: u64 = 1_000_000;
+const VALUE_BYTES: u64 = 1024;
+/// The unacknowledged records of all producers together, as with the Java client.
+const UNACKNOWLEDGED_MAX: usize = 32_768;
+/// Timeout for the outstanding records of a run at a fixed rate.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+const METADATA_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The state that the threads of a run share.
+#[derive(Default)]
+struct Run {
+    /// Records per second of all producers together, or 0 for the maximum rate.
+    rate: u64,
+    /// The start of the schedule. It is set when all producers have connected.
+    started: OnceLock<Instant>,
+    acknowledged: AtomicU64,
+    consumed: AtomicU64,
+    /// At a fixed rate, the latency of each record in nanoseconds, or 0 until it is acknowledged.
+    latencies: Vec<AtomicU64>,
+    failure: OnceLock<String>,
+    stopped: AtomicBool,
+}
+
+/// Passes a producer's delivery reports to the run.
+struct Reports(Arc<Run>);
+
+/// `--brokers A --topic T --partitions P [--producers 1] [--consumers 0] [--rate 0] [--ramp-seconds 1]
+/// [--seconds 4]`
+pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
+    let (brokers, topic) = (arguments.text("brokers")?, arguments.text("topic")?);
+    let (partitions, producers): (usize, usize) =
+        (arguments.or("partitions", 1)?, arguments.or("producers", 1)?);
+    let consumers = partitions.min(arguments.or("consumers", 0)?);
+    let seconds = |name, default| {
+        Duration::try_from_secs_f64(arguments.or(name, default)?).map_err(|why| format!("--{name}: {why}"))
+    };
+    let (ramp, duration) = (seconds("ramp-seconds", 1.0)?, seconds("seconds", 4.0)?);
+    let mut run = Run { rate: arguments.or("rate", 0)?, ..Run::default() };
+    run.latencies.resize_with(run.records_before(ramp + duration), AtomicU64::default);
+    let run = Arc::new(run);
+    let readers =
+        (0..consumers).map(|first| assigned(brokers, topic, (first..partitions).step_by(consumers)));
+    let readers: Vec<BaseConsumer> = readers.collect::<Result<_, _>>()?;
+    let writers = (0..producers).map(|_| connected(brokers, topic, UNACKNOWLEDGED_MAX / producers, &run));
+    let writers: Vec<_> = writers.collect::<Result<_, _>>()?;
+    run.started.get_or_init(Instant::now);
+    std::thread::scope(|scope| {
+        let run = &*run;
+        for reader in readers {
+            scope.spawn(move || run.consume(&reader));
+        }
+        for (first, writer) in writers.into_iter().enumerate() {
+            scope.spawn(move || run.send(&writer, topic, (first..).step_by(producers)));
+        }
+        let result = run.measure(ramp, duration);
+        // Read the failure first, because a producer that closes fails its outstanding records.
+        let failure = run.failure.get().cloned();
+        run.stopped.store(true, Relaxed);
+        failure.map_or(result, Err)
+    })
+}
+
+fn connected(
+    brokers: &str,
+    topic: &str,
+    queue: usize,
+    run: &Arc<Run>,
+) -> Result<ThreadedProducer<Reports>, String> {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", brokers).set("queue.buffering.max.messages", queue.to_string());
+    let producer = ThreadedProducer::from_config_and_context(&config, Reports(run.clone()));
+    let producer: ThreadedProducer<Reports> = producer.map_err(|error| error.to_string())?;
+    producer.client().fetch_metadata(Some(topic), METADATA_TIMEOUT).map_err(|error| error.to_string())?;
+    Ok(producer)
+}
+
+fn assigned(
+    brokers: &str,
+    topic: &str,
+    partitions: impl Iterator<Item = usize>,
+) -> Result<BaseConsumer, String> {
+    let mut assignment = TopicPartitionList::new();
+    for partition in partitions {
+        assignment
+            .add_partition_offset(topic, partition as i32, Offset::End)
+            .map_err(|why| why.to_string())?;
+    }
+    let consumer = consumer(brokers)?;
+    consumer.assign(&assignment).map_err(|error| error.to_string())?;
+    Ok(consumer)
+}
+
+impl Run {
+    fn measure(&self, ramp: Duration, duration: Duration) -> Result<Value, String> {
+        let counts = || (self.elapsed(), self.acknowledged.load(Relaxed), self.consumed.load(Relaxed));
+        std::thread::sleep(ramp);
+        let (begin, acknowledged_before, consumed_before) = counts();
+        println!("begin");
+        std::thread::sleep(duration);
+        let (end, acknowledged, consumed) = counts();
+        println!("end");
+        let messages = acknowledged - acknowledged_before;
+        let mut result = json!({
+            "seconds": (end - begin).as_secs_f64(),
+            "messages": messages,
+            "bytes": messages * VALUE_BYTES,
+            "consumed_bytes": (consumed - consumed_before) * VALUE_BYTES,
+        });
+        if self.rate > 0 {
+            let (nanos, late) = self.drain(self.records_before(ramp), end + DRAIN_TIMEOUT);
+            let last = nanos.len().checked_sub(1).ok_or("no record was due during the measurement")?;
+            let at = |share: f64| nanos[(last as f64 * share) as usize] as f64 / 1e6;
+            result["p50_ms"] = json!(at(0.5));
+            result["p99_ms"] = json!(at(0.99));
+            result["late"] = json!(late);
+        }
+        Ok(result)
+    }
+
+    /// Waits for the records from `first` on. Returns their sorted latencies and the number of late records.
+    fn drain(&self, first: usize, deadline: Duration) -> (Vec<u64>, usize) {
+        let (mut nanos, mut late) = (Vec::new(), 0);
+        for (record, latency) in self.latencies.iter().enumerate().skip(first) {
+            while latency.load(Relaxed) == 0 && self.elapsed() < deadline {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+            nanos.push(match latency.load(Relaxed) {
+                0 => {
+                    late += 1;
+                    self.waited(record)
+                }
+                latency => latency,
+            });
+        }
+        nanos.sort_unstable();
+        (nanos, late)
+    }
+
+    fn send(&self, producer: &ThreadedProducer<Reports>, topic: &str, records: impl Iterator<Item = usize>) {
+        let value = [b'x'; VALUE_BYTES as usize];
+        for number in records.take_while(|number| self.rate == 0 || *number < self.latencies.len()) {
+            if self.rate > 0 {
+                std::thread::sleep(self.due(number).saturating_sub(self.elapsed()));
+            }
+            let mut hasher = DefaultHasher::new();
+            number.hash(&mut hasher);
+            let key = (hasher.finish() % KEYS).to_string();
+            loop {
+                if self.stopped.load(Relaxed) {
+                    return;
+                }
+                match producer.send(BaseRecord::with_opaque_to(topic, number).key(&key).payload(&value[..])) {
+                    Ok(()) => break,
+                    Err((KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull), _)) => {
+                        std::thread::sleep(Duration::from_millis(2));
+                    }
+                    Err((error, _)) => return self.fail(&error),
+                }
+            }
+        }
+        // Dropping the producer would purge the records that it has not sent yet.
+        while !self.stopped.load(Relaxed) {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    fn consume(&self, consumer: &BaseConsumer) {
+        while !self.stopped.load(Relaxed) {
+            match consumer.poll(Duration::from_millis(100)) {
+                Some(Ok(_)) => _ = self.consumed.fetch_add(1, Relaxed),
+                Some(Err(error)) => eprintln!("tidemark-bench traffic: {error}"),
+                None => {}
+            }
+        }
+    }
+
+    fn fail(&self, error: &KafkaError) {
+        self.failure.get_or_init(|| error.to_string());
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.started.get().map_or(Duration::ZERO, Instant::elapsed)
+    }
+
+    /// The scheduled send time of a record.
+    fn due(&self, record: usize) -> Duration {
+        Duration::from_nanos(record as u64 * 1_000_000_000 / self.rate)
+    }
+
+    /// The nanoseconds since a record was due, and at least 1.
+    fn waited(&self, record: usize) -> u64 {
+        (self.elapsed().saturating_sub(self.due(record)).as_nanos() as u64).max(1)
+    }
+
+    fn records_before(&self, time: Duration) -> usize {
+        (time.as_secs_f64() * self.rate as f64) as usize
+    }
+}
+
+impl ClientContext for Reports {}
+
+impl ProducerContext for Reports {
+    type DeliveryOpaque = usize;
+
+    fn delivery(&self, result: &DeliveryResult<'_>, record: usize) {
+        let run = &self.0;
+        if let Err((error, _)) = result {
+            return run.fail(error);
+        }
+        run.acknowledged.fetch_add(1, Relaxed);
+        if let Some(latency) = run.latencies.get(record) {
+            latency.store(run.waited(record), Relaxed);
+        }
+    }
+}

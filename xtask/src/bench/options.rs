@@ -1,0 +1,192 @@
+//! The command line of `cargo xtask bench`, and the rows that it selects.
+
+use super::rows::{ROWS, Row};
+use super::workloads::{Case, Kind, System, WORKLOADS, Workload};
+use crate::arguments;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{ArgAction, Parser};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+
+/// The measurements of the runtime's disk costs, which are not rows of the table.
+pub(super) const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
+
+/// The group of rows that the targets need.
+const TARGETS: &str = "targets";
+/// The group of [`TARGETS`] and all other workloads.
+const ALL_WORKLOADS: &str = "workloads";
+/// The paired rows of both groups.
+pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
+    ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
+/// The number of pairs for [`LARGE_BATCH_ROWS`] in a group.
+const GROUP_PAIRS: usize = 3;
+/// The most partitions for which the targets state a rate or a latency.
+const TARGET_PARTITIONS_MAX: u64 = 1000;
+
+/// Compares the release binary with Apache Kafka, and updates docs/benchmarks.md and the README.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask bench", args_override_self = true)]
+pub(super) struct Options {
+    /// Rows or groups to measure, all by default. sync-many and inline-write must stand alone
+    #[arg(value_name = "ROW", value_parser = names())]
+    names: Vec<String>,
+    /// Number of pairs for every paired row, and of runs for every workload
+    #[arg(long, value_name = "N")]
+    pub(super) pairs: Option<NonZeroUsize>,
+    /// Run a tenth of the load and one pair, and write no page
+    #[arg(long)]
+    pub(super) quick: bool,
+    /// Measure only Tidemark
+    #[arg(long)]
+    no_peer: bool,
+    /// Systems to measure, separated by commas
+    #[arg(long, action = ArgAction::Set, value_delimiter = ',')]
+    systems: Vec<System>,
+    /// Partition counts of the workloads, separated by commas
+    #[arg(long, value_name = "N", action = ArgAction::Set, value_delimiter = ',')]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    partitions: Vec<u64>,
+    /// Run the workloads only on one node, or only on three
+    #[arg(long, value_parser = PossibleValuesParser::new(["1", "3"]).try_map(|word| word.parse::<usize>()))]
+    nodes: Option<usize>,
+    /// Duration of each run of a workload [default: 4, or 1 with --quick]
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
+    seconds: Option<u64>,
+    /// A prebuilt broker to measure, instead of building one
+    #[arg(long, value_name = "FILE")]
+    pub(super) binary: Option<PathBuf>,
+    /// Another build of the broker to measure for comparison
+    #[arg(long, value_name = "FILE")]
+    pub(super) baseline: Option<PathBuf>,
+    /// A prebuilt tidemark-bench, instead of building one
+    #[arg(long, value_name = "FILE")]
+    pub(super) generator: Option<PathBuf>,
+}
+
+fn names() -> PossibleValuesParser {
+    let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
+    PossibleValuesParser::new([TARGETS, ALL_WORKLOADS].into_iter().chain(rows).chain(DISK_COSTS))
+}
+
+impl Options {
+    pub(super) fn parse_arguments(args: &[String]) -> Result<Options, String> {
+        let mut options: Options = arguments::parse(args)?;
+        if let Some(name) = options.names.iter().find(|name| DISK_COSTS.contains(&name.as_str())) {
+            return Err(format!("{name} takes no other argument"));
+        }
+        if options.systems.contains(&System::Baseline) && options.baseline.is_none() {
+            return Err("--systems baseline needs --baseline".to_string());
+        }
+        // Both options set the number of pairs, and the later one wins.
+        let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
+        if last.is_some_and(|word| word == "--quick") {
+            options.pairs = Some(NonZeroUsize::MIN);
+        }
+        Ok(options)
+    }
+
+    /// The selected paired rows in the order given, each with its number of pairs.
+    pub(super) fn rows(&self) -> Vec<(&'static Row, usize)> {
+        let find = |name: &str| ROWS.iter().find(|row| row.name == name);
+        let mut rows: Vec<&Row> = self.names.iter().filter_map(|name| find(name)).collect();
+        if self.names.is_empty() {
+            rows.extend(ROWS);
+        }
+        let mut rows: Vec<(&Row, usize)> = rows.into_iter().map(|row| (row, row.load.pairs())).collect();
+        for row in LARGE_BATCH_ROWS.into_iter().filter_map(find) {
+            if self.has_all_targets() && rows.iter().all(|(other, _)| other.name != row.name) {
+                rows.push((row, GROUP_PAIRS));
+            }
+        }
+        rows.into_iter().map(|(row, pairs)| (row, self.pairs.map_or(pairs, NonZeroUsize::get))).collect()
+    }
+
+    /// The cases of the selected workloads that `system` runs.
+    pub(super) fn cases(&self, system: System) -> Vec<Case> {
+        let mut cases = Vec::new();
+        for workload in WORKLOADS.iter().filter(|workload| self.runs(workload, system)) {
+            let nodes = match workload.kind {
+                Kind::Brokers(count) => vec![count / self.divisor() as usize],
+                Kind::ManyPartitions => vec![1],
+                _ => self.nodes.map_or(vec![1, 3], |nodes| vec![nodes]),
+            };
+            for nodes in nodes {
+                for partitions in self.partitions_of(workload) {
+                    let case = |rate: &u64| Case { workload, nodes, partitions, rate: *rate };
+                    cases.extend(workload.rates.iter().map(case));
+                }
+            }
+        }
+        cases
+    }
+
+    fn runs(&self, workload: &Workload, system: System) -> bool {
+        let is_selected = self.names_all_of(workload) || (self.has_name(TARGETS) && workload.is_target);
+        let is_default = system == System::Tidemark || matches!(workload.kind, Kind::Traffic(_));
+        // Hundreds of JVMs do not fit on one machine.
+        let is_possible = !(system == System::Kafka && matches!(workload.kind, Kind::Brokers(_)));
+        is_selected && is_possible && self.measures(system) && (is_default || !self.systems.is_empty())
+    }
+
+    fn partitions_of(&self, workload: &Workload) -> Vec<u64> {
+        let mut counts = self.partitions.clone();
+        if counts.is_empty() {
+            counts.extend(workload.partitions);
+            if matches!(workload.kind, Kind::Traffic(_)) && !self.names_all_of(workload) {
+                counts.retain(|count| *count <= TARGET_PARTITIONS_MAX);
+            }
+            let large = counts.iter_mut().filter(|count| **count > TARGET_PARTITIONS_MAX);
+            large.for_each(|count| *count /= self.divisor());
+        }
+        counts.sort_unstable();
+        counts.dedup();
+        counts
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.names.iter().any(|given| given == name)
+    }
+
+    /// Whether the names select all cases of a workload, and not only those that the targets need.
+    fn names_all_of(&self, workload: &Workload) -> bool {
+        self.names.is_empty() || self.has_name(ALL_WORKLOADS) || self.has_name(workload.name)
+    }
+
+    /// Whether the names select every row that the targets need.
+    pub(super) fn has_all_targets(&self) -> bool {
+        self.names.is_empty() || self.has_name(TARGETS) || self.has_name(ALL_WORKLOADS)
+    }
+
+    pub(super) fn measures(&self, system: System) -> bool {
+        let is_excluded = match system {
+            System::Kafka => self.no_peer,
+            System::Baseline => self.baseline.is_none(),
+            System::Tidemark | System::NoFsync => false,
+        };
+        !is_excluded && (self.systems.is_empty() || self.systems.contains(&system))
+    }
+
+    /// The factor by which `--quick` reduces a load.
+    pub(super) fn divisor(&self) -> u64 {
+        if self.quick { 10 } else { 1 }
+    }
+
+    pub(super) fn seconds(&self) -> u64 {
+        self.seconds.unwrap_or(if self.quick { 1 } else { 4 })
+    }
+
+    /// Whether the paired rows go into the docs. The commit of a prebuilt broker is unknown.
+    pub(super) fn publishes_rows(&self) -> bool {
+        !self.quick && self.binary.is_none() && self.systems.is_empty()
+    }
+
+    /// Whether the workloads go into the docs. They replace their whole section, so the run must be complete.
+    pub(super) fn publishes_workloads(&self) -> bool {
+        let is_narrowed = self.no_peer || !self.partitions.is_empty() || self.nodes.is_some();
+        self.publishes_rows() && self.has_all_targets() && !is_narrowed
+    }
+}
+
+#[cfg(test)]
+#[path = "options_test.rs"]
+mod tests;

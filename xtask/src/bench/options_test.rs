@@ -1,0 +1,89 @@
+//! Tests the arguments of `cargo xtask bench`.
+
+use super::*;
+
+fn parse(line: &str) -> Result<Options, String> {
+    Options::parse_arguments(&line.split_whitespace().map(str::to_string).collect::<Vec<_>>())
+}
+
+fn names(line: &str) -> Result<Vec<&'static str>, String> {
+    Ok(parse(line)?.rows().iter().map(|(row, _)| row.name).collect())
+}
+
+#[test]
+fn rows_run_in_the_given_order_and_default_to_all() {
+    assert_eq!(
+        names("start --no-peer produce-1k --pairs 2 rejoin").unwrap(),
+        ["start", "produce-1k", "rejoin"]
+    );
+    assert_eq!(names("").unwrap().len(), ROWS.len());
+}
+
+#[test]
+fn later_of_quick_and_pairs_sets_the_number_of_pairs() {
+    let pairs = |line| parse(line).unwrap().pairs.map(NonZeroUsize::get);
+    assert_eq!(pairs(""), None);
+    assert_eq!(pairs("--quick"), Some(1));
+    assert_eq!(pairs("--pairs 3 --quick"), Some(1));
+    assert_eq!(pairs("--quick --pairs 3"), Some(3));
+}
+
+#[test]
+fn invalid_arguments_are_rejected() {
+    for line in [
+        "no-such-row",
+        "--pairs 0",
+        "--pairs",
+        "sync-many start",
+        "--nodes 2",
+        "--partitions 0",
+        "--seconds 0",
+        "--systems baseline",
+    ] {
+        assert!(names(line).is_err(), "{line}");
+    }
+}
+
+/// The name, nodes and partitions of the cases that a system runs.
+fn cases(line: &str, system: System) -> Vec<(&'static str, usize, u64)> {
+    let cases = parse(line).unwrap().cases(system);
+    cases.iter().map(|case| (case.workload.name, case.nodes, case.partitions)).collect()
+}
+
+#[test]
+fn options_narrow_a_workload() {
+    let line = "keyed-java --nodes 3 --partitions 1000,3 --systems tidemark";
+    assert_eq!(cases(line, System::Tidemark), [("keyed-java", 3, 3), ("keyed-java", 3, 1000)]);
+    assert!(cases(line, System::Kafka).is_empty() && names(line).unwrap().is_empty());
+    assert!(cases("produce-1k", System::Tidemark).is_empty());
+}
+
+#[test]
+fn targets_select_only_the_cases_that_a_verdict_needs() {
+    let (ours, theirs) = (cases("targets", System::Tidemark), cases("targets", System::Kafka));
+    assert_eq!(theirs.len(), 4 * 2 * 3, "{theirs:?}");
+    for case in [("idle-partitions", 3, 10_000), ("brokers-500", 500, 2000), ("many-partitions", 1, 100_000)]
+    {
+        assert!(ours.contains(&case), "{case:?}");
+    }
+    assert_eq!(names("targets").unwrap(), LARGE_BATCH_ROWS);
+    assert!(cases("workloads", System::Kafka).contains(&("keyed-java", 3, 10_000)));
+    assert!(cases("targets", System::Baseline).is_empty());
+}
+
+#[test]
+fn kafka_runs_the_scale_rows_on_request_but_never_hundreds_of_brokers() {
+    let line = "brokers-200 many-partitions --quick --systems kafka";
+    assert_eq!(cases(line, System::Kafka), [("many-partitions", 1, 1000), ("many-partitions", 1, 10_000)]);
+}
+
+#[test]
+fn only_a_complete_run_of_this_commit_publishes_the_workloads() {
+    for line in ["", "targets", "workloads --seconds 10 --baseline old"] {
+        assert!(parse(line).unwrap().publishes_workloads(), "{line}");
+    }
+    for option in ["--quick", "--no-peer", "--binary b", "--nodes 1", "--partitions 3", "--systems kafka"] {
+        assert!(!parse(&format!("targets {option}")).unwrap().publishes_workloads(), "{option}");
+    }
+    assert!(!parse("keyed-java").unwrap().publishes_workloads());
+}

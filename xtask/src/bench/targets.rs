@@ -1,0 +1,224 @@
+//! The performance targets, and whether the results of one command meet them.
+
+use super::options::LARGE_BATCH_ROWS;
+use super::report::Line;
+use super::results::{Figure, Results, nodes_label};
+use super::run::Measured;
+use super::sample::{Metric, Sample, Spread};
+use super::workloads::{Case, System, WORKLOADS};
+use std::fmt;
+
+/// The partition counts of the targets for rates and latencies.
+const PARTITIONS: [u64; 3] = [3, 100, 1000];
+/// One tick of CPU time in ten idle seconds, in percent of a core. A smaller load cannot be measured.
+const IDLE_LOAD_MIN: f64 = 0.1;
+
+#[derive(Clone, Copy, Debug)]
+enum Limit {
+    AtLeast(f64),
+    AtMost(f64),
+    Above(f64),
+    Below(f64),
+}
+
+impl Limit {
+    fn allows(self, value: f64) -> bool {
+        match self {
+            Limit::AtLeast(limit) => value >= limit,
+            Limit::AtMost(limit) => value <= limit,
+            Limit::Above(limit) => value > limit,
+            Limit::Below(limit) => value < limit,
+        }
+    }
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Limit::AtLeast(limit) => write!(f, "≥ {limit}"),
+            Limit::AtMost(limit) => write!(f, "≤ {limit}"),
+            Limit::Above(limit) => write!(f, "> {limit}"),
+            Limit::Below(limit) => write!(f, "< {limit}"),
+        }
+    }
+}
+
+/// One target. All of its figures must be within the limit.
+struct Target {
+    subject: String,
+    quantity: &'static str,
+    limit: Limit,
+    figures: Vec<Figure>,
+}
+
+impl Target {
+    fn verdict(&self) -> &'static str {
+        let misses = |figure: &Figure| match figure {
+            Figure::Value(value) => !self.limit.allows(*value),
+            Figure::Failed => true,
+            Figure::Missing => false,
+        };
+        if self.figures.iter().any(misses) {
+            "missed"
+        } else if self.figures.contains(&Figure::Missing) {
+            "not measured"
+        } else {
+            "met"
+        }
+    }
+
+    fn line(&self) -> Line {
+        let text = |figure: &Figure| match figure {
+            Figure::Value(value) => format!("{value:.2}"),
+            Figure::Failed => "failed".to_string(),
+            Figure::Missing => "–".to_string(),
+        };
+        let figures = self.figures.iter().map(text).collect::<Vec<_>>().join(" / ");
+        let cells = [&*self.subject, self.quantity, &self.limit.to_string(), &figures, self.verdict()];
+        cells.map(str::to_string).to_vec()
+    }
+}
+
+/// The header and a line for each target. Unless `all` is set, it leaves out targets without any figure.
+pub(super) fn table(results: &Results, all: bool) -> Vec<Line> {
+    let mut targets = Targets { results, all: Vec::new() };
+    targets.rates();
+    targets.latencies();
+    targets.idle_partitions();
+    targets.large_batches();
+    targets.scale();
+    let has_figure = |target: &&Target| target.figures.iter().any(|figure| *figure != Figure::Missing);
+    let lines = targets.all.iter().filter(|target| all || has_figure(target)).map(Target::line);
+    let head = ["case", "quantity", "target", "measured", "verdict"].map(str::to_string).to_vec();
+    std::iter::once(head).chain(lines).collect()
+}
+
+/// Divides Tidemark's figure by another. A failure of the other system is not Tidemark's.
+fn divide(ours: Figure, other: Figure) -> Figure {
+    match (ours, other) {
+        (Figure::Failed, _) => Figure::Failed,
+        (Figure::Value(ours), Figure::Value(other)) if other > 0.0 && other.is_finite() => {
+            Figure::Value(ours / other)
+        }
+        _ => Figure::Missing,
+    }
+}
+
+struct Targets<'a> {
+    results: &'a Results,
+    all: Vec<Target>,
+}
+
+impl Targets<'_> {
+    fn add(&mut self, subject: &str, quantity: &'static str, limit: Limit, figures: &[Figure]) {
+        self.all.push(Target { subject: subject.to_string(), quantity, limit, figures: figures.to_vec() });
+    }
+
+    fn figure(&self, row: &str, nodes: usize, partitions: u64, system: System, metric: Metric) -> Figure {
+        let workload = WORKLOADS.iter().find(|workload| workload.name == row).expect("a workload's name");
+        self.results.figure(&Case { workload, nodes, partitions, rate: workload.rates[0] }, system, metric)
+    }
+
+    /// Tidemark's figure over that of `other`, for each of [`PARTITIONS`].
+    fn ratios(&self, row: &str, nodes: usize, other: System, metric: Metric) -> [Figure; 3] {
+        PARTITIONS.map(|partitions| {
+            let figure = |system| self.figure(row, nodes, partitions, system, metric);
+            divide(figure(System::Tidemark), figure(other))
+        })
+    }
+
+    fn rates(&mut self) {
+        use Metric::{BrokerCost, Megabytes};
+        for row in ["keyed-java", "keyed-librdkafka"] {
+            let subject = format!("{row}, one node, 3 / 100 / 1,000 partitions");
+            let rates = self.ratios(row, 1, System::Kafka, Megabytes);
+            self.add(&subject, "rate over Kafka's", Limit::AtLeast(1.2), &rates);
+            let costs = self.ratios(row, 1, System::Kafka, BrokerCost);
+            self.add(&subject, "CPU per GB over Kafka's", Limit::AtMost(0.7), &costs);
+            let subject = format!("{row}, three nodes, 3 / 100 / 1,000 partitions");
+            let rates = self.ratios(row, 3, System::Kafka, Megabytes);
+            self.add(&subject, "rate over Kafka's", Limit::AtLeast(2.0), &rates);
+            let subject = format!("{row}, three nodes, 1,000 partitions");
+            let [.., rate] = self.ratios(row, 3, System::NoFsync, Megabytes);
+            self.add(&subject, "rate over that without fsync", Limit::AtLeast(0.7), &[rate]);
+        }
+    }
+
+    fn latencies(&mut self) {
+        for row in ["latency-java", "latency-librdkafka"] {
+            for nodes in [1, 3] {
+                let subject = format!("{row}, {}, 3 / 100 / 1,000 partitions", nodes_label(nodes));
+                let ratios = self.ratios(row, nodes, System::Kafka, Metric::P99);
+                self.add(&subject, "p99 over Kafka's", Limit::AtMost(1.0), &ratios);
+                let ratios = self.ratios(row, nodes, System::NoFsync, Metric::P99);
+                self.add(&subject, "p99 over that without fsync", Limit::AtMost(1.5), &ratios);
+            }
+        }
+    }
+
+    fn idle_partitions(&mut self) {
+        let ratios = [1, 3].map(|nodes| {
+            let rate =
+                |idle| self.figure("idle-partitions", nodes, idle, System::Tidemark, Metric::Megabytes);
+            divide(rate(10_000), rate(0))
+        });
+        let subject = "idle-partitions, one node / three nodes";
+        self.add(subject, "rate with 10,000 over that without", Limit::Above(0.9), &ratios);
+    }
+
+    /// Tidemark's median in a paired row, over that of other runs of the row.
+    fn paired(&self, row: &str, other: fn(&Measured) -> &[Sample], metric: Metric) -> [Figure; 1] {
+        let Some((_, measured)) = self.results.paired.iter().find(|(name, _)| *name == row) else {
+            return [Figure::Missing];
+        };
+        let median =
+            |samples| Spread::of(samples, metric).map_or(Figure::Missing, |all| Figure::Value(all.median));
+        [divide(median(&measured.tidemark), median(other(measured)))]
+    }
+
+    fn large_batches(&mut self) {
+        let with_baseline = self.results.paired.iter().filter(|(_, measured)| !measured.baseline.is_empty());
+        let others = with_baseline.map(|(name, _)| *name).filter(|name| !LARGE_BATCH_ROWS.contains(name));
+        for row in LARGE_BATCH_ROWS.into_iter().chain(others) {
+            let rate = self.paired(row, |measured| &measured.baseline, Metric::Megabytes);
+            self.add(row, "rate over the baseline's", Limit::AtLeast(1.0), &rate);
+        }
+        let rate = self.paired("produce-100b", |measured| &measured.ceiling, Metric::Megabytes);
+        self.add("produce-100b", "rate over the client's limit (mock)", Limit::AtLeast(0.95), &rate);
+        let cost = self.paired("consume-1k", |measured| &measured.kafka, Metric::BrokerCost);
+        self.add("consume-1k", "CPU per GB over Kafka's", Limit::AtMost(0.25), &cost);
+    }
+
+    fn scale(&mut self) {
+        let load = self.figure("brokers-200", 200, 2000, System::Tidemark, Metric::BrokerLoad);
+        self.add("brokers-200", "idle CPU, % of a core", Limit::Below(50.0), &[load]);
+        for (row, nodes) in [("brokers-200", 200), ("brokers-500", 500)] {
+            let fenced = self.figure(row, nodes, 2000, System::Tidemark, Metric::Fenced);
+            self.add(row, "living brokers fenced", Limit::AtMost(0.0), &[fenced]);
+        }
+        let subject = "many-partitions, 100,000 partitions";
+        let figure =
+            |partitions, metric| self.figure("many-partitions", 1, partitions, System::Tidemark, metric);
+        let peak = figure(100_000, Metric::ResidentPeak);
+        let growths = [
+            ("restart over that with 10,000", Metric::LedStopped, 0.0),
+            ("peak RSS over that with 10,000", Metric::ResidentPeak, 0.0),
+            ("idle CPU over that with 10,000", Metric::BrokerLoad, IDLE_LOAD_MIN),
+        ];
+        let growths = growths.map(|(quantity, metric, smallest)| {
+            let small = match figure(10_000, metric) {
+                Figure::Value(value) => Figure::Value(value.max(smallest)),
+                other => other,
+            };
+            (quantity, divide(figure(100_000, metric), small))
+        });
+        self.add(subject, "peak RSS, MB", Limit::Below(1000.0), &[peak]);
+        for (quantity, growth) in growths {
+            self.add(subject, quantity, Limit::AtMost(10.0), &[growth]);
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "targets_test.rs"]
+mod tests;

@@ -1,0 +1,51 @@
+//! Reads the CPU time, threads and memory of processes from `/proc`.
+
+use std::fs;
+
+/// `/proc` reports CPU time in ticks of 10 ms (USER_HZ) on all common Linux platforms.
+pub(super) const SECONDS_PER_TICK: f64 = 0.01;
+
+/// The usage of a set of processes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Usage {
+    /// The user and system time of all processes.
+    pub(super) ticks: u64,
+    /// The most threads of one process.
+    pub(super) threads: u64,
+}
+
+impl Usage {
+    pub(super) fn of(pids: &[u32]) -> Result<Usage, String> {
+        pids.iter().try_fold(Usage::default(), |all, pid| {
+            let one = read(*pid, "stat", parse_stat)?;
+            Ok(Usage { ticks: all.ticks + one.ticks, threads: all.threads.max(one.threads) })
+        })
+    }
+}
+
+/// The peak resident bytes of a process.
+pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
+    read(pid, "status", parse_peak)
+}
+
+fn read<T>(pid: u32, file: &str, parse: fn(&str) -> Option<T>) -> Result<T, String> {
+    let path = format!("/proc/{pid}/{file}");
+    let text = fs::read_to_string(&path).map_err(|error| format!("{path}: {error}"))?;
+    parse(&text).ok_or_else(|| format!("cannot parse {path}"))
+}
+
+fn parse_stat(stat: &str) -> Option<Usage> {
+    // The second field is the name in parentheses, which may contain any character.
+    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+    let field = |at: usize| fields.get(at)?.parse::<u64>().ok();
+    Some(Usage { ticks: field(11)? + field(12)?, threads: field(17)? })
+}
+
+fn parse_peak(status: &str) -> Option<u64> {
+    let value = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    Some(value.trim().strip_suffix(" kB")?.parse::<u64>().ok()? * 1024)
+}
+
+#[cfg(test)]
+#[path = "usage_test.rs"]
+mod tests;
