@@ -10,9 +10,6 @@ use std::fmt::Write;
 
 /// Interval between two looks at the brokers' disks.
 const POLL: Duration = Duration::from_secs(3);
-/// The file in which a broker saves its clock, and the time within which it does.
-const CLOCK_FILE: &str = ".tidemark-clock";
-const CLOCK_SAVE: Duration = Duration::from_secs(65);
 /// The checkpoint files that have an offset for each log.
 const CHECKPOINTS: [&str; 3] =
     ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "replication-offset-checkpoint"];
@@ -56,19 +53,11 @@ impl Run {
     }
 
     /// Cuts the power of all brokers, and advances all wall clocks by the scenario's downtime.
-    ///
-    /// A broker first saves its clock about a minute after it starts, and until then cannot tell that it has
-    /// been down. The downtime passes only if all brokers have done so.
-    pub(super) async fn cut_power(&self) {
+    pub(super) fn cut_power(&self) {
         let hours = self.scenario.extremes.downtime_h;
-        let is_saved = |broker: &Broker| broker.node.disk().durable().read(CLOCK_FILE.as_ref()).is_some();
-        let deadline = self.world.now_nanos() + CLOCK_SAVE.as_nanos() as u64;
-        while hours > 0 && !self.brokers.iter().all(is_saved) && self.world.now_nanos() < deadline {
-            self.world.sleep(POLL).await;
-        }
         self.world.note("cutting power on all brokers");
         self.brokers.iter().for_each(Broker::power_off);
-        if hours > 0 && self.brokers.iter().all(is_saved) {
+        if hours > 0 {
             self.world.note(format!("{hours} hours pass"));
             self.world.nodes().iter().for_each(|node| node.clock().jump_wall_ms(hours as i64 * HOUR_MS));
         }

@@ -163,7 +163,7 @@ impl Run {
         self.wait_for_reassignments().await?;
         self.idle().await;
         self.audit().await;
-        self.cut_power().await;
+        self.cut_power();
         self.start_brokers();
         self.read_all(2).await?;
         self.expect_controlled_shutdown();

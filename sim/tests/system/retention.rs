@@ -338,8 +338,7 @@ fn temporary_clock_jump_deletes_no_records() {
 fn wrong_clock_at_startup_deletes_no_records() {
     run(8, &[SMALL, ("retention.ms", "3600000")], |fixture| async move {
         fixture.produce(12, 1).await;
-        // The retention clock is checkpointed once a minute.
-        fixture.seconds(70).await;
+        // The brokers are in their first minute, and have written no periodic checkpoint.
         for node in &fixture.nodes {
             node.power_loss();
             node.clock().jump_wall_ms(MONTH_MS);

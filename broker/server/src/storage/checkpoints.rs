@@ -275,6 +275,13 @@ async fn run<R: Runtime>(
     let mut next_write = rt.now() + WRITE_INTERVAL;
     // When to write the high watermarks; `None` while they are unchanged.
     let mut high_watermarks_at = None;
+    // Without a saved time, the next start would accept any wall clock.
+    if directory.last_time().is_none()
+        && let Err(error) = directory.write_time(Timestamp(rt.wall_ms())).await
+    {
+        warn!(%error, "cannot save the time; the next start may not detect a wrong clock");
+        handle_write_error(&rt, &dir_failure, &error);
+    }
     loop {
         let message = tokio::select! { biased;
             why = dir_failure.wait(), if !marked_unclean.initialized() => {
