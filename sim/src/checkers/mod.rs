@@ -325,6 +325,9 @@ impl Checkers {
             without_events(audits::offset_expiry::OffsetExpiry::default()),
             with_events(audits::controlled_shutdown::ControlledShutdown::default()),
             without_events(audits::overdue::Overdue),
+            without_events(audits::responses::Responses),
+            without_events(audits::same_state::SameState),
+            without_events(quorum::controller_rules::ControllerRules::default()),
         ]);
         all
     }

@@ -41,6 +41,8 @@ impl Run {
             node.boot(move |runtime| workload::run(spec, context, runtime));
         }
         self.stop_clients(context.until).await;
+        // The last requests of auditors that were killed must take effect before the cluster is described.
+        self.world.sleep(CHECK_EVERY).await;
     }
 
     /// Waits until retention and compaction have no work left on any broker.

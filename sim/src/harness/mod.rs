@@ -14,7 +14,9 @@ mod chaos;
 mod extremes;
 mod groups;
 mod liveness;
+mod lost_link;
 mod readback;
+mod same_state;
 
 pub use crate::oracle::data_dir as replay;
 pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
@@ -163,13 +165,17 @@ impl Run {
         self.wait_for_reassignments().await?;
         self.idle().await;
         self.audit().await;
+        let before = self.describe_cluster().await;
         self.cut_power();
         self.start_brokers();
-        self.read_all(2).await?;
+        self.read_records(2).await?;
+        self.compare_cluster(before, &readback::marker_name(2)).await;
+        self.read_in_groups(2).await?;
         self.expect_controlled_shutdown();
         self.stop_and_scrub().await?;
         self.start_brokers();
         self.read_all(3).await?;
+        self.cut_one_voter().await;
         // Scrub again: no later recovery has repaired what the last startup wrote.
         self.stop_and_scrub().await
     }
@@ -279,15 +285,26 @@ impl Run {
     }
 
     async fn read_all(&self, round: u32) -> Result<(), PhaseFailed> {
+        self.read_records(round).await?;
+        self.read_in_groups(round).await
+    }
+
+    async fn read_records(&self, round: u32) -> Result<(), PhaseFailed> {
         self.world.note(format!("starting read-back {round}"));
-        let failed = |why| {
-            let limit_s = self.scenario.quiesce_ms / 1000;
-            self.recorder.stuck(&format!("read-back {round} did not finish within {limit_s} s: {why}"));
-            PhaseFailed
-        };
-        readback::read_all(&self.harness, &self.quiesce_context(), round).await.map_err(failed)?;
+        let read = readback::read_all(&self.harness, &self.quiesce_context(), round).await;
+        read.map_err(|why| self.read_back_failed(round, &why))
+    }
+
+    async fn read_in_groups(&self, round: u32) -> Result<(), PhaseFailed> {
         let groups = groups::of(&self.scenario);
-        groups::settle(&self.harness, &self.quiesce_context(), groups, round).await.map_err(failed)
+        let read = groups::settle(&self.harness, &self.quiesce_context(), groups, round).await;
+        read.map_err(|why| self.read_back_failed(round, &why))
+    }
+
+    fn read_back_failed(&self, round: u32, why: &str) -> PhaseFailed {
+        let limit_s = self.scenario.quiesce_ms / 1000;
+        self.recorder.stuck(&format!("read-back {round} did not finish within {limit_s} s: {why}"));
+        PhaseFailed
     }
 
     /// Waits until all reassignments have completed.

@@ -8,7 +8,9 @@
 use crate::history::{Call, Note, Reply};
 use crate::runtime::{NodeHandle, SimRuntime};
 use crate::scenario::TopicSpec;
-use crate::workload::{Client, ClientContext, Created, Poll, Session, create, describe_configs, topics};
+use crate::workload::{
+    Client, ClientContext, Created, Poll, RECREATED, Session, create, describe_configs, topics,
+};
 use ::runtime::Runtime;
 use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
@@ -141,13 +143,17 @@ async fn read_partitions(
     Ok(())
 }
 
+pub(super) fn marker_name(round: u32) -> String {
+    format!("read-{round}")
+}
+
 /// Creates a marker topic. A broker that lists it has applied all earlier acknowledged metadata. Returns
 /// `None` with a single broker.
 async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, String> {
     if client.brokers() == 1 {
         return Ok(None);
     }
-    let name = format!("read-{round}");
+    let name = marker_name(round);
     loop {
         let why = "cannot create the marker topic";
         let mut session = Session::open(client).await.ok_or(why)?;
@@ -169,7 +175,7 @@ fn is_under_replicated(topic: &MetadataResponseTopic) -> bool {
 fn places(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
     let of =
         |(name, partitions): (String, i32)| (0..partitions).map(move |partition| (name.clone(), partition));
-    topics.into_iter().flat_map(of).collect()
+    topics.into_iter().filter(|(name, _)| !name.starts_with(RECREATED)).flat_map(of).collect()
 }
 
 async fn read_partition(

@@ -17,9 +17,6 @@ pub const SEED_MAX: Duration = Duration::from_secs(600);
 pub const HEAVY_SEED_MAX: Duration = Duration::from_secs(7200);
 /// Prefix of the violation message for a hung seed.
 pub const HANGS: &str = "hangs";
-/// Enlarges glibc's per-thread cache from its default of 7 chunks per size, because a simulated cluster frees
-/// and reallocates hundreds at a time. Other allocators ignore the variable.
-const ALLOCATOR: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=1000");
 /// Number of trailing lines of a worker's stderr that a report includes.
 const STDERR_LINES_MAX: usize = 12;
 
@@ -116,7 +113,6 @@ impl Process {
         let own = std::env::current_exe().map_err(|e| e.to_string())?;
         let mut child = Command::new(own)
             .arg("worker")
-            .env(ALLOCATOR.0, ALLOCATOR.1)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -6,6 +6,7 @@
 use super::distribution::Range;
 use super::{Action, ClientKind, ClientSpec, Scenario, TopicSpec};
 use crate::random::Stream;
+use crate::workload::RECREATED;
 use serde::{Deserialize, Serialize};
 
 /// Auditors' producer numbers begin here, above those of all other producers.
@@ -31,6 +32,14 @@ pub enum Audit {
     Elections,
     /// Sends nothing. The harness checks that retention and compaction have run.
     Cleanup,
+    /// Administers a topic of its own, and compares the responses with a model.
+    Topics,
+    /// Deletes keys in a compacted topic of its own, and waits until they are gone.
+    Compaction,
+    /// Takes groups through their life, and compares the responses with a model.
+    Groups,
+    /// Writes to a topic that it deletes and creates again and again.
+    Recreation,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -45,6 +54,10 @@ pub(super) struct Audits {
     offset_expiry: Option<Range>,
     elections: Option<Range>,
     cleanup: Option<Range>,
+    topics: Option<Range>,
+    compaction: Option<Range>,
+    groups: Option<Range>,
+    recreation: Option<Range>,
 }
 
 impl Audits {
@@ -59,12 +72,19 @@ impl Audits {
             ("commits", Audit::OffsetExpiry, self.offset_expiry, Range(100, 500)),
             ("elections", Audit::Elections, self.elections, Range(300, 5_000)),
             ("cleanup", Audit::Cleanup, self.cleanup, Range(1_000, 1_000)),
+            ("administered", Audit::Topics, self.topics, Range(200, 1_500)),
+            // The prefix marks the auditor's topic as compacted.
+            ("compacted_keys", Audit::Compaction, self.compaction, Range(500, 3_000)),
+            ("lifecycles", Audit::Groups, self.groups, Range(300, 2_000)),
+            (RECREATED, Audit::Recreation, self.recreation, Range(200, 2_000)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
             let Some(count) = count else { continue };
             let own = &mut stream(&format!("audits/{prefix}"));
-            for n in 1..=count.sample(own) {
+            // Two auditors of topics would change the same broker configs.
+            let count_max = if audit == Audit::Topics { 1 } else { u64::MAX };
+            for n in 1..=count.sample(own).min(count_max) {
                 // Each auditor has two producer numbers, one for each phase.
                 number += 2;
                 let (name, gap_us) = (format!("{prefix}{n}"), 1_000 * gap_ms.sample_log(own));
@@ -88,7 +108,10 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         }
         // The check also deletes an empty group without offsets. Its generations then start again, and the
         // checkers of group members order operations by generation.
-        Audit::OffsetExpiry if !has_members => &[("offsets.retention.check.interval.ms", Range(50, 2_000))],
+        Audit::OffsetExpiry | Audit::Groups if !has_members => {
+            &[("offsets.retention.check.interval.ms", Range(50, 2_000))]
+        }
+        Audit::Compaction => &[("log.cleaner.backoff.ms", Range(100, 1_000))],
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
         }
@@ -98,7 +121,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         let value = range.sample_log(stream).to_string();
         scenario.knobs.configs.entry(key.to_string()).or_insert(value);
     }
-    if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry) {
+    if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups) {
         scenario.knobs.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
     }
 }
@@ -120,9 +143,15 @@ impl Scenario {
     pub(crate) fn auditor_topics(&self) -> Vec<TopicSpec> {
         let replicas = self.topology.brokers.len().min(3) as i16;
         let topic = |client: &ClientSpec| {
-            let ClientKind::Auditor { audit: Audit::ProducerExpiry | Audit::OffsetExpiry, .. } = client.kind
-            else {
-                return None;
+            let ClientKind::Auditor { audit, .. } = client.kind else { return None };
+            let own: &[(&str, &str)] = match audit {
+                Audit::ProducerExpiry | Audit::OffsetExpiry | Audit::Topics | Audit::Groups => &[],
+                Audit::Compaction => &[
+                    ("cleanup.policy", "compact"),
+                    ("delete.retention.ms", "2000"),
+                    ("min.cleanable.dirty.ratio", "0"),
+                ],
+                _ => return None,
             };
             let min_insync = replicas.min(2).to_string();
             let configs = [
@@ -131,7 +160,8 @@ impl Scenario {
                 ("retention.ms", "-1"),
                 ("internal.segment.bytes", "2048"),
             ];
-            let configs = configs.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+            let configs =
+                configs.iter().chain(own).map(|(key, value)| (key.to_string(), value.to_string())).collect();
             Some(TopicSpec { replicas, configs, ..TopicSpec::plain(&client.name, 1, true) })
         };
         self.clients.iter().filter_map(topic).collect()

@@ -30,7 +30,9 @@ mod truncation_detector;
 mod unclean_elector;
 mod zombie_committer;
 
-pub(crate) use auditors::{elect_preferred, group_with_members, misplaced_leader};
+pub(crate) use auditors::{
+    Facts, RECREATED, cluster_state, elect_preferred, group_with_members, misplaced_leader,
+};
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;
 pub(crate) use group_consumer::{MemberProgress, cluster, config, consumer_config, durable, group_name};

@@ -25,7 +25,7 @@ pub(crate) struct OffsetMap {
 impl OffsetMap {
     /// A map for the keys of `records` records, or for as many as fit into `memory`.
     pub(crate) fn new(memory: DedupeBuffer, records: u64, secret: u64) -> OffsetMap {
-        let load = memory.load.clamp(0.01, 0.99);
+        let load = memory.load.clamp(0.0001, 0.99);
         let wanted = (records as f64 / load) as usize + 2;
         let slots = wanted.min(memory.bytes as usize / KEY_BYTES).max(2);
         let keys_max = ((slots as f64 * load) as usize).clamp(1, slots - 1);

@@ -3,7 +3,8 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Operation, Report, Seen};
+use crate::history::Call;
 use ::runtime::Event;
 use model::{BrokerId, PartitionEpoch, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct ControlledShutdown {
     /// The latest ISR that a leader has applied.
     in_sync: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
+    /// Topics whose deletion was requested. A broker that was killed meanwhile reports no removal.
+    deleted: BTreeSet<String>,
     /// The broker that is shutting down, and the partitions whose ISR still has it.
     stopping: Option<(BrokerId, BTreeSet<PartitionKey>)>,
 }
@@ -30,8 +33,15 @@ impl Checker for ControlledShutdown {
         match seen {
             Seen::Audited(Audited { what: Observation::ShutdownRequested(id), .. }) => {
                 let id = BrokerId(*id);
-                let shared = self.in_sync.iter().filter(|(_, (_, isr))| isr.len() > 1 && isr.contains(&id));
+                let exists = |key| context.topic(key).is_some_and(|topic| !self.deleted.contains(topic));
+                let shared = self
+                    .in_sync
+                    .iter()
+                    .filter(|(key, (_, isr))| isr.len() > 1 && isr.contains(&id) && exists(**key));
                 self.stopping = Some((id, shared.map(|(partition, _)| *partition).collect()));
+            }
+            Seen::Invoked(Operation { call: Call::DeleteTopic { topic }, .. }) => {
+                _ = self.deleted.insert(topic.clone())
             }
             Seen::Event { event, .. } => self.event(event, context, report),
             _ => {}

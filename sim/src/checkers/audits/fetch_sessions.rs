@@ -3,11 +3,14 @@
 //! Before a fetch, the auditor asks the same broker for a partition's offsets or leader epoch. The response
 //! must then bring the auditor's view of the session up to date: with the offsets, with records if there are
 //! any, and with an error if the leader epoch in the session is stale. It names no partition outside the
-//! session.
+//! session, and partitions take turns if their records do not all fit.
 
 use super::{Audited, Observation};
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Report, Seen};
+
+/// Twice the number of partitions in an auditor's session.
+const PASSED_OVER_MAX: usize = 8;
 
 /// One fetch in a session.
 #[derive(Clone, Debug, Default)]
@@ -38,6 +41,8 @@ pub(crate) struct SessionPartition {
     pub(crate) listed: Option<(i64, i64)>,
     /// Whether the broker reported a later leader epoch before the fetch than the session has.
     pub(crate) stale_epoch: bool,
+    /// The number of consecutive responses without the records that the partition has.
+    pub(crate) passed_over: usize,
 }
 
 /// The state of the `fetch_sessions` checker.
@@ -66,6 +71,9 @@ impl Checker for FetchSessions {
             let SessionPartition { place: (topic, partition), from, log_start, high_watermark, .. } = known;
             let why = match known.listed {
                 _ if known.stale_epoch => "has a stale leader epoch, but got no error".to_string(),
+                _ if known.passed_over > PASSED_OVER_MAX && !context.conditions.crowded => {
+                    format!("got none of the records at offset {from} in {} responses", known.passed_over)
+                }
                 Some((earliest, latest)) if *log_start < earliest || *high_watermark < latest => {
                     format!("still has offsets {log_start} to {high_watermark}, not {earliest} to {latest}")
                 }

@@ -21,6 +21,17 @@ pub(crate) enum Omission {
     FollowerSync,
     /// The client requests a member ID and never joins with it.
     SecondJoin,
+    /// A new follower sends nothing after its JoinGroup.
+    AllAfterJoin,
+    /// A new follower sends nothing after its SyncGroup.
+    AllAfterSync,
+}
+
+impl Omission {
+    /// Whether the member joins a group in which the healthy member is already the leader.
+    pub(crate) fn is_of_follower(self) -> bool {
+        matches!(self, Omission::FollowerSync | Omission::AllAfterJoin | Omission::AllAfterSync)
+    }
 }
 
 /// What happened to the healthy member.
@@ -66,7 +77,10 @@ impl Checker for GroupTimeouts {
         let has_minimum = match omission {
             // The member is in the log, so a new coordinator knows it too.
             Omission::Heartbeat | Omission::StaticHeartbeat | Omission::Rejoin => !conditions.unsteady_clocks,
-            Omission::LeaderSync | Omission::FollowerSync => undisturbed,
+            Omission::LeaderSync
+            | Omission::FollowerSync
+            | Omission::AllAfterJoin
+            | Omission::AllAfterSync => undisturbed,
             Omission::SecondJoin => false,
         };
         let limit_ms = timeout_ms + 2 * conditions.config("group.initial.rebalance.delay.ms", 0) + SLACK_MS;

@@ -10,6 +10,8 @@ pub(crate) mod offset_expiry;
 pub(crate) mod overdue;
 pub(crate) mod producer_ids;
 pub(crate) mod quotas;
+pub(crate) mod responses;
+pub(crate) mod same_state;
 
 use model::{Offset, PartitionKey};
 
@@ -49,6 +51,12 @@ pub(crate) enum Observation {
     OffsetFetched { group: String, found: bool },
     /// The harness asked a broker to shut down while all others were running.
     ShutdownRequested(i32),
+    /// The quorum leader lost its leadership while only this voter could not reach it.
+    LeaderReplaced { leader: i32, voter: i32 },
     /// The harness stopped waiting for the work that this text describes.
     Overdue(String),
+    /// A response differs from the one that an auditor's model predicts, as this text describes.
+    Unexpected(String),
+    /// The state of the idle cluster differs between brokers or across a restart, as this text describes.
+    StateDiffers(String),
 }

@@ -6,6 +6,7 @@
 //! check, because each of their files may be arbitrarily stale.
 
 use crate::checkers::context::Context;
+use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Batch, Checker, Report, Seen, Sequenced};
 use crate::history::Note;
 use ::runtime::Event;
@@ -62,7 +63,8 @@ impl Checker for Recovered {
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
                 // With nothing on disk, the log is new. Each log is opened once per start.
-                let Some(expected) = self.expected.remove(&(*broker, *partition)) else { return };
+                let new = (*partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
+                let Some(expected) = self.expected.remove(&(*broker, *partition)).or(new) else { return };
                 if expected != (*start, *end) {
                     report.violation(format!(
                         "{}: broker {broker} recovered {start}..{end} (clean: {clean}), but the disk \

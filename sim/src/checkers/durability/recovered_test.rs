@@ -35,7 +35,8 @@ fn recovery_differing_from_disk_is_reported() {
 }
 
 #[test]
-fn new_log_is_not_checked() {
+fn new_log_must_be_empty() {
+    HistoryBuilder::topic(true).event(recovered(0, 3)).assert_violations(&["recovered"]);
     HistoryBuilder::topic(true).event(recovered(0, 0)).assert_violations(&[]);
 }
 

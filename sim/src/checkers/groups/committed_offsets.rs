@@ -7,12 +7,15 @@
 //! stale offsets to non-members until it learns that it was replaced, so their fetches must be current only
 //! in scenarios where every live broker is reachable.
 //!
+//! Auto-commit commits the consumer's position. In a compacted topic, that may be beyond the last record that
+//! the history knows of, after batches without records.
+//!
 //! An offset acknowledged for a deleted topic must not be returned for a new topic with the same name. The
 //! workload does not commit offsets for a topic while deleting it.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
-use crate::history::{Call, Reply};
+use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
 
 /// A commit of one partition's offset.
@@ -146,7 +149,9 @@ impl CommittedOffsets {
         let explained = match offset {
             ..0 => visible.is_empty(),
             _ => commits.iter().any(|commit| {
-                commit.offset == offset && !visible.iter().any(|later| comes_before(commit, later))
+                let is_position = place.0.starts_with(COMPACTED) && commit.acknowledged.is_none();
+                (commit.offset == offset || is_position && commit.offset < offset)
+                    && !visible.iter().any(|later| comes_before(commit, later))
             }),
         };
         if !explained {

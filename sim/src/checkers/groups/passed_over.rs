@@ -2,12 +2,12 @@
 //! to them.
 //!
 //! Members commit only what they have processed, so the group must have read everything before a member's
-//! starting offset. The topics that groups read are durable and not compacted. Reading a record twice is
-//! allowed.
+//! starting offset. Reading a record twice is allowed. Compacted topics are exempt, because a member's
+//! position there may have passed offsets without records.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
-use crate::history::{Call, Reply};
+use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
 
 /// The state of the `passed_over` checker.
@@ -35,7 +35,7 @@ impl Checker for PassedOver {
                 for (topic, partition, offset) in offsets {
                     let place = (topic.clone(), *partition);
                     let read = self.read.entry((group.clone(), place.clone())).or_default();
-                    if *offset > *read {
+                    if *offset > *read && !topic.starts_with(COMPACTED) {
                         report.violation(format!(
                             "{group}: {} resumed {topic}-{partition} at offset {offset}, but the group \
                              has read only up to {read}",

@@ -2,6 +2,7 @@
 
 pub(crate) mod committed;
 pub(crate) mod configs;
+pub(crate) mod controller_rules;
 pub(crate) mod image;
 pub(crate) mod metadata;
 pub(crate) mod one_topic;

@@ -3,9 +3,11 @@
 //!
 //! Checked in the idle phase, after the faults have healed, the read-back is done and the cluster has
 //! settled. In that phase no node may vote, resign, become leader or become a follower again. A node becomes
-//! a follower again after it starts an election and learns that the leader is alive.
+//! a follower again after it starts an election and learns that the leader is alive. The leader
+//! also stays while the harness cuts its link to one voter (`harness::lost_link`).
 
 use super::committed::METADATA;
+use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use crate::history::Note;
@@ -30,6 +32,11 @@ impl Checker for StableLeadership {
         let (broker, event) = match seen {
             Seen::Note(Note::RestBegins) => return self.idle = true,
             Seen::Note(Note::RestEnds) => return self.idle = false,
+            Seen::Audited(Audited { what: Observation::LeaderReplaced { leader, voter }, .. }) => {
+                return report.violation(format!(
+                    "broker {leader} lost the quorum's leadership while only voter {voter} could not reach it"
+                ));
+            }
             Seen::Event { broker, event } if self.idle => (broker, event),
             _ => return,
         };

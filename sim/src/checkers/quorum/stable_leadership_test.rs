@@ -37,3 +37,9 @@ fn leadership_change_outside_idle_phase_passes() {
             .assert_violations(&[]);
     }
 }
+
+#[test]
+fn leader_that_one_voter_has_replaced_is_reported() {
+    let replaced = crate::checkers::audits::Observation::LeaderReplaced { leader: 1, voter: 2 };
+    HistoryBuilder::topic(true).audited(4_000, replaced).assert_violations(&["stable_leadership"]);
+}

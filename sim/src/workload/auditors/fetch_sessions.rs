@@ -37,13 +37,15 @@ struct FetchSession {
     partitions: Vec<Tracked>,
     /// The partitions that the next request removes.
     forgotten: Vec<TopicPartition>,
+    /// Whether every response has one batch at most, so that the partitions compete.
+    is_slow: bool,
 }
 
 pub(super) async fn run(mut client: Client) {
     // The connection of an abandoned session.
     let mut _unused = None;
     while let Some(mut session) = Session::open(&mut client).await {
-        let mut fetches = FetchSession::default();
+        let mut fetches = FetchSession { is_slow: client.stream.chance(300_000), ..FetchSession::default() };
         for _ in 0..client.stream.between(1, FETCHES_MAX) {
             client.next_operation().await;
             if client.over() || fetches.step(&mut client, &mut session).await.is_none() {
@@ -127,7 +129,7 @@ impl FetchSession {
         let limits = FetchLimits {
             max_wait_ms: [0, 20, 200, 200, 1_000, 5_000][client.stream.index(6)],
             min_bytes: [0, 1, 1, 1, 2_000, 100_000][client.stream.index(6)],
-            max_bytes: [1, 4_000, 1 << 20, 1 << 20][client.stream.index(4)],
+            max_bytes: if self.is_slow { 1 } else { [1, 4_000, 1 << 20, 1 << 20][client.stream.index(4)] },
         };
         let (request, began) = (self.request(limits), client.true_now());
         if limits.min_bytes == 1 {
@@ -207,6 +209,8 @@ impl Tracked {
                 }
             }
         }
+        let is_passed_over = view.next == view.from && view.from < view.high_watermark;
+        view.passed_over = if is_passed_over && response.session_id != 0 { view.passed_over + 1 } else { 0 };
         fetch.partitions.push(view.clone());
         self.changed = view.next != view.from;
         (view.from, view.listed) = (view.next, None);

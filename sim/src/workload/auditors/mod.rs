@@ -1,15 +1,24 @@
 //! The [auditors](Audit), and the requests that several of them send.
 
+mod cluster_state;
+mod compaction;
 mod elections;
 mod fetch_sessions;
+mod groups;
 mod lookups;
+mod member;
 mod offset_expiry;
 mod producer_expiry;
 mod quotas;
 mod rebalances;
+mod recreation;
+mod rounds;
+mod topics;
 
+pub(crate) use cluster_state::{Facts, cluster_state};
 pub(crate) use elections::{elect_preferred, misplaced_leader};
 pub(crate) use rebalances::group_with_members;
+pub(crate) use recreation::RECREATED;
 
 use super::{Client, Session, code};
 use crate::checkers::audits::{Audited, Observation};
@@ -44,6 +53,10 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::ProducerExpiry => producer_expiry::run(client, number).await,
         Audit::OffsetExpiry => offset_expiry::run(client, number).await,
         Audit::Elections => elections::run(client).await,
+        Audit::Topics => topics::run(client, number).await,
+        Audit::Compaction => compaction::run(client, number).await,
+        Audit::Groups => groups::run(client, number).await,
+        Audit::Recreation => recreation::run(client, number).await,
         Audit::Cleanup => {}
     }
 }

@@ -3,6 +3,7 @@
 //! OffsetCommit versions 2 to 4 carry a retention time, so an offset can expire within seconds while those of
 //! other clients keep the broker's `offsets.retention.minutes`.
 
+use super::groups::EXPIRING;
 use super::{Client, REQUEST_MS};
 use crate::checkers::audits::Observation;
 use crate::workload::coordinators;
@@ -22,11 +23,11 @@ pub(super) async fn run(mut client: Client, number: u32) {
     while !client.over() {
         client.next_operation().await;
         if groups == 0 || groups < groups_max && client.stream.chance(200_000) {
-            let group = format!("{}-{groups}", client.name);
+            let group = format!("{}-{groups}-{EXPIRING}", client.name);
             groups += 1;
             commit(&mut client, group).await;
         } else {
-            let group = format!("{}-{}", client.name, client.stream.below(groups));
+            let group = format!("{}-{}-{EXPIRING}", client.name, client.stream.below(groups));
             fetch(&mut client, group).await;
         }
     }

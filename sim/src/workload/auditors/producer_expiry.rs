@@ -47,7 +47,7 @@ pub(super) async fn run(mut client: Client, number: u32) {
 }
 
 /// Obtains a producer ID from a random broker.
-async fn init_producer_id(client: &mut Client) -> Option<i64> {
+pub(super) async fn init_producer_id(client: &mut Client) -> Option<i64> {
     let (mut session, began) = (Session::open(client).await?, client.true_now());
     let request = InitProducerIdRequest { transactional_id: None, ..InitProducerIdRequest::default() };
     let response =
