@@ -86,6 +86,7 @@ impl<D: Disk> Log<D> {
         match self.write(&summary, batches).await {
             Ok(()) => {}
             Err(error) if self.is_recoverable(&error) => {
+                self.durability.journal.skip_next_append();
                 // Free the space of the partial write. If this fails, the next append retries it.
                 let _ = self.truncate_partial_write().await;
                 return Err(AppendError::NoSpace(error));
@@ -106,6 +107,7 @@ impl<D: Disk> Log<D> {
             }
         }
         self.durability.appended(position - self.active.size);
+        self.durability.journal.appended(self.end.0, batches, summary.bytes as usize);
         self.active.size = position;
         self.end = LogEnd(summary.next);
         self.assert_invariants();
@@ -124,8 +126,9 @@ impl<D: Disk> Log<D> {
         }
         let pieces = batches.iter().flat_map(|batch| [batch.head.clone(), batch.rest.clone()]);
         let pieces = pieces.filter(|piece| !piece.is_empty()).collect();
+        let file = self.active_file().await?.clone();
         self.active.torn = true;
-        self.active.file.write_at(self.active.size, pieces).await?;
+        file.write_at(self.active.size, pieces).await?;
         self.active.torn = false;
         Ok(())
     }
@@ -133,7 +136,8 @@ impl<D: Disk> Log<D> {
     /// Truncates the bytes that a failed write left after the last batch.
     pub(crate) async fn truncate_partial_write(&mut self) -> Result<(), DiskError> {
         if self.active.torn {
-            self.active.file.set_len(self.active.size).await?;
+            let size = self.active.size;
+            self.active_file().await?.set_len(size).await?;
             self.active.truncated = true;
             self.active.torn = false;
         }
@@ -161,7 +165,7 @@ impl<D: Disk> Log<D> {
             let indexes = [names::OFFSET_INDEX, names::TIME_INDEX];
             remove_files(&self.disk, &self.dir, self.active.base, &indexes).await?;
             self.active.file =
-                recovery_rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?;
+                Some(recovery_rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?);
             self.active.sync_unreliable = false;
             self.durability.file_created();
         }
@@ -254,7 +258,7 @@ impl<D: Disk> Log<D> {
     pub(crate) async fn seal(&mut self, producers: Option<Offset>) -> Result<(), DiskError> {
         let mut files = self.active.indexes.seal(&self.disk, &self.dir).await?.to_vec();
         if self.active.truncated {
-            files.push(self.active.file.clone());
+            files.push(self.active_file().await?.clone());
         }
         let mut stored = None;
         // Recovery replays no marker below a producer snapshot, so store the aborted transactions first.

@@ -1,8 +1,8 @@
 //! A partition's log on a `Disk`: segments, indexes, recovery, checkpoints and snapshots.
 //!
-//! All files use Kafka's formats, byte for byte. Every write relies only on the crash contract in `runtime`'s
-//! `disk.rs`. Start with [`Log`], which is one partition, and [`Directory`], the data directory that contains
-//! all logs.
+//! All files except the journal's use Kafka's formats, byte for byte. Every write relies only on the crash
+//! contract in `runtime`'s `disk.rs`. Start with [`Log`], which is one partition, and [`Directory`], the data
+//! directory that contains all logs.
 
 mod aborted;
 mod age;
@@ -18,6 +18,7 @@ mod epochs;
 mod index;
 mod inspect;
 mod join_all;
+mod journal;
 mod log;
 mod log_start;
 mod names;
@@ -51,6 +52,7 @@ pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 pub use inspect::inspect;
+pub use journal::{JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter};
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};

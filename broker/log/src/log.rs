@@ -8,11 +8,13 @@
 //!   leader-epoch-checkpoint  partition.metadata
 //! ```
 //!
-//! The invariant is `start <= durable_end <= end`. A failed fsync, or a write error other than a full disk,
-//! permanently marks the log as failed. Recovery at the next start determines what is on disk.
+//! The invariant is `start <= recovery_point <= durable_end <= end`. A failed fsync, or a write error other
+//! than a full disk, permanently marks the log as failed. Recovery at the next start determines what is on
+//! disk.
 
 use crate::cleaner::Compaction;
 use crate::epochs::LeaderEpochCache;
+use crate::names::{self, segment_file};
 use crate::producers::Producers;
 use crate::producers::files::ProducerState;
 use crate::retention::OldestSegment;
@@ -20,7 +22,7 @@ use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
 use crate::{LogConfig, SyncTicket};
 use model::{DurableEnd, EpochEnd, EpochStart, LeaderEpoch, LogEnd, Offset, Timestamp};
-use runtime::{Disk, DiskError};
+use runtime::{Disk, DiskError, OpenMode};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -64,15 +66,15 @@ impl<D: Disk> Log<D> {
         self.end
     }
 
-    /// The offset after the last record that was fsynced, by this process or before a clean shutdown.
+    /// The offset after the last record that was fsynced, in a segment or in the journal.
     pub fn durable_end(&self) -> DurableEnd {
         self.durability.end()
     }
 
-    /// The offset for the recovery point checkpoint. Everything below it is durable, including indexes and
-    /// epochs. Recovery validates only the batches from here on.
+    /// The offset for the recovery point checkpoint. Everything below it is durable in the segments, including
+    /// indexes and epochs. Recovery validates only the batches from here on.
     pub fn recovery_point(&self) -> Offset {
-        self.durability.end().0
+        self.durability.synced()
     }
 
     /// The epoch of the last batch, or a later one from [`Log::begin_epoch`].
@@ -163,7 +165,24 @@ impl<D: Disk> Log<D> {
     /// another ticket is outstanding, or if the log has failed. Appends may continue meanwhile. The caller
     /// must pass the result to [`Log::finish_sync`] or [`Log::fail_sync`], or no further sync can start.
     pub fn begin_sync(&mut self) -> Option<SyncTicket<D>> {
-        self.durability.begin(&self.dir, self.end, &self.active.file, &self.epochs)
+        self.durability.begin(&self.dir, self.end, self.active.file.as_ref(), &self.epochs)
+    }
+
+    /// Closes the active segment's file until the next write, and returns whether it is closed. A file with
+    /// writes stays open until its fsync, because a new descriptor might not report a failed writeback.
+    pub fn close_file(&mut self) -> bool {
+        let is_clean = self.durability.are_segments_synced(self.end) && !self.active.torn;
+        self.active.file.take_if(|_| is_clean);
+        self.active.file.is_none()
+    }
+
+    /// The active segment's file, which is opened if necessary.
+    pub(crate) async fn active_file(&mut self) -> Result<&D::File, DiskError> {
+        if self.active.file.is_none() {
+            let path = segment_file(&self.dir, self.active.base, names::LOG);
+            self.active.file = Some(self.disk.open(&path, OpenMode::Write).await?);
+        }
+        Ok(self.active.file.as_ref().expect("the file was just opened"))
     }
 
     /// Fsyncs everything and completes the indexes, so that the next start reads very little. Returns the
@@ -182,11 +201,10 @@ impl<D: Disk> Log<D> {
         }
         self.seal((end > self.start).then_some(end)).await?;
         self.durability.file_created();
-        if let Some(ticket) = self.begin_sync() {
-            let done = ticket.run(&self.disk).await?;
-            self.finish_sync(done);
-        }
-        assert_eq!(self.durability.end().0, self.end.0, "the closed log is not fully durable");
+        self.sync_now().await?;
+        assert_eq!(self.recovery_point(), self.end.0, "the closed log is not fully durable");
+        // A token that a crash restores is harmless, because the segments have all of its entries.
+        self.remove_tokens().await?;
         Ok(self.recovery_point())
     }
 

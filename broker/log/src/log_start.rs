@@ -63,13 +63,13 @@ impl<D: Disk> Removal<D> {
 }
 
 impl<D: Disk> Log<D> {
-    /// Advances the log start offset to `to`, if that is higher. The log must be durable up to `to`, and the
-    /// caller must have checkpointed it. No file changes, so outstanding slices are not affected.
+    /// Advances the log start offset to `to`, if that is higher. `to` must not exceed the recovery point, and
+    /// the caller must have checkpointed it. No file changes, so outstanding slices are not affected.
     pub fn move_start(&mut self, to: Offset) {
         assert!(
-            to <= self.durable_end().0,
-            "log start {to} is beyond the durable end {}",
-            self.durable_end()
+            to <= self.recovery_point(),
+            "log start {to} is beyond the durable end {} of the segments",
+            self.recovery_point()
         );
         self.start = self.start.max(to);
         if self.epochs.truncate_from_start(self.start) {
@@ -93,7 +93,7 @@ impl<D: Disk> Log<D> {
     /// there are none, if the log has failed, or during a cleaning. The active segment is never deleted, so
     /// roll first to include it.
     ///
-    /// The log must be durable up to `below`. If `below` is above the log start offset, the removal durably
+    /// `below` must not exceed the recovery point. If `below` is above the log start offset, the removal durably
     /// advances the start to the first remaining segment. This works on a disk that has no space for the
     /// checkpoint.
     ///
@@ -102,9 +102,9 @@ impl<D: Disk> Log<D> {
     pub fn begin_removal(&mut self, below: Offset) -> Option<Removal<D>> {
         assert!(!self.removing, "two removals at once");
         assert!(
-            below <= self.durable_end().0,
-            "log start {below} is beyond the durable end {}",
-            self.durable_end()
+            below <= self.recovery_point(),
+            "log start {below} is beyond the durable end {} of the segments",
+            self.recovery_point()
         );
         if self.is_failed() || self.is_being_cleaned() {
             return None;

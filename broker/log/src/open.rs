@@ -17,7 +17,7 @@ use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, Recovery, corruption, recovery, reset, swap};
+use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, swap};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,6 +110,8 @@ impl ListedSegment {
 impl<D: Disk> Log<D> {
     /// Opens the log in `dir`, and creates it if it is missing. On return the log and its directory entry are
     /// durable. Epochs without records may remain in the checkpoint until the next sync.
+    ///
+    /// If the log directory has a journal, call [`Log::replay_journal`] next.
     pub async fn open(
         disk: D,
         dir: PathBuf,
@@ -135,6 +137,7 @@ impl<D: Disk> Log<D> {
             reset_markers,
             has_epochs,
             is_corrupt,
+            journal_tokens,
         } = list_files(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
         // If an earlier start found corruption, never truncate, however the previous process stopped.
@@ -157,7 +160,9 @@ impl<D: Disk> Log<D> {
             if is_corrupt {
                 corruption::remove_marker(&disk, &dir).await?;
             }
-            return open_without_segments(disk, dir, config, recovery).await;
+            let (mut log, found) = open_without_segments(disk, dir, config, recovery).await?;
+            log.durability.journal.tokens = journal_tokens;
+            return Ok((log, found));
         }
         // Opening a missing file takes longer than reading an existing one.
         let mut epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
@@ -180,6 +185,7 @@ impl<D: Disk> Log<D> {
             && let Some(mut log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
             log.load_producers(snapshots, &transaction_indexes).await?;
+            log.durability.journal.tokens = journal_tokens;
             let found = log.open_result(true, 0, 0);
             return Ok((log, found));
         }
@@ -199,6 +205,7 @@ impl<D: Disk> Log<D> {
             _ => {}
         }
         let (mut log, found) = recovered?;
+        log.durability.journal.tokens = journal_tokens;
         log.load_producers(snapshots, &transaction_indexes).await?;
         Ok((log, found))
     }
@@ -230,12 +237,13 @@ struct DirListing {
     has_epochs: bool,
     /// Whether an earlier start left a corruption marker.
     is_corrupt: bool,
+    journal_tokens: Vec<u64>,
 }
 
 /// Classifies the directory's entries, and removes files left by interrupted operations.
 async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<DirListing, OpenError> {
     let (mut reset_markers, mut has_epochs, mut is_corrupt) = (Vec::new(), false, false);
-    let mut logs = BTreeMap::new();
+    let (mut logs, mut journal_tokens) = (BTreeMap::new(), Vec::new());
     let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
     let (mut snapshots, mut transaction_indexes) = (BTreeSet::new(), Vec::new());
     if swap::recover(disk, dir, &entries).await? {
@@ -254,6 +262,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
                 if entry.name.ends_with(names::TRANSACTION_INDEX) {
                     transaction_indexes.extend(names::first_offset(&entry.name));
                 }
+                journal_tokens.extend(journal::parse_token(&entry.name));
                 has_epochs |= entry.name == epochs::FILE;
                 is_corrupt |= entry.name == corruption::FILE;
             }
@@ -277,6 +286,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
         reset_markers,
         has_epochs,
         is_corrupt,
+        journal_tokens,
     })
 }
 

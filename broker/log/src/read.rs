@@ -65,7 +65,7 @@ pub(crate) struct LogView<D: Disk> {
     pub(crate) sealed: Arc<Vec<SealedSegment>>,
     pub(crate) active_base: Offset,
     pub(crate) active_size: u64,
-    pub(crate) active_file: D::File,
+    active_file: Option<D::File>,
     /// New segments whose files are still being renamed.
     swapping: Option<Arc<Vec<NewSegment<D::File>>>>,
     /// A token that expires when a swap gives a segment's name to another file.
@@ -150,9 +150,9 @@ impl<D: Disk> Slice<D> {
                 return Ok(bytes);
             }
         }
-        let LogView { active_base, active_size, ref active_file, .. } = self.view;
+        let LogView { active_base, active_size, .. } = self.view;
         let range = SegmentBounds { base: active_base, next_base: Offset(i64::MAX), size: active_size };
-        match self.read_segment(active_file, range, self.start).await? {
+        match self.read_segment(&self.view.active_file().await?, range, self.start).await? {
             SegmentRead::Batches(bytes) => Ok(bytes),
             SegmentRead::Below => Ok(Bytes::new()),
         }
@@ -281,6 +281,14 @@ impl<D: Disk> LogView<D> {
     /// affect a file that is already open.
     fn unless_replaced<T>(&self, opened: Result<T, DiskError>) -> Result<T, ReadError> {
         if self.names_token.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
+    }
+
+    /// The file of the active segment, which is opened if the log had closed it.
+    pub(crate) async fn active_file(&self) -> Result<D::File, ReadError> {
+        match &self.active_file {
+            Some(file) => Ok(file.clone()),
+            None => self.open(self.active_base).await,
+        }
     }
 
     /// Opens the file of a sealed segment.

@@ -190,8 +190,15 @@ pub(crate) async fn recover<D: Disk>(
         disk.sync_dir(&dir).await?;
     }
     let RecoveredSegment { base, size, indexes, is_original_file: worn } = last;
-    let active =
-        ActiveSegment { base, size, torn: false, truncated: false, sync_unreliable: worn, file, indexes };
+    let active = ActiveSegment {
+        base,
+        size,
+        torn: false,
+        truncated: false,
+        sync_unreliable: worn,
+        file: Some(file),
+        indexes,
+    };
     let log = Log {
         disk,
         dir,

@@ -41,6 +41,7 @@ impl<D: Disk> Log<D> {
             return Err(failure.clone());
         }
         assert!(!self.removing, "reset during a segment removal");
+        self.leave_journal().await?;
         self.compaction.truncated(at);
         let bases: Vec<Offset> =
             self.sealed.iter().map(|segment| segment.base).chain([self.active.base]).collect();

@@ -144,10 +144,10 @@ impl<D: Disk> RetentionCheck<D> {
         if view.active_size > 0 && end <= committed {
             let mut latest = match latest {
                 Some(latest) => latest,
-                None => Timestamp(view.active_file.modified().await?),
+                None => Timestamp(view.active_file().await?.modified().await?),
             };
             if !retention.exceeds_size(0) && retention.is_too_old(latest, now) {
-                let (file, is_validated) = (view.active_file.clone(), view.active_base >= validated);
+                let (file, is_validated) = (view.active_file().await?, view.active_base >= validated);
                 latest = latest.max(self.verify(file, view.active_size, is_validated).await?);
                 if !retention.is_too_old(latest, now) {
                     return Ok(RetentionResult {

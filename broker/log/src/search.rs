@@ -133,7 +133,7 @@ impl<D: Disk> TimestampSearch<D> {
             }
             ActiveStart::InFiles(times, offsets) => self.start_on_files(base, target, times, offsets).await?,
         };
-        let scanner = BatchScanner::new(self.view.active_file.clone(), start, self.view.active_size);
+        let scanner = BatchScanner::new(self.view.active_file().await?, start, self.view.active_size);
         self.scan(scanner, base, Offset(i64::MAX), target, budget).await
     }
 

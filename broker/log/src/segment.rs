@@ -117,8 +117,8 @@ pub(crate) struct ActiveSegment<D: Disk> {
     /// Whether an earlier process may have failed to fsync the file. By the disk's crash contract, later
     /// fsyncs of it then guarantee nothing, so appends go to a new file.
     pub(crate) sync_unreliable: bool,
-    /// Its file.
-    pub(crate) file: D::File,
+    /// Its file, unless [`Log::close_file`](crate::Log::close_file) has closed it.
+    pub(crate) file: Option<D::File>,
     pub(crate) indexes: Indexes,
 }
 
@@ -133,7 +133,7 @@ impl<D: Disk> ActiveSegment<D> {
             torn: false,
             truncated: false,
             sync_unreliable: false,
-            file,
+            file: Some(file),
             indexes: Indexes::new(base),
         })
     }
@@ -216,7 +216,7 @@ impl<D: Disk> ActiveSegment<D> {
             torn: false,
             truncated: false,
             sync_unreliable: false,
-            file,
+            file: Some(file),
             indexes,
         };
         Ok(Some((active, order.expected)))

@@ -15,8 +15,9 @@ use crate::Log;
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::join_all::join_all;
+use crate::journal::{self, JournalState};
 use bytes::Bytes;
-use model::{DurableEnd, LogEnd};
+use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File};
 use std::path::Path;
 use std::sync::Arc;
@@ -27,7 +28,11 @@ const CONCURRENT_LOGS_MAX: usize = 16;
 
 /// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
+    /// Records below it are durable, in the segments or in the journal.
     end: DurableEnd,
+    /// Records below it are durable in the segments.
+    synced: Offset,
+    pub(crate) journal: JournalState,
     /// Sealed segments that no finished sync has covered, oldest first. Their indexes were synced when
     /// sealed.
     sealed: Vec<D::File>,
@@ -55,6 +60,8 @@ impl<D: Disk> Durability<D> {
     pub(crate) fn new(end: DurableEnd) -> Durability<D> {
         Durability {
             end,
+            synced: end.0,
+            journal: JournalState::default(),
             sealed: Vec::new(),
             names: 0,
             names_synced: 0,
@@ -70,6 +77,15 @@ impl<D: Disk> Durability<D> {
 
     pub(crate) fn end(&self) -> DurableEnd {
         self.end
+    }
+
+    pub(crate) fn synced(&self) -> Offset {
+        self.synced
+    }
+
+    /// Records that the journal has made the log durable up to `end`.
+    pub(crate) fn journaled(&mut self, end: DurableEnd) {
+        self.end = end;
     }
 
     pub(crate) fn failure(&self) -> Option<&DiskError> {
@@ -94,14 +110,16 @@ impl<D: Disk> Durability<D> {
         self.bytes += bytes;
     }
 
-    /// Records a sealed segment, which stays dirty until a ticket that covers it finishes.
-    pub(crate) fn segment_sealed(&mut self, file: D::File) {
-        self.sealed.push(file);
+    /// Records a sealed segment, which stays dirty until a ticket that covers it finishes. A closed file is
+    /// already durable.
+    pub(crate) fn segment_sealed(&mut self, file: Option<D::File>) {
+        self.sealed.extend(file);
     }
 
     /// Records that a file was created.
     pub(crate) fn file_created(&mut self) {
         self.names += 1;
+        self.journal.skip_next_append();
     }
 
     /// Records that the epochs changed.
@@ -118,20 +136,27 @@ impl<D: Disk> Durability<D> {
     pub(crate) fn truncated(&mut self, end: LogEnd) {
         self.truncations += 1;
         self.end = self.end.min(DurableEnd(end.0));
+        self.synced = self.synced.min(end.0);
     }
 
     /// Records a reset to `end`, which is durable except for the epoch checkpoint.
     pub(crate) fn reset(&mut self, end: LogEnd) {
         self.truncations += 1;
         self.end = DurableEnd(end.0);
+        self.synced = end.0;
         self.sealed.clear();
         self.epochs_changed();
+    }
+
+    /// Whether the segment files have no writes that still need an fsync.
+    pub(crate) fn are_segments_synced(&self, end: LogEnd) -> bool {
+        self.synced == end.0 && self.sealed.is_empty() && !self.ticket_outstanding
     }
 
     /// Whether a sync is needed. A missing epoch checkpoint alone does not count, because a disk that stays
     /// full would cause endless syncs.
     fn is_dirty(&self, end: LogEnd) -> bool {
-        self.end.0 < end.0
+        self.synced < end.0
             || !self.sealed.is_empty()
             || self.names_synced < self.names
             || self.epochs_synced < self.epochs
@@ -141,7 +166,7 @@ impl<D: Disk> Durability<D> {
         &mut self,
         dir: &Arc<Path>,
         end: LogEnd,
-        active: &D::File,
+        active: Option<&D::File>,
         epochs: &LeaderEpochCache,
     ) -> Option<SyncTicket<D>> {
         if self.ticket_outstanding || self.is_failed() || !self.is_dirty(end) {
@@ -149,7 +174,8 @@ impl<D: Disk> Durability<D> {
         }
         self.ticket_outstanding = true;
         let mut files = self.sealed.clone();
-        files.push(active.clone());
+        files.extend(active.cloned());
+        self.journal.sync_began();
         Some(SyncTicket {
             files,
             names: self.names_synced < self.names,
@@ -163,6 +189,7 @@ impl<D: Disk> Durability<D> {
                 epochs_missing: None,
                 truncations: self.truncations,
                 bytes: std::mem::take(&mut self.bytes),
+                token: self.journal.next_token.take(),
             },
         })
     }
@@ -172,11 +199,14 @@ impl<D: Disk> Durability<D> {
         self.ticket_outstanding = false;
         // After a truncation the ticket covers removed bytes. The next ticket covers everything again.
         if done.truncations == self.truncations && !self.is_failed() {
-            self.end = DurableEnd(done.end.0);
+            self.synced = done.end.0;
+            self.journal.sync_succeeded(self.end.0 <= self.synced);
+            self.end = self.end.max(DurableEnd(done.end.0));
             self.sealed.drain(..done.sealed);
             self.names_synced = done.names;
             self.epochs_synced = done.epochs;
         }
+        self.journal.tokens.extend(done.token);
         // Even a stale ticket has written or removed the checkpoint file.
         if let Some(missing) = done.epochs_missing {
             self.epochs_missing = missing;
@@ -210,6 +240,8 @@ pub struct SyncDone {
     epochs_missing: Option<bool>,
     truncations: u64,
     bytes: u64,
+    /// The journal token that the ticket creates.
+    token: Option<u64>,
 }
 
 impl SyncDone {
@@ -220,7 +252,7 @@ impl SyncDone {
 }
 
 impl<D: Disk> SyncTicket<D> {
-    /// The files to fsync, at least one.
+    /// The files to fsync.
     pub fn files(&self) -> &[D::File] {
         &self.files
     }
@@ -232,11 +264,25 @@ impl<D: Disk> SyncTicket<D> {
 
     /// Whether fsyncing the files completes the ticket.
     fn is_done(&self) -> bool {
-        !self.names && self.epochs.is_none()
+        !self.names && self.epochs.is_none() && self.done.token.is_none()
+    }
+
+    /// Creates the journal token, unless the disk is full.
+    async fn create_token(&mut self, disk: &D) -> Result<(), DiskError> {
+        let Some(token) = self.done.token else { return Ok(()) };
+        match journal::create_token(disk, &self.done.dir, token).await? {
+            Some(file) => {
+                file.sync().await.map_err(non_retriable)?;
+                self.names = true;
+            }
+            None => self.done.token = None,
+        }
+        Ok(())
     }
 
     /// Fsyncs the directory and writes the epoch checkpoint, after the files are fsynced.
     async fn sync_metadata(mut self, disk: &D) -> Result<SyncDone, DiskError> {
+        self.create_token(disk).await?;
         if self.names {
             disk.sync_dir(&self.done.dir).await.map_err(non_retriable)?;
         }
@@ -284,6 +330,15 @@ pub async fn group_commit<D: Disk>(
 }
 
 impl<D: Disk> Log<D> {
+    /// Runs a ticket at once, if one is needed. None may be outstanding.
+    pub(crate) async fn sync_now(&mut self) -> Result<(), DiskError> {
+        if let Some(ticket) = self.begin_sync() {
+            let done = ticket.run(&self.disk).await?;
+            self.finish_sync(done);
+        }
+        Ok(())
+    }
+
     /// Completes a ticket that has run. Returns the new durable end.
     pub fn finish_sync(&mut self, done: SyncDone) -> DurableEnd {
         assert_eq!(done.dir, self.dir, "the ticket of another log");

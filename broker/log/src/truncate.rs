@@ -77,7 +77,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Durably truncates the log to `to`, or to the start of the batch that contains `to`. An outstanding
-    /// sync ticket no longer advances the durable end.
+    /// sync ticket no longer advances the durable end. None may be outstanding if the log uses the journal.
     ///
     /// If the log already ends at or below `to`, this only removes epochs without records that start at or
     /// above `to` (KAFKA-10706). If the log start offset is inside a removed batch, it moves back to the end
@@ -90,6 +90,7 @@ impl<D: Disk> Log<D> {
         assert!(!self.removing, "truncated during a segment removal");
         self.compaction.truncated(to);
         if to < self.end.0 {
+            self.leave_journal().await?;
             match self.truncate_files(to).await {
                 Ok(end) => self.end = LogEnd(end),
                 Err(error) => {

@@ -29,8 +29,9 @@ use crate::shard::{INBOX_MAX, Shard, ShardHandles};
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::disk_stall::DiskStall;
+use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
+use crate::storage::journal::{DiskHealth, Journal};
 use crate::support::fd_budget::FdBudget;
 use controller::ClusterImage;
 use log::Directory;
@@ -65,6 +66,7 @@ pub struct Broker<R: Runtime> {
     /// Set to close all connections at once.
     force_close: Arc<SetOnce<()>>,
     checkpoints: Checkpoints,
+    journal: Journal,
     dir_failure: LogDirFailure,
 }
 
@@ -106,16 +108,25 @@ impl<R: Runtime> Broker<R> {
         let descriptors = allocate_descriptors(&settings, descriptors_max);
         let dir_failure = LogDirFailure::new();
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
+        let first_journal_file = directory.journal().next_number();
         let checkpoints = Checkpoints::start(&rt, directory, dir_failure.clone(), every);
         let (assignment_sender, assignment_receiver) = AssignmentSender::new();
         let (proposals, proposed) = ProposalSender::new();
         let (space, stall) = (DiskSpaceMonitor::start(&rt), DiskStall::default());
         let (corruption, corruption_receiver) = CorruptionReporter::new();
+        // An fsync is overdue when it takes longer than an in-sync follower may lag.
+        let stall_watch =
+            StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
+        let health =
+            DiskHealth { failure: dir_failure.clone(), space: space.clone(), stall: stall_watch.clone() };
+        let journal = Journal::start(&rt, first_journal_file, settings.journal_bytes, health);
         let others = ShardHandles {
             assignments: assignment_sender,
             proposals,
             space: space.clone(),
-            stall: stall.clone(),
+            stall: stall_watch,
+            journal: journal.clone(),
+            open_files_max: descriptors.segment_files_per_shard(settings.shards),
             corruption: corruption.clone(),
         };
         let shards = start_shards(&rt, &settings, &checkpoints, &dir_failure, &others);
@@ -128,7 +139,7 @@ impl<R: Runtime> Broker<R> {
         let (published, request_settings) = (publisher.published(), publisher.request_settings());
         let news = publisher.image_changed();
         let (handle, controller_tasks) =
-            recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure, descriptors);
+            recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure);
         rt.spawn_detached("applier", publisher.run());
         controller_tasks.start(&rt, &settings);
         if !settings.roles.broker
@@ -176,6 +187,7 @@ impl<R: Runtime> Broker<R> {
             acceptors: Vec::new(),
             force_close: Arc::new(SetOnce::new()),
             checkpoints,
+            journal,
             dir_failure,
         };
         if !controllers.is_empty() {
@@ -335,8 +347,7 @@ impl<R: Runtime> Broker<R> {
                 closed &= stopped.await.unwrap_or(false);
             }
         }
-        let closed =
-            closed && !self.dir_failure.has_failed() && self.checkpoints.close(*self.epoch.load()).await;
+        let closed = closed && self.journal.close().await && self.checkpoints.close(*self.epoch.load()).await;
         if self.dir_failure.has_failed() {
             self.wait_marked_unclean().await;
             return Stopped::Fenced(self.dir_failure.wait().await);

@@ -3,6 +3,7 @@
 //! segments.
 
 use super::cleanup::{LogSummary, SegmentSummary};
+use super::journal::{self, Journal};
 use super::metadata::DIR as METADATA;
 use super::producers::{EXPIRATION_MS, ProducerBatch, ProducerEntry};
 use super::{metadata, producers};
@@ -53,6 +54,22 @@ struct SegmentBatch {
     sequenced: Option<Sequenced>,
 }
 
+impl SegmentBatch {
+    fn new(header: &BatchHeader, position: usize) -> SegmentBatch {
+        SegmentBatch {
+            position: position as u64,
+            len: header.total_len() as u64,
+            base: header.base_offset.0,
+            last: header.last_offset().0,
+            epoch: header.leader_epoch.0,
+            crc: header.crc,
+            max_timestamp: header.max_timestamp.0,
+            producer: producers::signature(header),
+            sequenced: sequenced(header),
+        }
+    }
+}
+
 /// One partition as replayed.
 struct Log<'a> {
     dir: &'a str,
@@ -74,7 +91,9 @@ pub struct Replay {
 pub fn replay(files: &Files) -> Replay {
     let starts = checkpoint(files, LOG_STARTS);
     let mut replay = Replay::default();
-    for log in logs(files, &starts) {
+    let journal = Journal::read(files);
+    for mut log in logs(files, &starts) {
+        continue_from_journal(&mut log, files, &journal);
         if log.dir.starts_with(METADATA) {
             replay.metadata = metadata::read(files, log.dir, Offset(log.start), batches(&log));
         }
@@ -88,6 +107,22 @@ pub fn replay(files: &Files) -> Replay {
         }
     }
     replay
+}
+
+/// Appends the batches that only the journal has, as one more segment.
+fn continue_from_journal(log: &mut Log<'_>, files: &Files, journal: &Journal) {
+    let mut segment = Segment { base: log.end, stem: log.dir, batches: Vec::new(), rest: 0 };
+    for entry in journal.entries_of(files, log.dir) {
+        let mut rest = &entry.batches[..];
+        while let Some((header, len)) = batch_at(rest).filter(|_| entry.from <= log.end) {
+            if header.base_offset.0 >= log.end {
+                segment.batches.push(SegmentBatch::new(&header, 0));
+                log.end = header.next_offset().0;
+            }
+            rest = &rest[len..];
+        }
+    }
+    log.segments.push(segment);
 }
 
 /// All batches of the single log in these files, including those below the log start offset.
@@ -195,6 +230,9 @@ pub(crate) fn scrub_at(files: &Files, now_ms: i64) -> Vec<InconsistentFile> {
     for (path, bytes) in files {
         if start_over_marker(path).is_some() {
             found.push(inconsistent(path, "a log replacement was left unfinished"));
+        }
+        if journal::salt(path).is_some() && files.contains_key(".kafka_cleanshutdown") {
+            found.push(inconsistent(path, "a journal file is left after a clean shutdown"));
         }
         if path.ends_with(".checkpoint")
             && let Err(why) = metadata::snapshot(bytes)
@@ -335,20 +373,9 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
             }
             match batch_at(&bytes[position..]) {
                 Some((header, len)) if follows(header.base_offset.0, end) => {
-                    let last = header.last_offset().0;
-                    segment.batches.push(SegmentBatch {
-                        position: position as u64,
-                        len: len as u64,
-                        base: header.base_offset.0,
-                        last,
-                        epoch: header.leader_epoch.0,
-                        crc: header.crc,
-                        max_timestamp: header.max_timestamp.0,
-                        producer: producers::signature(&header),
-                        sequenced: sequenced(&header),
-                    });
+                    segment.batches.push(SegmentBatch::new(&header, position));
                     segment.rest -= len;
-                    end = last + 1;
+                    end = header.next_offset().0;
                 }
                 _ => whole = false,
             }

@@ -3,5 +3,6 @@
 
 pub(crate) mod cleanup;
 pub mod data_dir;
+mod journal;
 pub(crate) mod metadata;
 pub(crate) mod producers;

@@ -257,6 +257,7 @@ impl Brokers {
     /// * Small metadata fetches. Otherwise a lagging replica would catch up in one fetch, which no fault can
     ///   interrupt.
     /// * Frequent recovery points. Otherwise most runs would end before the first one is written.
+    /// * A small journal. Otherwise no run would reuse a journal file or fill the journal.
     fn configs(&self, stream: &dyn Fn(&str) -> Stream) -> BTreeMap<String, String> {
         let mut configs = self.configs.clone();
         let mut sample = |part: &str, keys: &[(&str, Range)]| {
@@ -270,6 +271,7 @@ impl Brokers {
         };
         sample("tail cache", &[("tidemark.tail.cache.bytes", Range(1 << 10, 1 << 20))]);
         sample("recovery points", &[("tidemark.recovery.point.bytes", Range(1 << 12, 1 << 20))]);
+        sample("journal", &[("tidemark.journal.bytes", Range(1 << 16, 1 << 24))]);
         if self.count.1 > 1 {
             let log = ("controller.quorum.fetch.max.bytes", Range(1, 1 << 20));
             let snapshot = ("controller.quorum.fetch.snapshot.max.bytes", Range(1 << 10, 1 << 20));

@@ -280,19 +280,23 @@ fn startup_failing_on_corrupt_log_does_not_mark_other_logs_as_recovered() {
 }
 
 #[test]
-fn partitions_beyond_descriptor_limit_are_rejected() {
+fn partitions_beyond_descriptor_limit_are_written() {
     run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
-        assert_eq!(fixture.create(&mut connection, "small", 100).await, ErrorCode::None);
-        assert_eq!(fixture.create(&mut connection, "large", 285).await, ErrorCode::PolicyViolation);
-        assert_eq!(fixture.create(&mut connection, "fits", 284).await, ErrorCode::None);
-        assert_eq!(fixture.create(&mut connection, "one", 1).await, ErrorCode::PolicyViolation);
-        assert_eq!(fixture.produce(&mut connection, "fits").await, ErrorCode::None);
-        let open = fixture.broker.disk().open_files();
-        assert!(
-            (384..500).contains(&open),
-            "{open} open files for 384 partitions; expected one each plus a few"
-        );
+        assert_eq!(fixture.create(&mut connection, "large", 1100).await, ErrorCode::None);
+        let topic = Topic { name: "large".to_string(), id: TopicId(Uuid::ZERO) };
+        for round in 0..2 {
+            for index in 0..1100 {
+                let mut batch = BatchBuilder::produced();
+                batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(b"value"));
+                let request = single::produce(&topic, PartitionIndex(index), -1, 30_000, batch.build());
+                let response = connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
+                let produced = single::produced(&response).unwrap();
+                assert_eq!((produced.error_code, produced.base_offset), (0, round));
+            }
+            let open = fixture.broker.disk().open_files();
+            assert!(open < 400, "{open} open files; the limit allows 384 segment files and a few others");
+        }
     });
 }
 

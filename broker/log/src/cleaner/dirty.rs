@@ -52,7 +52,7 @@ impl<D: Disk> Log<D> {
     /// The segments below `committed` that can be cleaned now, determined without I/O. `None` if there are
     /// none.
     pub fn dirty(&self, committed: Offset) -> Option<Dirty<D>> {
-        let (from, below) = (self.clean_to(), committed.min(self.durable_end().0));
+        let (from, below) = (self.clean_to(), committed.min(self.recovery_point()));
         if self.removing || self.is_being_cleaned() || self.active.base <= from || self.is_failed() {
             return None;
         }

@@ -9,11 +9,12 @@ pub(crate) mod properties;
 use crate::checkpoint::{CheckpointError, OffsetCheckpoint, read_offsets, write_offsets};
 use boot_id::BootFile;
 use clean_shutdown::CleanShutdown;
+use std::sync::Arc;
 
-use crate::{PartitionName, Recovery};
+use crate::{JournalReplay, PartitionName, Recovery};
 use meta_properties::MetaProperties;
 use model::{BrokerEpoch, Offset, Timestamp, Uuid};
-use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
+use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -94,6 +95,10 @@ pub struct Directory<D: Disk> {
     unrecovered: BTreeSet<PartitionName>,
     /// The boot file of this process, kept for a rewrite when `unrecovered` becomes empty.
     pending_boot_file: Option<BootFile>,
+    /// The journal of earlier processes. It is kept until `unreplayed` is empty.
+    journal: Arc<JournalReplay>,
+    /// Logs that may need `journal` and have not been opened since the start.
+    unreplayed: BTreeSet<PartitionName>,
     /// Logs for which `recovery` was called, and which may have changed since.
     touched: BTreeSet<PartitionName>,
     /// The checkpoint as read at startup. The caller tracks later values.
@@ -129,6 +134,8 @@ impl<D: Disk> Directory<D> {
             killed: false,
             unrecovered: BTreeSet::new(),
             pending_boot_file: None,
+            journal: Arc::default(),
+            unreplayed: BTreeSet::new(),
             touched: BTreeSet::new(),
             recovery_points,
             log_starts,
@@ -179,11 +186,23 @@ impl<D: Disk> Directory<D> {
     /// A killed process may have left data only in the page cache. If the disk supports it, this method
     /// fsyncs everything at once, which saves several fsyncs for each of thousands of idle logs.
     pub async fn begin(&mut self, boot: Option<&str>, incarnation: Uuid) -> Result<(), DiskError> {
+        let listing = self.disk.list(Path::new("")).await?;
         if self.clean.is_none() {
             self.killed =
                 self.boot.as_ref().is_some_and(|last| last.recovered && Some(last.boot_id.as_str()) == boot);
             if !self.killed {
-                self.unrecovered = self.partitions().await?.into_iter().collect();
+                self.unrecovered = partitions_in(&listing).collect();
+            }
+            self.journal = Arc::new(JournalReplay::read_listed(&self.disk, &listing).await?);
+            if !self.journal.is_empty() {
+                self.unreplayed = partitions_in(&listing).collect();
+            }
+        } else {
+            // A broker without a journal may have run since these files were written, and changed the logs.
+            let stale = JournalReplay::without_entries(&listing);
+            if !stale.is_empty() {
+                stale.remove_files(&self.disk).await?;
+                self.disk.sync_dir(Path::new("")).await?;
             }
         }
         if let (Some(boot), Some(Predecessor::Stopped(epoch))) = (boot, self.predecessor(boot)) {
@@ -201,6 +220,11 @@ impl<D: Disk> Directory<D> {
             self.settled = self.disk.sync_all().await;
         }
         Ok(())
+    }
+
+    /// The journal that earlier processes left. It is empty once every log has been opened or deleted.
+    pub fn journal(&self) -> Arc<JournalReplay> {
+        self.journal.clone()
     }
 
     /// The previous process, if it left all replicas intact.
@@ -229,10 +253,16 @@ impl<D: Disk> Directory<D> {
         Ok(())
     }
 
-    /// Reports that the log of `partition` is open or deleted. After the last log that may have had torn
+    /// Reports that the log of `partition` is open and replayed, or deleted. After the last log, removes the
+    /// journal of earlier processes. After the last log that may have had torn
     /// writes, updates the boot file, so that recovery after a kill tolerates only a partial last write.
     /// After an error, the next call for any partition retries the update.
     pub async fn recovered(&mut self, partition: &PartitionName) -> Result<(), DiskError> {
+        self.unreplayed.remove(partition);
+        if self.unreplayed.is_empty() && !self.journal.is_empty() {
+            self.journal.remove_files(&self.disk).await?;
+            self.journal = Arc::default();
+        }
         self.unrecovered.remove(partition);
         if self.unrecovered.is_empty()
             && let Some(pending_boot_file) = &self.pending_boot_file
@@ -250,9 +280,7 @@ impl<D: Disk> Directory<D> {
 
     /// The partitions that have a directory here, sorted by name.
     pub async fn partitions(&self) -> Result<Vec<PartitionName>, DiskError> {
-        let entries = self.disk.list(Path::new("")).await?;
-        let dirs = entries.into_iter().filter(|entry| entry.kind == EntryKind::Dir);
-        Ok(dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)).collect())
+        Ok(partitions_in(&self.disk.list(Path::new("")).await?).collect())
     }
 
     /// The recovery state with which to open a partition's log. Only the first call reports it as settled,
@@ -347,6 +375,11 @@ pub async fn lock_existing<D: Disk>(disk: &D) -> Result<Option<D::Lock>, Directo
         true => Ok(Some(disk.lock(Path::new(LOCK)).await?)),
         false => Ok(None),
     }
+}
+
+fn partitions_in(listing: &[Entry]) -> impl Iterator<Item = PartitionName> {
+    let dirs = listing.iter().filter(|entry| entry.kind == EntryKind::Dir);
+    dirs.filter_map(|entry| PartitionName::from_dir(&entry.name))
 }
 
 async fn read_or_empty<D: Disk>(

@@ -191,9 +191,9 @@ impl<D: Disk> Log<D> {
         from: Offset,
         end: Offset,
     ) -> Result<(), DiskError> {
-        let file = match base == self.active.base {
-            true => self.active.file.clone(),
-            false => self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await?,
+        let file = match self.active.file.clone().filter(|_| base == self.active.base) {
+            Some(file) => file,
+            None => self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await?,
         };
         let mut scanner = BatchScanner::new(file, 0, size);
         while let ScanStep::Batch(at) = scanner.next().await? {

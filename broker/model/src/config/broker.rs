@@ -203,6 +203,8 @@ pub struct BrokerSettings {
     /// `tidemark.recovery.point.bytes`: bytes that a shard fsyncs before it checkpoints its recovery points
     /// early.
     pub recovery_point_bytes: u64,
+    /// `tidemark.journal.bytes`: the maximum size of the write-ahead journal; 0 turns it off.
+    pub journal_bytes: u64,
     /// `tidemark.response.memory.bytes`: memory for responses that clients have not read yet.
     pub response_memory_bytes: u64,
     /// `tidemark.group.metadata.max.bytes`: member metadata and assignments of all groups together.
@@ -357,6 +359,7 @@ impl BrokerSettings {
             response_memory_bytes: given.number("tidemark.response.memory.bytes") as u64,
             group_metadata_bytes_max: given.number("tidemark.group.metadata.max.bytes") as u64,
             recovery_point_bytes: given.number("tidemark.recovery.point.bytes") as u64,
+            journal_bytes: given.number("tidemark.journal.bytes") as u64,
             given: given.0,
         };
         settings.check()?;

@@ -159,6 +159,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("socket.send.buffer.bytes", Kind::Int, "102400"),
     Entry::broker("tidemark.cluster.id", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.group.metadata.max.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("tidemark.journal.bytes", Kind::Long, "1073741824").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.recovery.point.bytes", Kind::Long, "67108864").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.response.memory.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.shards", Kind::Int, "0").check(Check::Between(0, 1024)).obeyed(),

@@ -243,6 +243,11 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.cluster.id", "The cluster id with which a new log directory is formatted. A random id is generated if unset."),
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
     (
+        "tidemark.journal.bytes",
+        "The maximum size of the write-ahead journal, which makes small appends to many partitions durable \
+         with one fsync. With 0, the broker fsyncs each partition's segment instead.",
+    ),
+    (
         "tidemark.recovery.point.bytes",
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \
          roughly bounds the data per shard to recover at startup.",

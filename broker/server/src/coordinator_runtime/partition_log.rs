@@ -232,7 +232,7 @@ impl OffsetsLog {
             served_by: from_whom,
         };
         let (reply, response) = oneshot::channel();
-        let fetch = Fetch { parts: vec![part], bytes_max: READ_BYTES, reply };
+        let fetch = Fetch { parts: vec![part], watchers: Vec::new(), bytes_max: READ_BYTES, reply };
         self.shards.send(self.shards.shard_of(self.key), Message::Fetch(fetch)).await;
         match response.await.map_err(|_| ReloadNeeded)?.pop() {
             Some(Fetched { result: Ok(fetched), .. }) => Ok(fetched),

@@ -8,6 +8,7 @@
 
 use super::driver::{DriverError, KraftDriver};
 use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
+use super::replica_limit::{limit_error_message, topics_over_limit};
 use crate::quotas::Mutator;
 use controller::{
     ApiError, BrokerRegistration, ClusterImage, CreatePartitions, CreateTopics, Decision, PartitionsOutcome,
@@ -95,7 +96,6 @@ impl<R: Runtime> KraftDriver<R> {
             now: rt.now(),
             next: self.log.end().0,
             me: self.settings.node_id,
-            descriptors: self.descriptors,
             mutations: &mut self.mutations,
             random: &mut || rt.draw(),
         })
@@ -289,7 +289,7 @@ impl WriteContext<'_> {
         Ok(decision)
     }
 
-    /// The accepted topics whose new partitions exceed this node's file descriptor budget.
+    /// The accepted topics whose new partitions would give this node more than its maximum number of replicas.
     fn over_budget<T>(
         &self,
         records: &[MetadataRecord],
@@ -302,14 +302,11 @@ impl WriteContext<'_> {
             outcome.as_ref().ok()?;
             Some((&**name, here.get(&**name).copied().unwrap_or(0)))
         });
-        let over_budget = self.descriptors.topics_over_limit(held, wanted);
+        let over_budget = topics_over_limit(held, wanted);
         if !over_budget.is_empty() {
-            warn!(topics = ?over_budget, "{}", self.descriptors.limit_error_message(held));
+            warn!(topics = ?over_budget, "{}", limit_error_message(held));
         }
-        let rejection = || ApiError {
-            reason: Reason::PolicyViolation,
-            message: self.descriptors.limit_error_message(held),
-        };
+        let rejection = || ApiError { reason: Reason::PolicyViolation, message: limit_error_message(held) };
         over_budget.into_iter().map(|name| (name, rejection())).collect()
     }
 }

@@ -18,7 +18,6 @@ use crate::quotas::Mutations;
 use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
-use crate::support::fd_budget::FdBudget;
 use bytes::Bytes;
 use controller::{Controller, Decision};
 use log::snapshot::{Snapshots, Writer};
@@ -73,7 +72,6 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) applied: PublisherHandle,
     pub(super) checkpoints: Checkpoints,
     pub(super) dir_failure: LogDirFailure,
-    pub(super) descriptors: FdBudget,
     /// The clients' controller mutation quotas.
     pub(super) mutations: Mutations,
     /// Responses that wait for a commit.

@@ -8,7 +8,6 @@ use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply
 use super::failure_detector::LivenessAlert;
 use super::unclean_recovery::ElectionRequest;
 use crate::quotas::{Mutations, Mutator};
-use crate::support::fd_budget::FdBudget;
 use controller::{
     AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, Controller,
     ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
@@ -40,8 +39,6 @@ pub struct WriteContext<'a> {
     pub next: Offset,
     /// This node.
     pub me: BrokerId,
-    /// The file descriptor budget for partitions.
-    pub descriptors: FdBudget,
     /// The clients' controller mutation quotas.
     pub mutations: &'a mut Mutations,
     /// Random bits.

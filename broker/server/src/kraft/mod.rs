@@ -27,6 +27,7 @@ mod log_replay;
 mod no_controller_warning;
 mod peers;
 mod raft_effects;
+mod replica_limit;
 mod snapshot;
 mod startup;
 mod timestamps;

@@ -22,7 +22,6 @@ use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::recovery_report;
-use crate::support::fd_budget::FdBudget;
 use controller::{Controller, METADATA_TOPIC, NodeEndpoint};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
 use model::config::{BrokerSettings, Endpoint, QuorumSettings};
@@ -105,7 +104,6 @@ impl<R: Runtime> RecoveredQuorum<R> {
         applied: PublisherHandle,
         checkpoints: &Checkpoints,
         dir_failure: &LogDirFailure,
-        descriptors: FdBudget,
     ) -> (Handle, ControllerTasks) {
         let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas } = self;
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
@@ -132,7 +130,6 @@ impl<R: Runtime> RecoveredQuorum<R> {
             applied: applied.clone(),
             checkpoints: checkpoints.clone(),
             dir_failure: dir_failure.clone(),
-            descriptors,
             mutations: Mutations::new(Duration::from_secs(settings.mutation_window_seconds)),
             pending: PendingCommits::default(),
             activation: VecDeque::new(),

@@ -12,8 +12,11 @@ impl<R: Runtime> Shard<R> {
     /// Handles a change to the offsets of `key`: applies `step` and completes the delayed requests that are
     /// satisfied.
     pub(crate) fn offsets_changed(&mut self, key: PartitionKey, step: Step) {
-        self.observe_isr(key);
-        let Some(partition) = self.partitions.get(&key) else { return };
+        let Some(partition) = self.partitions.get_mut(&key) else { return };
+        if let Some(event) = partition.isr_event() {
+            self.rt.observe(event);
+        }
+        partition.update_watchers();
         if partition.needs_tick() {
             self.needs_tick.insert(key);
         }
@@ -65,6 +68,9 @@ impl<R: Runtime> Shard<R> {
 
     /// Fails the delayed requests of `key`.
     pub(crate) fn evict(&mut self, key: PartitionKey, code: ErrorCode) {
+        if let Some(partition) = self.partitions.get_mut(&key) {
+            partition.notify_watchers();
+        }
         self.evict_from(key, &[WatchedOffset::Local, WatchedOffset::Committed, WatchedOffset::Deleted], code);
     }
 

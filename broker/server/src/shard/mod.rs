@@ -1,13 +1,13 @@
 //! A shard: the task that owns a subset of the partitions and performs all operations on them, one message at
 //! a time.
 //!
-//! The inbox is drained in batches. Consecutive produce requests become one write per partition. One group
-//! commit at a time covers everything appended before it began, while appends continue. Writes and fsyncs
+//! The inbox is drained in batches. Consecutive produce requests become one write per partition. Other tasks
+//! make the appends durable, through the journal or a group commit, while appends continue. Writes and fsyncs
 //! therefore grow with the load.
 //!
 //! ```text
 //! inbox ─▶ produce requests ─▶ log.append ─▶ tail cache ─▶ offsets advance ─▶ responses
-//!                                 └▶ dirty ─▶ group commit (another task) ─▶ offsets advance ─▶ responses
+//!                                 └▶ journal or group commit ─▶ offsets advance ─▶ responses
 //! ```
 //!
 //! Other tasks open the logs. A partition that is not open yet gets the same error as one on another broker,
@@ -25,6 +25,7 @@ pub(crate) mod fetch;
 pub(crate) mod flush;
 pub(crate) mod handle;
 pub mod messages;
+mod open_files;
 pub(crate) mod outbox;
 mod partition;
 pub(crate) mod produce;
@@ -37,7 +38,8 @@ use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::disk_stall::DiskStall;
+use crate::storage::disk_stall::StallWatch;
+use crate::storage::journal::Journal;
 use crate::support::deadline_timer::DeadlineTimer;
 use cleanup::compaction::CompactionState;
 use cleanup::delete_records::DelayedDeleteRecords;
@@ -48,18 +50,21 @@ use fetch::messages::Wake;
 use fetch::tail_cache::TailCache;
 use flush::group_commit::{GroupCommit, SyncOutcome};
 use flush::high_watermarks::HighWatermarkSchedule;
+use flush::journal_commit::JournalCommit;
 use flush::recovery_points::PendingRecoveryPoints;
 use flush::scheduled::FlushSchedule;
 use messages::{Message, Produce};
 use model::config::{BrokerSettings, ReplicationSettings};
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
+use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, PartitionKey};
+use open_files::OpenFiles;
 use outbox::{AssignmentSender, ProposalSender};
 use partition::Partition;
 use produce::delayed_produce::DelayedProduce;
 use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
+use replica::messages::FetchPosition;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::{Disk, Event, OfflineReason, Runtime};
@@ -94,6 +99,8 @@ pub struct Shard<R: Runtime> {
     /// Purgatory size at which abandoned fetches are next purged.
     sweep_at: usize,
     group_commit: GroupCommit<R>,
+    journal: JournalCommit,
+    open_files: OpenFiles,
     flushes: FlushSchedule,
     log_starts: LogStartAdvancer<R>,
     retention: RetentionChecker<R>,
@@ -127,7 +134,11 @@ pub struct ShardHandles {
     /// Reports of a full disk.
     pub space: DiskSpaceMonitor,
     /// Reports of a stalled disk.
-    pub stall: DiskStall,
+    pub stall: StallWatch,
+    /// The write-ahead journal.
+    pub journal: Journal,
+    /// The number of segment files that each shard may keep open.
+    pub open_files_max: usize,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
 }
@@ -156,9 +167,7 @@ impl<R: Runtime> Shard<R> {
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
         let every = Duration::from_millis(settings.retention_check_ms);
         let retention = RetentionChecker::new(rt.now(), every, checkpoints.retention_clock());
-        // An fsync is overdue when it takes longer than an in-sync follower may lag.
-        let late_after = Duration::from_millis(settings.replication.lag_ms_max);
-        let group_commit = GroupCommit::new(&rt, others.stall.clone(), late_after);
+        let group_commit = GroupCommit::new(&rt, others.stall.clone());
         Shard {
             rt,
             me: settings.node_id,
@@ -169,6 +178,8 @@ impl<R: Runtime> Shard<R> {
             purgatory: Purgatory::new(DELAYED_MAX),
             sweep_at: SWEEP_MIN,
             group_commit,
+            journal: JournalCommit::new(others.journal.clone(), settings.shards),
+            open_files: OpenFiles::new(others.open_files_max),
             flushes: FlushSchedule::default(),
             log_starts: LogStartAdvancer::new(),
             retention,
@@ -197,6 +208,7 @@ impl<R: Runtime> Shard<R> {
         loop {
             let deadline = self.due();
             tokio::select! { biased;
+                outcome = self.journal.next() => outcome.into_iter().for_each(|outcome| self.journaled(outcome)),
                 outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
                 outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
                 outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
@@ -261,6 +273,7 @@ impl<R: Runtime> Shard<R> {
             .due()
             .into_iter()
             .chain(self.flushes.due())
+            .chain(self.journal.due())
             .filter(|_| !self.dir_failure.has_failed());
         let always =
             self.producer_expiry.due().min(self.high_watermark_schedule.due()).min(self.retention.due());
@@ -306,10 +319,11 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Starts a group commit, if there is anything to fsync and none is running.
+    /// Sends new appends to the journal, and starts a group commit if one is needed and none is running.
     fn start_sync(&mut self, now: Instant) {
         if !self.dir_failure.has_failed() {
             self.flush(now);
+            self.start_journal_commit(now);
             self.group_commit.start(&mut self.partitions);
         }
     }
@@ -331,26 +345,54 @@ impl<R: Runtime> Shard<R> {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let before = partition.position();
             self.recovery_points.add(key, done.bytes());
-            let (end, step) = partition.synced(done, self.rt.now());
-            self.rt.observe(Event::Synced { partition: key, end });
-            // In page-cache mode the fetcher already has the position. Sending it again late would move the
-            // fetcher back.
-            if partition.position() != before {
-                self.update_fetcher(key);
-            }
-            self.offsets_changed(key, step);
+            let end = partition.log.finish_sync(done);
+            self.became_durable(key, end, before, self.rt.now());
+            self.close_file_if_wanted(key);
         }
+    }
+
+    /// Applies a log's new durable end. `before` is the follower's fetch position until now.
+    fn became_durable(
+        &mut self,
+        key: PartitionKey,
+        end: DurableEnd,
+        before: Option<(BrokerId, FetchPosition)>,
+        now: Instant,
+    ) {
+        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
+        let step = partition.synced(end, now);
+        self.rt.observe(Event::Synced { partition: key, end });
+        // In page-cache mode the fetcher already has the position. Sending it again late would move the
+        // fetcher back.
+        if partition.position() != before {
+            self.update_fetcher(key);
+        }
+        self.offsets_changed(key, step);
     }
 
     /// Fails the log directory and all delayed requests.
     fn fail_dir(&mut self, why: OfflineReason) {
-        if !self.dir_failure.fail(why) {
-            return;
+        if self.dir_failure.fail(why) {
+            self.rt.observe(Event::Fenced(why));
         }
-        self.rt.observe(Event::Fenced(why));
         let waiting: Vec<PartitionKey> = self.partitions.keys().copied().collect();
         for key in waiting {
             self.evict(key, ErrorCode::KafkaStorageError);
+        }
+    }
+
+    /// Completes all requested writes to the journal and group commits.
+    async fn finish_syncs(&mut self) {
+        loop {
+            self.start_sync(self.rt.now());
+            if self.group_commit.is_running() {
+                let outcome = self.group_commit.done().await;
+                self.synced(outcome);
+            } else if !self.journal.is_running() {
+                return;
+            } else if let Some(outcome) = self.journal.next().await {
+                self.journaled(outcome);
+            }
         }
     }
 
@@ -365,12 +407,10 @@ impl<R: Runtime> Shard<R> {
             unclean += self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
         }
         // Fsync all appends first, so that their requests get responses.
-        self.start_sync(self.rt.now());
-        while self.group_commit.is_running() {
-            let outcome = self.group_commit.done().await;
-            self.synced(outcome);
-            self.start_sync(self.rt.now());
-        }
+        self.finish_syncs().await;
+        // A log that cannot be closed drops its pin, so it must not need the journal by then.
+        self.release_journal();
+        self.finish_syncs().await;
         while self.log_starts.is_running() {
             let outcome = self.log_starts.done().await;
             self.log_start_job_done(outcome);

@@ -4,6 +4,7 @@
 use super::corruption::CorruptionReporter;
 use super::error_codes;
 use super::fetch::tail_cache::{Entry, TailCache};
+use super::fetch::watchers::Watchers;
 use super::messages::{AppendRejection, AppendedBatch, ProducePart};
 use super::produce::sequence_gate::{History, SequenceGate};
 use super::replica::messages::{FetchPosition, Role};
@@ -13,8 +14,8 @@ use super::replica::open_queue::PendingReplica;
 use crate::support::topic_stats::TopicStats;
 use bytes::{Bytes, BytesMut};
 use log::producers::{Admission, Draft};
-use log::{AppendBatch, AppendError, Log, PartitionName, SyncDone};
-use model::config::{TimestampType, TopicConfig};
+use log::{AppendBatch, AppendError, Log, PartitionName};
+use model::config::{Durability, TimestampType, TopicConfig};
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Timestamp};
 use protocol::ErrorCode;
@@ -51,8 +52,14 @@ pub struct Partition<D: Disk> {
     pub(super) checkpointed_watermark: Option<Offset>,
     /// A pending log start offset, which is checkpointed or about to be.
     pub(super) pending_log_start: Option<Offset>,
+    /// Set while the log's file counts as open (`open_files`).
+    pub(super) file_age: Option<u64>,
     /// Set while the log may have lost its prefix.
     missing_prefix: Option<MissingPrefix>,
+    /// The sessions of followers, which watch the log end.
+    pub(super) end_watchers: Watchers,
+    /// The sessions of consumers, which watch the high watermark.
+    pub(super) committed_watchers: Watchers,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// Its topic's counters.
@@ -69,6 +76,8 @@ pub struct BrokerEnv {
     pub me: BrokerId,
     /// `replica.lag.time.max.ms`.
     pub lag_max: Duration,
+    /// Whether the broker has a journal.
+    pub has_journal: bool,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
 }
@@ -122,6 +131,7 @@ impl<D: Disk> Partition<D> {
         let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, .. } = opened;
         // The config may have changed while the log was being opened.
         log.set_config(log_config(config));
+        log.use_journal(host.has_journal && config.durability() == Durability::Durable);
         let ends = ends(&log);
         let follower = Follower::new(role.epoch(), None, config.durability(), ends, high_watermark);
         let state = RoleState::Follower(follower);
@@ -137,7 +147,10 @@ impl<D: Disk> Partition<D> {
             isr_observed: None,
             checkpointed_watermark: None,
             pending_log_start: None,
+            file_age: None,
             missing_prefix,
+            end_watchers: Watchers::default(),
+            committed_watchers: Watchers::default(),
             config: config.clone(),
             traffic: traffic.clone(),
             open,
@@ -151,6 +164,7 @@ impl<D: Disk> Partition<D> {
     pub fn set_role(&mut self, role: Role, now: Instant) -> Step {
         let (before, committed) = (self.epoch(), self.high_watermark());
         assert!(role.epoch() >= before, "{}: {role:?} comes after epoch {before}", self.key);
+        self.notify_watchers();
         let ends = ends(&self.log);
         match (role, &mut self.state) {
             (Role::Leader(leadership), RoleState::Leader(leader)) if leadership.epoch == before => {
@@ -278,6 +292,7 @@ impl<D: Disk> Partition<D> {
     /// Invalidates all reads in progress, before the log is truncated.
     pub fn invalidate_reads(&mut self) {
         self.open = Arc::new(());
+        self.notify_watchers();
     }
 
     /// Passes the log start offset to the replication state. Returns whether it has changed.
@@ -292,6 +307,7 @@ impl<D: Disk> Partition<D> {
             RoleState::Leader(leader) => leader.start_moved(start),
             RoleState::Follower(follower) => follower.start_moved(start),
         }
+        self.notify_watchers();
         true
     }
 
@@ -307,6 +323,7 @@ impl<D: Disk> Partition<D> {
     pub fn configure(&mut self, config: TopicConfig, now: Instant) -> Step {
         self.log.set_config(log_config(&config));
         let durability = config.durability();
+        self.log.use_journal(self.host.has_journal && durability == Durability::Durable);
         let min = config.min_insync_replicas as usize;
         self.config = config;
         match &mut self.state {
@@ -405,17 +422,15 @@ impl<D: Disk> Partition<D> {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
     }
 
-    /// Records a completed fsync. Returns the durable end and the effects.
-    pub fn synced(&mut self, done: SyncDone, now: Instant) -> (DurableEnd, Step) {
-        let end = self.log.finish_sync(done);
-        let step = match &mut self.state {
+    /// Passes the log's new durable end to the replication state.
+    pub fn synced(&mut self, end: DurableEnd, now: Instant) -> Step {
+        match &mut self.state {
             RoleState::Leader(leader) => leader.local_synced(end, now),
             RoleState::Follower(follower) => {
                 follower.synced(end);
                 Step::default()
             }
-        };
-        (end, step)
+        }
     }
 
     /// Validates one batch and assigns its base offset, its epoch and, for LogAppendTime, its timestamp. A

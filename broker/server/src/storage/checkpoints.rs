@@ -12,7 +12,7 @@
 //! after a log directory failure. A write error causes such a failure, unless the disk is full.
 
 use super::dir_failure::LogDirFailure;
-use log::{Directory, OffsetCheckpoint, PartitionName, Recovery};
+use log::{Directory, JournalReplay, OffsetCheckpoint, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Offset, RetentionClock, Timestamp, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
@@ -68,12 +68,14 @@ enum CheckpointMessage {
 }
 
 /// Checkpointed state of a log that is not open.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct CheckpointedState {
     /// How to recover the log.
     pub recovery: Recovery,
     /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
+    /// The journal to replay after the recovery.
+    pub journal: Arc<JournalReplay>,
 }
 
 /// Contents of the checkpoint files, with one entry for each known log.
@@ -382,7 +384,8 @@ async fn run<R: Runtime>(
                 let closed = closed_at.get(&name).copied();
                 let recovery = closed.unwrap_or_else(|| directory.recovery(&name));
                 let high_watermark = table.high_watermarks.get(&name).copied().unwrap_or(Offset::ZERO);
-                let _ = reply.send(CheckpointedState { recovery, high_watermark });
+                let _ =
+                    reply.send(CheckpointedState { recovery, high_watermark, journal: directory.journal() });
             }
             Some(CheckpointMessage::Remove { names, reply }) => {
                 for name in &names {
@@ -483,6 +486,10 @@ async fn close<D: Disk>(
 ) -> Result<bool, DiskError> {
     write_all(&directory, table).await?;
     directory.write_time(wall_time).await?;
+    if !directory.journal().is_empty() {
+        // A log that was never opened may need it.
+        return Ok(false);
+    }
     if epoch.0 < 0 && directory.clean_shutdown().is_none() {
         // A controller-only node opens only the metadata log. Logs that a broker left here may still need
         // recovery.

@@ -5,10 +5,13 @@
 //! replicas are complete. It therefore resigns, as with a full disk (`disk_space`), until the disk responds
 //! again.
 //!
-//! The group commit task reports its own delay, because its shard may hang too, in a write to the same disk.
+//! The task that runs the fsync reports the delay, because a shard may hang too, in a write to the same disk.
 
+use crate::support::deadline_timer::DeadlineTimer;
 use model::Instant;
 use model::time::Duration;
+use runtime::Runtime;
+use std::pin::pin;
 use std::sync::Arc;
 use sync::Snapshot;
 
@@ -30,6 +33,40 @@ impl DiskStall {
     /// Whether an fsync is still overdue.
     pub fn is_stalled(&self, now: Instant) -> bool {
         self.last_report.load().is_some_and(|last_report| now < last_report + 2 * REPORT_INTERVAL)
+    }
+}
+
+/// Reports fsyncs that take too long.
+#[derive(Clone, Debug)]
+pub struct StallWatch {
+    stall: DiskStall,
+    late_after: Duration,
+}
+
+impl StallWatch {
+    /// Creates a watch that reports to `stall` after `late_after`.
+    pub fn new(stall: DiskStall, late_after: Duration) -> StallWatch {
+        StallWatch { stall, late_after }
+    }
+
+    /// Runs an fsync that requests wait for.
+    pub async fn watch<R: Runtime, T>(
+        &self,
+        rt: &R,
+        timer: &mut DeadlineTimer<'_, R>,
+        sync: impl Future<Output = T>,
+    ) -> T {
+        let mut late = rt.now() + self.late_after;
+        let mut sync = pin!(sync);
+        loop {
+            tokio::select! { biased;
+                done = &mut sync => return done,
+                () = timer.until(late) => {
+                    self.stall.report(rt.now());
+                    late = rt.now() + REPORT_INTERVAL;
+                }
+            }
+        }
     }
 }
 

@@ -8,5 +8,6 @@ pub(crate) mod disk_full;
 pub(crate) mod disk_space;
 pub(crate) mod disk_stall;
 pub(crate) mod format;
+pub(crate) mod journal;
 pub(crate) mod open_transactions;
 pub(crate) mod recovery_report;

@@ -169,8 +169,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Checkpoints the requested start offsets of logs that are durable up to them, and schedules an fsync
-    /// for the others.
+    /// Checkpoints the requested start offsets of logs whose segments are durable up to them, and schedules
+    /// an fsync for the others.
     fn checkpoint_log_starts(&mut self) {
         let mut starts = Vec::new();
         // A published log start offset never decreases.
@@ -178,7 +178,7 @@ impl<R: Runtime> Shard<R> {
         for (key, to) in &self.log_starts.requested {
             let partition =
                 self.partitions.get_mut(key).expect("requests of removed partitions are cancelled");
-            if partition.log.durable_end().0 < *to {
+            if partition.log.recovery_point() < *to {
                 self.group_commit.mark(*key);
                 continue;
             }

@@ -146,6 +146,7 @@ impl<R: Runtime> Shard<R> {
     /// deleted either way.
     pub(crate) async fn roll_expired(&mut self) {
         let Some((key, to, open)) = self.retention.expired.pop_front() else { return };
+        self.reserve_file(key).await;
         if self.dir_failure.has_failed() || open.strong_count() == 0 {
             return;
         }

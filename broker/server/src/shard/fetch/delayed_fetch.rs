@@ -50,6 +50,12 @@ impl<R: Runtime> Shard<R> {
             });
             results.push(Fetched { slot: part.slot, result });
         }
+        for (index, watcher) in fetch.watchers {
+            let part = &fetch.parts[index];
+            if let Some(partition) = self.partitions.get_mut(&part.partition) {
+                partition.watch(watcher, part.replica.is_some());
+            }
+        }
         let _ = fetch.reply.send(results);
         for (key, step) in steps {
             self.offsets_changed(key, step);

@@ -1,5 +1,6 @@
 //! The messages that read records from a shard, and their results.
 
+use super::watchers::Watcher;
 use crate::shard::purgatory::WatchedOffset;
 use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
@@ -16,6 +17,8 @@ pub struct Fetch {
     pub parts: Vec<FetchPart>,
     /// Maximum bytes over all parts. The first batch may exceed it.
     pub bytes_max: usize,
+    /// Watchers to register with the read, each with the index of its part.
+    pub watchers: Vec<(usize, Watcher)>,
     /// Channel for the results, one for each part.
     pub reply: oneshot::Sender<Vec<Fetched>>,
 }
@@ -91,6 +94,8 @@ pub struct PartitionRead {
     /// Whether waiting for more is probably pointless: the leader is out of contact with its ISR, which may
     /// have a new leader, or this follower has fallen behind.
     pub is_isolated: bool,
+    /// Whether another read would give the same result and have no effect, until a watcher is notified.
+    pub is_idle: bool,
     /// The followers that could serve the fetch, with their log end offsets, if requested.
     pub followers: Vec<(BrokerId, Offset)>,
     /// The topic's counters for the bytes sent; `None` if there are no records.

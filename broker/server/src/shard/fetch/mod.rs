@@ -5,3 +5,4 @@ pub(crate) mod messages;
 pub(crate) mod offset_messages;
 pub(crate) mod read;
 pub(crate) mod tail_cache;
+pub(crate) mod watchers;

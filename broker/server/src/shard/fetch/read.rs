@@ -3,6 +3,7 @@
 use super::messages::{FetchPart, LogDivergence, PartitionRead, Records, ReplicaFetch, ServingReplicas};
 use super::offset_messages::{FoundOffset, Listing, OffsetQuery, OffsetRequester, Target};
 use super::tail_cache::TailCache;
+use super::watchers::Watcher;
 use crate::shard::corruption::CorruptionReporter;
 use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
@@ -42,6 +43,29 @@ impl<D: Disk> Partition<D> {
             high_watermark: self.high_watermark(),
             traffic: self.traffic.clone(),
         }
+    }
+
+    /// Registers the watcher of a consumer's or a follower's session.
+    pub fn watch(&mut self, watcher: Watcher, is_follower: bool) {
+        match is_follower {
+            true => self.end_watchers.add(watcher, self.log.end().0),
+            false => {
+                let high_watermark = self.high_watermark();
+                self.committed_watchers.add(watcher, high_watermark);
+            }
+        }
+    }
+
+    /// Notifies the watchers whose offset has changed.
+    pub fn update_watchers(&mut self) {
+        self.end_watchers.update(self.log.end().0);
+        self.committed_watchers.update(self.high_watermark());
+    }
+
+    /// Notifies all watchers.
+    pub fn notify_watchers(&mut self) {
+        self.end_watchers.notify();
+        self.committed_watchers.notify();
     }
 
     /// Rejects a request whose leader epoch differs from this replica's (KIP-320).
@@ -96,6 +120,7 @@ impl<D: Disk> Partition<D> {
             divergence,
             is_led: self.leader().is_ok(),
             is_isolated: false,
+            is_idle: part.from >= read_limit && divergence.is_none(),
             followers,
             traffic: None,
             aborted: self.log.aborted_transactions(),
@@ -153,6 +178,11 @@ impl<D: Disk> Partition<D> {
             divergence,
             is_led: true,
             is_isolated: false,
+            // The high watermark can advance without a notification, and a follower joins the ISR by a fetch.
+            is_idle: part.from >= read_limit
+                && divergence.is_none()
+                && leader.high_watermark() == end.0
+                && leader.isr().contains(replica.id),
             followers: Vec::new(),
             traffic: None,
             aborted: self.log.aborted_transactions(),

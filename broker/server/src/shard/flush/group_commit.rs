@@ -1,21 +1,25 @@
-//! Group commit: a shard fsyncs all its dirty logs together, one group at a time.
+//! Group commit: a shard fsyncs the segments of its dirty logs together, one group at a time.
 //!
 //! Appends continue during a group commit, and the next one covers them. One long-lived task runs all of a
-//! shard's group commits, because spawning a task for each would cost more than its other work.
+//! shard's group commits, because spawning a task for each would cost more than its other work. Most small
+//! appends need none, because the journal makes them durable (`journal_commit`).
 //!
 //! A group commit that requests wait for reports when it is overdue (`disk_stall`).
 
 use crate::shard::partition::Partition;
-use crate::storage::disk_stall::{DiskStall, REPORT_INTERVAL};
+use crate::storage::disk_stall::StallWatch;
 use crate::support::deadline_timer::DeadlineTimer;
 use log::{SyncDone, SyncTicket};
 use model::PartitionKey;
 use model::config::Durability;
-use model::time::Duration;
 use runtime::{Disk, DiskError, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
+use std::ops::Bound::{Excluded, Unbounded};
 use tokio::sync::mpsc;
+
+/// Maximum number of logs that join a group commit although no request waits for them. More would delay the
+/// others, and the journal's fsyncs.
+const BACKGROUND_MAX: usize = 16;
 
 /// The fsyncs that a group commit completed. After an error, none of its data may be trusted.
 pub type SyncOutcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
@@ -24,6 +28,10 @@ pub type SyncOutcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
 pub struct GroupCommit<R: Runtime> {
     /// Partitions with data that no group commit covers yet.
     dirty: BTreeSet<PartitionKey>,
+    /// Partitions whose fsync is not urgent. Size limit: the shard's partitions.
+    background: BTreeSet<PartitionKey>,
+    /// The last partition that was taken from `background`. The next group continues after it.
+    cursor: Option<PartitionKey>,
     /// Requests to the fsync task.
     groups: mpsc::Sender<SyncGroup<R::Disk>>,
     /// Results from the fsync task.
@@ -43,17 +51,39 @@ struct SyncGroup<D: Disk> {
 }
 
 impl<R: Runtime> GroupCommit<R> {
-    /// Starts the fsync task. A group commit that takes longer than `late_after` is reported to `disk_stall`.
-    pub fn new(rt: &R, stall: DiskStall, late_after: Duration) -> GroupCommit<R> {
+    /// Starts the fsync task.
+    pub fn new(rt: &R, stall: StallWatch) -> GroupCommit<R> {
         let (groups, inbox) = mpsc::channel(1);
         let (done, outcomes) = mpsc::channel(1);
-        rt.spawn_detached("syncs", run_group_commits(rt.clone(), inbox, done, stall, late_after));
-        GroupCommit { dirty: BTreeSet::new(), groups, outcomes, is_running: false, covered: BTreeSet::new() }
+        rt.spawn_detached("syncs", run_group_commits(rt.clone(), inbox, done, stall));
+        GroupCommit {
+            dirty: BTreeSet::new(),
+            background: BTreeSet::new(),
+            cursor: None,
+            groups,
+            outcomes,
+            is_running: false,
+            covered: BTreeSet::new(),
+        }
     }
 
     /// Marks `partition` as dirty.
     pub fn mark(&mut self, partition: PartitionKey) {
         self.dirty.insert(partition);
+    }
+
+    /// Adds `partition` to one of the next group commits.
+    pub fn mark_background(&mut self, partition: PartitionKey) {
+        self.background.insert(partition);
+    }
+
+    /// Removes and returns the next background partition. Taking turns keeps busy partitions from starving
+    /// others.
+    fn next_background(&mut self) -> Option<PartitionKey> {
+        let later =
+            self.cursor.and_then(|cursor| self.background.range((Excluded(cursor), Unbounded)).next());
+        self.cursor = later.or(self.background.first()).copied();
+        self.cursor.and_then(|key| self.background.take(&key))
     }
 
     /// Starts a group commit of all dirty logs, unless one is running or none is dirty.
@@ -70,6 +100,15 @@ impl<R: Runtime> GroupCommit<R> {
                 keys.push(key);
                 tickets.push(ticket);
                 awaited |= partition.config.durability() == Durability::Durable;
+            }
+        }
+        let size_max = keys.len() + BACKGROUND_MAX;
+        while keys.len() < size_max
+            && let Some(key) = self.next_background()
+        {
+            if let Some(ticket) = partitions.get_mut(&key).and_then(|partition| partition.log.begin_sync()) {
+                keys.push(key);
+                tickets.push(ticket);
             }
         }
         if keys.is_empty() {
@@ -104,22 +143,12 @@ async fn run_group_commits<R: Runtime>(
     rt: R,
     mut groups: mpsc::Receiver<SyncGroup<R::Disk>>,
     outcomes: mpsc::Sender<SyncOutcome>,
-    stall: DiskStall,
-    late_after: Duration,
+    stall: StallWatch,
 ) {
     let mut timer = DeadlineTimer::new(&rt);
     while let Some(SyncGroup { keys, tickets, awaited }) = groups.recv().await {
-        let mut late = rt.now() + late_after;
-        let mut sync = pin!(log::group_commit(rt.disk(), tickets));
-        let done = loop {
-            tokio::select! { biased;
-                done = &mut sync => break done,
-                () = timer.until(late), if awaited => {
-                    stall.report(rt.now());
-                    late = rt.now() + REPORT_INTERVAL;
-                }
-            }
-        };
+        let sync = log::group_commit(rt.disk(), tickets);
+        let done = if awaited { stall.watch(&rt, &mut timer, sync).await } else { sync.await };
         let outcome = done.map(|done| keys.into_iter().zip(done).collect());
         // The shard ends only with the process.
         let _ = outcomes.send(outcome).await;

@@ -2,5 +2,6 @@
 
 pub(crate) mod group_commit;
 pub(crate) mod high_watermarks;
+pub(crate) mod journal_commit;
 pub(crate) mod recovery_points;
 pub(crate) mod scheduled;

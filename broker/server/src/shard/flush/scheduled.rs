@@ -53,8 +53,10 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn schedule_sync(&mut self, key: PartitionKey, rolled: bool) {
         let Some(partition) = self.partitions.get(&key) else { return };
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
-        if rolled || unsynced.unsigned_abs() >= partition.config.flush_messages {
+        if rolled {
             self.group_commit.mark(key);
+        } else if unsynced.unsigned_abs() >= partition.config.flush_messages {
+            self.journal.mark(key);
         } else if partition.config.flush_ms < NO_LIMIT {
             self.flushes.schedule(key, self.rt.now() + Duration::from_millis(partition.config.flush_ms));
         }

@@ -110,6 +110,7 @@ impl<R: Runtime> Shard<R> {
     ) -> Vec<Result<AppendedBatch, AppendRejection>> {
         let count = parts.len();
         let all = |code: ErrorCode| (0..count).map(|_| Err(code.into())).collect();
+        self.reserve_file(key).await;
         if self.dir_failure.has_failed() {
             return all(ErrorCode::KafkaStorageError);
         }

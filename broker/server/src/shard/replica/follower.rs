@@ -42,6 +42,9 @@ impl<R: Runtime> Shard<R> {
 
     async fn apply_part(&mut self, part: ReplicatedPart) -> FetchContinuation {
         let key = part.partition;
+        if !matches!(&part.found, ReplicatedPayload::Records(bytes) if bytes.is_empty()) {
+            self.reserve_file(key).await;
+        }
         if self.dir_failure.has_failed() {
             return FetchContinuation::Stop;
         }
@@ -186,6 +189,7 @@ impl<R: Runtime> Shard<R> {
             self.checkpoint_high_watermarks();
         }
         self.rt.observe(Event::Truncated { partition: key, end: ends.log });
+        self.rt.observe(Event::Synced { partition: key, end: ends.durable });
         Ok(true)
     }
 

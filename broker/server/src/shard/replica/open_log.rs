@@ -11,6 +11,7 @@ use log::{
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
+use tracing::debug;
 
 /// An open log, all of it durable.
 pub struct OpenedLog<D: Disk> {
@@ -96,8 +97,14 @@ pub async fn open<D: Disk>(
             false
         }
     };
-    let CheckpointedState { recovery, high_watermark } = checkpoints.checkpointed_state(name.clone()).await;
-    let (log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
+    let CheckpointedState { recovery, high_watermark, journal } =
+        checkpoints.checkpointed_state(name.clone()).await;
+    let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
+    let bytes = log.replay_journal(&journal).await?;
+    if bytes > 0 {
+        debug!(dir = %name, bytes, end = %log.end(), "restored records from the journal");
+    }
+    log.close_file();
     if !owned {
         partition_metadata::write(&disk, log.dir(), key.topic).await?;
     }

@@ -99,7 +99,12 @@ impl<R: Runtime> Shard<R> {
                 }
                 self.corrupt.remove(&key);
                 let lag_max = Duration::from_millis(self.settings.lag_ms_max);
-                let host = BrokerEnv { me: self.me, lag_max, corruption: self.others.corruption.clone() };
+                let host = BrokerEnv {
+                    me: self.me,
+                    lag_max,
+                    has_journal: self.journal.is_enabled(),
+                    corruption: self.others.corruption.clone(),
+                };
                 let partition = Partition::new(host, key, &pending, opened, self.rt.now());
                 if !self.checkpoints.record(crate::shard::log_offsets(&partition)) {
                     self.recovery_points.add(key, 0);
@@ -165,7 +170,8 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         self.open_queue.cancel(key);
-        self.partitions.remove(&key);
+        let file_age = self.partitions.remove(&key).and_then(|partition| partition.file_age);
+        self.open_files.remove(key, file_age);
         self.corrupt.remove(&key);
         self.log_starts.cancel(key);
         self.flushes.remove(key);

@@ -1,5 +1,6 @@
 //! Decides whether a fetch has enough data to complete, and delays it in the shards while it has not.
 
+use super::session::FetchSession;
 use crate::context::{ColdReads, Context};
 use crate::handlers::data::fetch::{CountedRead, FetchSlot, leader_throttle};
 use crate::quotas::Throttle;
@@ -109,21 +110,37 @@ fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
     if to < found.read_limit { part.bytes_max.saturating_sub(bytes) } else { 0 }
 }
 
-/// The offset up to which each partition was readable. Consumes `found`, so that a delayed fetch holds no
-/// data.
+/// The offset up to which each partition was readable.
 pub(super) fn watched(
     slots: &[FetchSlot],
-    found: Vec<Result<PartitionRead, ErrorCode>>,
+    found: &[Result<PartitionRead, ErrorCode>],
 ) -> Vec<(PartitionKey, Offset)> {
-    let seen = |(slot, found): (&FetchSlot, Result<PartitionRead, ErrorCode>)| {
-        Some((slot.part.ok()?.partition, found.ok()?.read_limit))
+    let seen = |(slot, found): (&FetchSlot, &Result<PartitionRead, ErrorCode>)| {
+        Some((slot.part.ok()?.partition, found.as_ref().ok()?.read_limit))
     };
     slots.iter().zip(found).filter_map(seen).collect()
 }
 
+/// Waits until a partition may have more records, or until the deadline. A session has its watchers in the
+/// shards already. A fetch without one waits in their purgatories for the `watched` offsets.
+pub(super) async fn wait_for_change(
+    context: &Context,
+    session: Option<&mut FetchSession>,
+    (threshold, watched): (WatchedOffset, Vec<(PartitionKey, Offset)>),
+    deadline: Instant,
+) -> Wake {
+    let Some(session) = session else {
+        return wait_in_purgatory(context, threshold, watched, deadline).await;
+    };
+    tokio::select! { biased;
+        () = session.changed() => Wake::Retry,
+        () = context.sleep_until(deadline) => Wake::Respond,
+    }
+}
+
 /// Waits until a shard reports that a `watched` offset has advanced, or that the wait has ended. The entries
 /// in other shards' purgatories are then stale, and those shards purge them.
-pub(super) async fn wait_in_purgatory(
+async fn wait_in_purgatory(
     context: &Context,
     threshold: WatchedOffset,
     watched: Vec<(PartitionKey, Offset)>,

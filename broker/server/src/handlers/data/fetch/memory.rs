@@ -1,13 +1,12 @@
 //! The memory of a fetch response. It is leased before records are read from disk, and the fetch holds no
 //! records while it waits for the lease. Also the memory of a fetch session.
 
-use super::session::TopicName;
 use super::{CountedRead, FetchSlot, query_shards};
 use crate::context::Context;
 use crate::shard::fetch::messages::{PartitionRead, Records};
+use crate::shard::fetch::watchers::Watcher;
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use protocol::ErrorCode;
-use protocol::messages::fetch::FetchPartition;
 use sync::{Lease, Pool};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -48,15 +47,17 @@ pub(super) struct Sizing<'a> {
 }
 
 impl Sizing<'_> {
-    /// Queries the shards for records beyond `counted`, and leases memory for them.
+    /// Queries the shards for records beyond `counted`, and leases memory for them. The shards register the
+    /// `watchers`, each for its slot.
     pub(super) async fn query_and_lease(
         &self,
         context: &Context,
         slots: &[FetchSlot],
         counted: &[CountedRead],
+        watchers: Vec<(usize, Watcher)>,
     ) -> (Vec<Result<PartitionRead, ErrorCode>>, Allowance) {
         let bytes_max = self.bytes_max.min(self.history.response_bytes_max(&self.pool.usage()));
-        let found = query_shards(context, slots, counted, bytes_max).await;
+        let found = query_shards(context, slots, counted, watchers, bytes_max).await;
         let needed = estimate(&found, bytes_max).max(self.first_batch);
         let mut allowance = Allowance { bytes_max, lease: None };
         if allowance.stretch(self.pool, needed) {
@@ -65,7 +66,10 @@ impl Sizing<'_> {
         drop(found);
         let lease = self.pool.take(needed, self.history.class.ticket(context.now())).await;
         let bytes_max = bytes_max.min(needed);
-        (query_shards(context, slots, counted, bytes_max).await, Allowance { bytes_max, lease: Some(lease) })
+        (
+            query_shards(context, slots, counted, Vec::new(), bytes_max).await,
+            Allowance { bytes_max, lease: Some(lease) },
+        )
     }
 }
 
@@ -92,9 +96,10 @@ pub(super) struct Reserved {
 }
 
 impl Reserved {
-    /// Reserves memory for a session of these partitions without waiting, and returns whether that succeeded.
-    pub(super) fn fit(&mut self, pool: &Pool, partitions: &[(TopicName, FetchPartition)]) -> bool {
-        let bytes = partitions.iter().map(|(topic, _)| SESSION_PARTITION_BYTES + topic.name.len()).sum();
+    /// Reserves memory for a session without waiting, and returns whether that succeeded. `name_bytes` is the
+    /// total length of its partitions' topic names.
+    pub(super) fn fit(&mut self, pool: &Pool, partitions: usize, name_bytes: usize) -> bool {
+        let bytes = partitions * SESSION_PARTITION_BYTES + name_bytes;
         match &mut self.lease {
             _ if bytes <= UNPOOLED_BYTES => self.lease = None,
             Some(lease) if bytes < lease.bytes() => lease.resize(bytes),

@@ -46,13 +46,14 @@ use crate::handlers::common::{
 };
 use crate::handlers::connection_state::ConnectionState;
 use crate::handlers::data::fetch::delay::{
-    apply_replication_throttle, can_complete, wait_in_purgatory, watched,
+    apply_replication_throttle, can_complete, wait_for_change, watched,
 };
 use crate::quotas;
 use crate::quotas::{QuotaType, Throttle};
 use crate::shard::fetch::messages::{
     Fetch, FetchPart, Fetched, PartitionRead, Records, ReplicaFetch, ServingReplicas, Wake,
 };
+use crate::shard::fetch::watchers::Watcher;
 use crate::shard::messages::Message;
 use crate::shard::purgatory::WatchedOffset;
 use crate::support::client_pools::ReadHistory;
@@ -64,7 +65,7 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
 use replica_selector::{is_stale_follower, nearest};
 use response::{ResponseOptions, load, respond};
-use session::{FetchSession, SessionAction, TopicName};
+use session::{FetchSession, ResolvedFetch, SessionAction, TopicName};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::oneshot;
@@ -82,6 +83,10 @@ const LEADER_LOST_AFTER: Duration = Duration::from_secs(5);
 
 /// How long a session is protected from eviction after its last use, as in Kafka.
 const SESSION_EVICTION_AGE: Duration = Duration::from_secs(120);
+
+/// The period in which each idle partition of a session is read once. It is well below the time after which a
+/// silent follower counts as out of contact.
+const REFRESH_PERIOD: Duration = Duration::from_secs(1);
 
 /// One requested partition. Slots are in the order in which they are served.
 struct FetchSlot {
@@ -217,7 +222,7 @@ async fn apply(
         };
         let (session, reserved) = entry.map(|entry| (entry.session, entry.reserved)).unzip();
         let mut reserved = reserved.unwrap_or_default();
-        let resolved = match session::resolve(session, &mut request, request_ctx.version, id) {
+        let mut resolved = match session::resolve(session, &mut request, request_ctx.version, id) {
             Ok(resolved) => resolved,
             Err((code, session)) => {
                 let entry = session.map(|session| SessionEntry { session, reserved });
@@ -245,23 +250,17 @@ async fn apply(
             reserved = Reserved::default();
             reserved.slot = if is_follower { None } else { context.fetch_session() };
         }
-        let session_action = match resolved.session_action {
-            SessionAction::Sessionless => SessionAction::Sessionless,
-            SessionAction::Create(_) if !is_follower && reserved.slot.is_none() => SessionAction::Sessionless,
-            session_action
-                if reserved.fit(&context.pools.of_fetch(is_follower).sessions, &resolved.partitions) =>
-            {
-                session_action
-            }
-            _ => SessionAction::Sessionless,
-        };
-        if matches!(session_action, SessionAction::Sessionless) {
-            reserved = Reserved::default();
+        let pool = &context.pools.of_fetch(is_follower).sessions;
+        let keeps_session = resolved.session_action.session().is_some_and(|session| {
+            (is_follower || reserved.slot.is_some())
+                && reserved.fit(pool, session.len(), session.name_bytes())
+        });
+        if !keeps_session {
+            (resolved, reserved) = (resolved.without_session(), Reserved::default());
         }
         let requester = Requester { account, history: *history.load() };
         let (response_result, session) =
-            serve(&context, request_ctx, request, resolved.partitions, session_action, preempted, requester)
-                .await;
+            serve(&context, request_ctx, request, resolved, preempted, requester).await;
         // The connection may have ended.
         let _ = session_sender.send(session.map(|session| SessionEntry { session, reserved }));
         response_result
@@ -273,8 +272,7 @@ async fn serve(
     context: &Context,
     request_ctx: RequestContext,
     request: FetchRequest,
-    requested: Vec<(TopicName, FetchPartition)>,
-    session_action: SessionAction,
+    ResolvedFetch { partitions: requested, mut session_action }: ResolvedFetch,
     preempted: oneshot::Receiver<()>,
     Requester { account, history }: Requester,
 ) -> (ResponseResult, Option<FetchSession>) {
@@ -284,20 +282,47 @@ async fn serve(
     let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(allowed).min(quota);
     let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0);
     let eligible_replicas = eligible_replicas(context, &request_ctx, &request);
-    let mut slots = slots(context, &request_ctx, follower(&request), eligible_replicas, requested);
-    let throttle = apply_replication_throttle(context, follower(&request), &mut slots).await;
+    let (mut slots, mut requested, mut throttle) = (Vec::new(), requested, None);
     let deadline = request_ctx.arrived + wait;
     let threshold = if follower(&request).is_some() { WatchedOffset::End } else { WatchedOffset::Committed };
-    // An unknown partition cannot get records during the wait, and does not end the wait for the others.
-    let mut may_wait = !wait.is_zero() && slots.iter().any(|slot| slot.part.is_ok());
-    let mut counted = vec![CountedRead::default(); slots.len()];
+    let mut may_wait = !wait.is_zero();
+    let mut counted = Vec::new();
+    let lag_max = Duration::from_millis(context.settings.replication.lag_ms_max);
+    let refresh_period = REFRESH_PERIOD.min(lag_max / 4);
     let mut preempted = Some(preempted);
     let is_follower = follower(&request).is_some();
     let pool = &context.pools.of_fetch(is_follower).responses;
     let mut sizing = Sizing { pool, history, bytes_max, first_batch: 0 };
     let (mut found, mut allowance, mut read_replicas) = loop {
-        let partial = counted.iter().any(|counted| counted.to.is_some());
-        let (mut found, allowance) = sizing.query_and_lease(context, &slots, &counted).await;
+        let first_new = slots.len();
+        if let Some(session) = session_action.session() {
+            requested.extend(session.further_partitions(
+                first_new + requested.len(),
+                context.now(),
+                refresh_period,
+            ));
+        }
+        add_slots(
+            context,
+            &request_ctx,
+            follower(&request),
+            eligible_replicas,
+            requested.drain(..),
+            &mut slots,
+        );
+        let of_new = apply_replication_throttle(context, follower(&request), &mut slots[first_new..]).await;
+        throttle = throttle.or(of_new);
+        counted.resize(slots.len(), CountedRead::default());
+        let (watchers, has_idle) = match session_action.session() {
+            Some(session) => {
+                (session.take_watchers(|slot| slots[slot].part.is_ok()), session.len() > slots.len())
+            }
+            None => (Vec::new(), false),
+        };
+        // An unknown partition cannot get records during the wait, and does not end the wait for the others.
+        may_wait &= has_idle || slots.iter().any(|slot| slot.part.is_ok());
+        let partial = counted.iter().any(|counted: &CountedRead| counted.to.is_some());
+        let (mut found, allowance) = sizing.query_and_lease(context, &slots, &counted, watchers).await;
         // A fetch does not wait for more than its response may carry.
         let bytes_min = bytes_min.min(allowance.bytes_max);
         let read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
@@ -310,21 +335,29 @@ async fn serve(
                 break (found, allowance, read_replicas);
             }
             drop((found, allowance));
-            let (mut found, allowance) = sizing.query_and_lease(context, &slots, &[]).await;
+            let (mut found, allowance) = sizing.query_and_lease(context, &slots, &[], Vec::new()).await;
             let read_replicas = super::fetch::preferred_read_replicas(context, &request.rack_id, &mut found);
             break (found, allowance, read_replicas);
         }
-        let watched = watched(&slots, found);
-        drop(allowance);
+        // The delayed fetch holds no data.
+        let watched = if session_action.session().is_none() { watched(&slots, &found) } else { Vec::new() };
+        drop((found, allowance));
         // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
         // another wait.
         let woken = tokio::select! { biased;
-            woken = wait_in_purgatory(context, threshold, watched, deadline) => woken,
-            () = next_fetch_arrived(&mut preempted) => Wake::Respond,
+            woken = wait_for_change(context, session_action.session(), (threshold, watched), deadline) => Some(woken),
+            () = next_fetch_arrived(&mut preempted) => None,
         };
-        may_wait = woken == Wake::Retry && context.now() < deadline;
+        if woken.is_none()
+            && let SessionAction::Continue(session) = session_action
+        {
+            // The partitions stay active, so the response to the next fetch has their changes.
+            let response = FetchResponse { session_id: session.id(), ..FetchResponse::default() };
+            return (encode(&request_ctx, &response, Vec::new()), Some(session));
+        }
+        may_wait = woken == Some(Wake::Retry) && context.now() < deadline;
     };
-    // Whether this broker is sure to lead still. RequestContext once, and only for a consumer that is ahead
+    // Whether this broker is sure to lead still. Checked once, and only for a consumer that is ahead
     // of its log.
     let mut leads = None;
     let loaded = loop {
@@ -343,7 +376,7 @@ async fn serve(
                 Err(first_batch) => sizing.first_batch = first_batch,
             }
         }
-        (found, allowance) = sizing.query_and_lease(context, &slots, &[]).await;
+        (found, allowance) = sizing.query_and_lease(context, &slots, &[], Vec::new()).await;
         read_replicas = super::fetch::preferred_read_replicas(context, &request.rack_id, &mut found);
     };
     let slots = slots.into_iter().zip(read_replicas).collect();
@@ -431,18 +464,19 @@ pub(crate) fn follower(request: &FetchRequest) -> Option<(BrokerId, Option<Broke
     (id >= 0).then_some((BrokerId(id), epoch))
 }
 
-/// Resolves the requested partitions against the metadata image.
-fn slots(
+/// Resolves the requested partitions against the metadata image, and appends them to `slots`.
+fn add_slots(
     context: &Context,
     request_ctx: &RequestContext,
     follower: Option<(BrokerId, Option<BrokerEpoch>)>,
     eligible_replicas: ServingReplicas,
-    requested: Vec<(TopicName, FetchPartition)>,
-) -> Vec<FetchSlot> {
+    requested: impl ExactSizeIterator<Item = (TopicName, FetchPartition)>,
+    slots: &mut Vec<FetchSlot>,
+) {
     let image = context.image();
     // As in Kafka, every negative epoch means none.
     let epoch = |epoch| LeaderEpoch(epoch).max(LeaderEpoch::UNKNOWN);
-    let mut slots = Vec::with_capacity(requested.len());
+    slots.reserve(requested.len());
     for (topic, partition) in requested {
         let known = find_topic(&image, &topic.name, topic.id);
         let index = PartitionIndex(partition.partition);
@@ -467,7 +501,6 @@ fn slots(
         };
         slots.push(FetchSlot { topic, index: index.0, part, throttled: false });
     }
-    slots
 }
 
 /// Queries the shards for the records after those already `counted`. Returns one result for each slot.
@@ -475,17 +508,25 @@ async fn query_shards(
     context: &Context,
     slots: &[FetchSlot],
     counted: &[CountedRead],
+    mut watchers: Vec<(usize, Watcher)>,
     bytes_max: usize,
 ) -> Vec<Result<PartitionRead, ErrorCode>> {
-    let mut by_shard: Vec<Vec<FetchPart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
+    let mut by_shard: Vec<(Vec<FetchPart>, Vec<_>)> = Vec::new();
+    by_shard.resize_with(context.shards.count(), Default::default);
+    watchers.sort_unstable_by_key(|(slot, _)| std::cmp::Reverse(*slot));
     for part in slots.iter().filter_map(|slot| slot.part.as_ref().ok()) {
-        let counted = counted.get(part.slot).copied().unwrap_or_default();
-        by_shard[context.shards.shard_of(part.partition)].push(counted.remainder(*part));
+        let (parts, own) = &mut by_shard[context.shards.shard_of(part.partition)];
+        own.extend(
+            watchers.pop_if(|(slot, _)| *slot == part.slot).map(|(_, watcher)| (parts.len(), watcher)),
+        );
+        parts.push(counted.get(part.slot).copied().unwrap_or_default().remainder(*part));
     }
     let mut receivers = Vec::new();
-    for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
+    for (shard, (parts, watchers)) in
+        by_shard.into_iter().enumerate().filter(|(_, (parts, _))| !parts.is_empty())
+    {
         let (reply, receiver) = oneshot::channel();
-        context.shards.send(shard, Message::Fetch(Fetch { parts, bytes_max, reply })).await;
+        context.shards.send(shard, Message::Fetch(Fetch { parts, watchers, bytes_max, reply })).await;
         receivers.push(receiver);
     }
     // The slots of a stopped shard keep this error.

@@ -48,6 +48,7 @@ fn found(records: Records) -> Result<PartitionRead, ErrorCode> {
         divergence: None,
         is_led: true,
         is_isolated: false,
+        is_idle: false,
         followers: Vec::new(),
         traffic: None,
         aborted: Default::default(),
@@ -205,10 +206,9 @@ fn a_response_extends_its_lease_for_a_long_first_batch_if_the_pool_has_the_memor
 #[test]
 fn a_large_session_needs_memory_and_a_small_one_does_not() {
     let pool = Pool::new("sessions", 1000 * SESSION_PARTITION_BYTES);
-    let partitions = vec![(no_name(), FetchPartition::default()); 600];
     let (mut first, mut second) = (Reserved::default(), Reserved::default());
-    assert!(first.fit(&pool, &partitions));
-    assert!(!second.fit(&pool, &partitions));
-    assert!(second.fit(&pool, &partitions[..256]));
-    assert!(first.fit(&pool, &partitions[..400]) && second.fit(&pool, &partitions));
+    assert!(first.fit(&pool, 600, 0));
+    assert!(!second.fit(&pool, 600, 0));
+    assert!(second.fit(&pool, 256, 0));
+    assert!(first.fit(&pool, 400, 0) && second.fit(&pool, 600, 0));
 }

@@ -50,6 +50,7 @@ struct LoadedPartition {
     high_watermark: Offset,
     log_start: Offset,
     diverging: Option<EpochEnd>,
+    is_idle: bool,
     /// The topic's counters, if the result may have records.
     traffic: Option<Arc<TopicStats>>,
     records: RecordBytes,
@@ -110,7 +111,7 @@ pub(super) async fn respond(
     {
         let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
         data.preferred_read_replica = elsewhere.map_or(-1, |replica| replica.0);
-        let mut served = None;
+        let (mut served, is_idle) = (None, filled.as_ref().is_ok_and(|filled| filled.is_idle));
         match filled {
             Ok(filled) => {
                 charged += if throttled { filled.records.len() } else { 0 };
@@ -156,10 +157,10 @@ pub(super) async fn respond(
         let is_included = match &mut session_action {
             SessionAction::Sessionless => true,
             SessionAction::Create(session) => {
-                session.record_response(&topic, &data);
+                session.record_response(&topic, &data, is_idle);
                 true
             }
-            SessionAction::Continue(session) => session.record_response(&topic, &data),
+            SessionAction::Continue(session) => session.record_response(&topic, &data, is_idle),
         };
         if !is_included {
             continue;
@@ -235,6 +236,7 @@ async fn fill(
         log_start,
         divergence: parting,
         is_isolated: is_alone,
+        is_idle,
         traffic,
         records,
         aborted,
@@ -266,5 +268,5 @@ async fn fill(
         (records, to) = (RecordBytes::new(), Offset::ZERO);
     }
     budget.used += records.len();
-    Ok(LoadedPartition { high_watermark, log_start, diverging, traffic, records, to, aborted })
+    Ok(LoadedPartition { high_watermark, log_start, diverging, is_idle, traffic, records, to, aborted })
 }

@@ -12,12 +12,20 @@
 //! A session belongs to the connection that created it and ends with it. A client that continues it on
 //! another connection gets FETCH_SESSION_ID_NOT_FOUND and creates a new one. A connection serves one fetch at
 //! a time, so there is one copy of a session, and it records exactly what has been sent.
+//!
+//! A fetch reads only the session's *active* partitions. A partition becomes idle when the client has all of
+//! its records and offsets, and active again when the client lists it or its shard reports a change
+//! (`shard::fetch::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells a
+//! leader that its follower is alive, and a consumer that its replica has lost contact with the others.
 
-use model::{Offset, Uuid};
+use crate::shard::fetch::watchers::{Subscription, Watcher};
+use model::time::Duration;
+use model::{Instant, Offset, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, PartitionData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tokio::sync::mpsc;
 
 /// Maximum partitions in a session. A larger session is closed, and its client must send full fetches.
 pub const PARTITIONS_MAX: usize = 200_000;
@@ -35,11 +43,18 @@ pub struct TopicName {
 }
 
 /// A partition of a session.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct CachedPartition {
     topic: TopicName,
     partition: FetchPartition,
     last_sent: Option<SentOffsets>,
+    /// Its place in the order in which partitions are served.
+    position: u64,
+    /// Its index among the partitions of the current fetch, if it is active.
+    slot: usize,
+    subscription: Subscription,
+    /// Whether it has a watcher whose notification has not been received.
+    is_watched: bool,
 }
 
 /// The offsets that were last sent for a partition.
@@ -57,21 +72,49 @@ pub struct FetchSession {
     epoch: i32,
     /// Whether topics are named by id.
     by_id: bool,
-    /// The partitions in the order in which they are served. A partition that returned records moves to the
-    /// end.
-    order: BTreeMap<u64, CachedPartition>,
-    /// Each partition's key in `order`. Invariant: it contains exactly the partitions in `order`.
-    positions: BTreeMap<(TopicName, i32), u64>,
+    /// The partitions, by an ID that is never reused.
+    partitions: BTreeMap<u64, CachedPartition>,
+    /// Each partition's ID. Invariant: it contains exactly the keys of `partitions`.
+    ids: BTreeMap<(TopicName, i32), u64>,
+    /// The IDs of the active partitions, by position. A partition that returned records moves to the end.
+    active: BTreeMap<u64, u64>,
+    /// The next ID or position.
     next: u64,
+    /// The total length of the partitions' topic names.
+    name_bytes: usize,
+    /// The IDs of partitions that have changed.
+    changes: (mpsc::UnboundedSender<u64>, mpsc::UnboundedReceiver<u64>),
+    /// The partitions of the current fetch that need a watcher.
+    unwatched: Vec<u64>,
+    /// Partitions that became active during the current fetch, and that it does not read yet.
+    activated: Vec<u64>,
+    /// The time up to which refreshes have been done, and the ID with which they continue.
+    refreshed: Option<(Instant, u64)>,
 }
 
 /// A fetch request, resolved against its session.
 #[derive(Debug)]
 pub struct ResolvedFetch {
-    /// Each partition, in the order in which they are served.
+    /// The partitions to read, in the order in which they are served.
     pub partitions: Vec<(TopicName, FetchPartition)>,
     /// What happens to the session.
     pub session_action: SessionAction,
+}
+
+impl ResolvedFetch {
+    fn sessionless(partitions: Vec<(TopicName, FetchPartition)>) -> ResolvedFetch {
+        ResolvedFetch { partitions, session_action: SessionAction::Sessionless }
+    }
+
+    /// Ends the session, if there is one, so that the response contains all partitions.
+    pub fn without_session(self) -> ResolvedFetch {
+        match self.session_action {
+            SessionAction::Sessionless => self,
+            SessionAction::Create(session) | SessionAction::Continue(session) => {
+                ResolvedFetch::sessionless(session.into_partitions())
+            }
+        }
+    }
 }
 
 /// What happens to the session when the response is sent.
@@ -85,18 +128,34 @@ pub enum SessionAction {
     Continue(FetchSession),
 }
 
+impl SessionAction {
+    /// The session, if there is one.
+    pub fn session(&mut self) -> Option<&mut FetchSession> {
+        match self {
+            SessionAction::Sessionless => None,
+            SessionAction::Create(session) | SessionAction::Continue(session) => Some(session),
+        }
+    }
+}
+
 impl FetchSession {
-    fn begin(id: i32, by_id: bool, partitions: &[(TopicName, FetchPartition)]) -> FetchSession {
+    fn begin(id: i32, by_id: bool, partitions: Vec<(TopicName, FetchPartition)>) -> FetchSession {
         let mut session = FetchSession {
             id,
             epoch: INITIAL_EPOCH,
             by_id,
-            order: BTreeMap::new(),
-            positions: BTreeMap::new(),
+            partitions: BTreeMap::new(),
+            ids: BTreeMap::new(),
+            active: BTreeMap::new(),
             next: 0,
+            name_bytes: 0,
+            changes: mpsc::unbounded_channel(),
+            unwatched: Vec::new(),
+            activated: Vec::new(),
+            refreshed: None,
         };
         for (topic, partition) in partitions {
-            session.upsert(topic.clone(), partition.clone());
+            session.upsert(topic, partition);
         }
         session
     }
@@ -108,43 +167,142 @@ impl FetchSession {
 
     /// The number of partitions in the session.
     pub fn len(&self) -> usize {
-        self.order.len()
+        self.partitions.len()
     }
 
     /// Whether the session has no partitions.
     pub fn is_empty(&self) -> bool {
-        self.order.is_empty()
+        self.partitions.is_empty()
+    }
+
+    /// The total length of the topic names of its partitions.
+    pub fn name_bytes(&self) -> usize {
+        self.name_bytes
+    }
+
+    /// Ends the session, and returns all its partitions in the order in which they are served.
+    pub fn into_partitions(self) -> Vec<(TopicName, FetchPartition)> {
+        let mut all: Vec<CachedPartition> = self.partitions.into_values().collect();
+        all.sort_unstable_by_key(|cached| cached.position);
+        all.into_iter().map(|cached| (cached.topic, cached.partition)).collect()
     }
 
     /// Adds or updates a partition. An update clears the last sent offsets, because the client may have
     /// ignored them: they came with a diverging epoch, or after it had sent another request.
     fn upsert(&mut self, topic: TopicName, partition: FetchPartition) {
         let key = (topic.clone(), partition.partition);
-        match self.positions.get(&key) {
-            Some(position) => {
-                let cached = self.order.get_mut(position).expect("an indexed partition is in the session");
+        match self.ids.get(&key) {
+            Some(id) => {
+                let cached = self.partitions.get_mut(id).expect("an indexed partition is in the session");
                 (cached.partition, cached.last_sent) = (partition, None);
+                self.active.insert(cached.position, *id);
             }
             None => {
-                self.positions.insert(key, self.next);
-                self.order.insert(self.next, CachedPartition { topic, partition, last_sent: None });
+                let id = self.next;
                 self.next += 1;
+                self.name_bytes += topic.name.len();
+                self.ids.insert(key, id);
+                self.active.insert(id, id);
+                let subscription = Subscription::new(id, self.changes.0.clone());
+                let (last_sent, position, slot, is_watched) = (None, id, 0, false);
+                let cached =
+                    CachedPartition { topic, partition, last_sent, position, slot, subscription, is_watched };
+                self.partitions.insert(id, cached);
             }
         }
     }
 
     fn remove(&mut self, topic: &TopicName, partition: i32) {
-        if let Some(position) = self.positions.remove(&(topic.clone(), partition)) {
-            self.order.remove(&position);
+        if let Some(cached) =
+            self.ids.remove(&(topic.clone(), partition)).and_then(|id| self.partitions.remove(&id))
+        {
+            self.active.remove(&cached.position);
+            self.name_bytes -= topic.name.len();
+        }
+    }
+
+    /// Begins a fetch, and returns the partitions that it reads.
+    fn begin_fetch(&mut self) -> Vec<(TopicName, FetchPartition)> {
+        self.receive_changes();
+        self.unwatched.clear();
+        self.activated = self.active.values().copied().collect();
+        self.take_activated(0)
+    }
+
+    /// Returns further partitions for the current fetch, which has `slots` so far: those that have changed,
+    /// and the idle ones whose turn it is, given that each is read once per `period`.
+    pub fn further_partitions(
+        &mut self,
+        slots: usize,
+        now: Instant,
+        period: Duration,
+    ) -> Vec<(TopicName, FetchPartition)> {
+        self.receive_changes();
+        let (until, mut cursor) = self.refreshed.unwrap_or((now, 0));
+        let each = (period / self.len().max(1) as u32).max(Duration::from_nanos(1));
+        let due = (now.since(until).as_nanos() / each.as_nanos()).min(self.len() as u128) as usize;
+        let in_turn = self.partitions.range(cursor..).chain(self.partitions.range(..cursor));
+        for (id, cached) in in_turn.take(due) {
+            cursor = id + 1;
+            if self.active.insert(cached.position, *id).is_none() {
+                self.activated.push(*id);
+            }
+        }
+        self.refreshed = Some((if due == self.len() { now } else { until + each * due as u32 }, cursor));
+        self.take_activated(slots)
+    }
+
+    fn take_activated(&mut self, first_slot: usize) -> Vec<(TopicName, FetchPartition)> {
+        let take = |(id, slot)| {
+            let cached = self.partitions.get_mut(&id).expect("no partition is removed during a fetch");
+            cached.slot = slot;
+            if !cached.is_watched {
+                self.unwatched.push(id);
+            }
+            (cached.topic.clone(), cached.partition.clone())
+        };
+        self.activated.drain(..).zip(first_slot..).map(take).collect()
+    }
+
+    /// Creates the watchers that the current fetch lacks, each with its slot. `is_known` is whether a slot is
+    /// sent to a shard.
+    pub fn take_watchers(&mut self, is_known: impl Fn(usize) -> bool) -> Vec<(usize, Watcher)> {
+        let watch = |id| {
+            let cached = self.partitions.get_mut(&id).filter(|cached| is_known(cached.slot))?;
+            cached.is_watched = true;
+            Some((cached.slot, cached.subscription.watcher()))
+        };
+        self.unwatched.drain(..).filter_map(watch).collect()
+    }
+
+    /// Waits until a partition has changed. Cancel-safe.
+    pub async fn changed(&mut self) {
+        let id = self.changes.1.recv().await.expect("the session has a sender");
+        self.apply_change(id);
+    }
+
+    fn receive_changes(&mut self) {
+        while let Ok(id) = self.changes.1.try_recv() {
+            self.apply_change(id);
+        }
+    }
+
+    fn apply_change(&mut self, id: u64) {
+        // The client may have removed the partition.
+        let Some(cached) = self.partitions.get_mut(&id) else { return };
+        cached.is_watched = false;
+        match self.active.insert(cached.position, id) {
+            Some(_) => self.unwatched.push(id),
+            None => self.activated.push(id),
         }
     }
 
     /// Records the response data of one partition. Returns whether it must be sent, because it has records or
-    /// has changed.
-    pub fn record_response(&mut self, topic: &TopicName, data: &PartitionData) -> bool {
+    /// has changed. `is_idle` is from the shard's read.
+    pub fn record_response(&mut self, topic: &TopicName, data: &PartitionData, is_idle: bool) -> bool {
         let key = (topic.clone(), data.partition_index);
-        let Some(position) = self.positions.get(&key).copied() else { return true };
-        let cached = self.order.get_mut(&position).expect("an indexed partition is in the session");
+        let Some(id) = self.ids.get(&key).copied() else { return true };
+        let cached = self.partitions.get_mut(&id).expect("an indexed partition is in the session");
         let offsets = SentOffsets {
             high_watermark: Offset(data.high_watermark),
             log_start: Offset(data.log_start_offset),
@@ -154,12 +312,14 @@ impl FetchSession {
         let changed = cached.last_sent != Some(offsets);
         // The first response after an error must include the partition.
         cached.last_sent = Some(offsets).filter(|_| data.error_code == 0);
+        if is_idle && !must_send && cached.is_watched {
+            self.active.remove(&cached.position);
+        }
         if data.records.is_empty() {
             return must_send || changed;
         }
-        let cached = self.order.remove(&position).expect("it has a place");
-        self.positions.insert(key, self.next);
-        self.order.insert(self.next, cached);
+        self.active.remove(&std::mem::replace(&mut cached.position, self.next));
+        self.active.insert(self.next, id);
         self.next += 1;
         true
     }
@@ -179,15 +339,14 @@ pub fn resolve(
     let by_id = version >= 13;
     let named = named(request);
     match request.session_epoch {
-        -1 => return Ok(ResolvedFetch { partitions: named, session_action: SessionAction::Sessionless }),
+        -1 => return Ok(ResolvedFetch::sessionless(named)),
+        0 if named.is_empty() || named.len() > PARTITIONS_MAX => {
+            return Ok(ResolvedFetch::sessionless(named));
+        }
         0 => {
-            let begin = !named.is_empty() && named.len() <= PARTITIONS_MAX;
-            let session_action = if begin {
-                SessionAction::Create(FetchSession::begin(id, by_id, &named))
-            } else {
-                SessionAction::Sessionless
-            };
-            return Ok(ResolvedFetch { partitions: named, session_action });
+            let mut session = FetchSession::begin(id, by_id, named);
+            let partitions = session.begin_fetch();
+            return Ok(ResolvedFetch { partitions, session_action: SessionAction::Create(session) });
         }
         _ => {}
     }
@@ -211,11 +370,10 @@ pub fn resolve(
             session.remove(&topic, partition);
         }
     }
-    let in_order = session.order.values();
-    let partitions = in_order.map(|cached| (cached.topic.clone(), cached.partition.clone())).collect();
     if session.is_empty() || session.len() > PARTITIONS_MAX {
-        return Ok(ResolvedFetch { partitions, session_action: SessionAction::Sessionless });
+        return Ok(ResolvedFetch::sessionless(session.into_partitions()));
     }
+    let partitions = session.begin_fetch();
     Ok(ResolvedFetch { partitions, session_action: SessionAction::Continue(session) })
 }
 

@@ -115,18 +115,30 @@ fn resolve_with(mut request: FetchRequest, session: FetchSession) -> ResolvedFet
 #[test]
 fn only_changed_partitions_are_sent_and_served_ones_move_to_the_end() {
     let mut session = new_session();
-    assert!(session.record_response(&topic("a"), &data(0, 5, b"")), "nothing was sent before");
-    assert!(!session.record_response(&topic("a"), &data(0, 5, b"")));
-    assert!(session.record_response(&topic("a"), &data(0, 6, b"")), "the watermark has moved");
+    assert!(session.record_response(&topic("a"), &data(0, 5, b""), false), "nothing was sent before");
+    assert!(!session.record_response(&topic("a"), &data(0, 5, b""), false));
+    assert!(session.record_response(&topic("a"), &data(0, 6, b""), false), "the watermark has moved");
     let moved = PartitionData { log_start_offset: 3, ..data(0, 6, b"") };
-    assert!(session.record_response(&topic("a"), &moved), "the log's start has moved");
-    assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
-    assert!(session.record_response(&topic("a"), &PartitionData { error_code: 6, ..data(0, -1, b"") }));
-    assert!(session.record_response(&topic("a"), &moved), "the error has cleared");
+    assert!(session.record_response(&topic("a"), &moved, false), "the log's start has moved");
+    assert!(session.record_response(
+        &topic("a"),
+        &PartitionData { error_code: 6, ..data(0, -1, b"") },
+        false
+    ));
+    assert!(session.record_response(
+        &topic("a"),
+        &PartitionData { error_code: 6, ..data(0, -1, b"") },
+        false
+    ));
+    assert!(session.record_response(&topic("a"), &moved, false), "the error has cleared");
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 2 };
-    assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..moved.clone() }));
-    assert!(!session.record_response(&topic("a"), &moved));
-    assert!(session.record_response(&topic("a"), &PartitionData { log_start_offset: 3, ..data(0, 6, b"x") }));
+    assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..moved.clone() }, false));
+    assert!(!session.record_response(&topic("a"), &moved, false));
+    assert!(session.record_response(
+        &topic("a"),
+        &PartitionData { log_start_offset: 3, ..data(0, 6, b"x") },
+        false
+    ));
     let next = resolve_with(request(9, 1, &[]), session);
     assert_eq!(fetch_offsets(&next), [("b", 1, 7), ("a", 0, 5)]);
 }
@@ -138,10 +150,14 @@ fn offsets_are_sent_again_after_client_updates_partition() {
     let mut session = new_session();
     let deleted = PartitionData { log_start_offset: 3, ..data(0, 5, b"") };
     let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 4 };
-    assert!(session.record_response(&topic("a"), &PartitionData { diverging_epoch, ..deleted.clone() }));
+    assert!(session.record_response(
+        &topic("a"),
+        &PartitionData { diverging_epoch, ..deleted.clone() },
+        false
+    ));
     let mut session = continued(resolve_with(request(9, 1, &[("a", 0, 4)]), session));
-    assert!(session.record_response(&topic("a"), &deleted));
-    assert!(!session.record_response(&topic("a"), &deleted));
+    assert!(session.record_response(&topic("a"), &deleted, false));
+    assert!(!session.record_response(&topic("a"), &deleted, false));
 }
 
 #[test]
@@ -193,4 +209,70 @@ fn the_last_entry_of_a_repeated_partition_takes_the_place_of_the_first() {
     let offsets: Vec<_> =
         named.iter().map(|(topic, requested)| (&*topic.name, requested.fetch_offset)).collect();
     assert_eq!(offsets, [("a", 7), ("b", 6)]);
+}
+
+const PERIOD: Duration = Duration::from_secs(1);
+
+/// A session whose two partitions are idle, and their watchers.
+fn idle_session() -> (FetchSession, Vec<(usize, Watcher)>) {
+    let mut session = new_session();
+    assert!(session.further_partitions(2, Instant(0), PERIOD).is_empty());
+    let watchers = session.take_watchers(|_| true);
+    session.record_response(&topic("a"), &data(0, 5, b""), true);
+    session.record_response(&topic("b"), &data(1, 7, b""), true);
+    (session, watchers)
+}
+
+#[test]
+fn idle_partition_is_read_only_after_it_changes_or_is_listed() {
+    let (session, mut watchers) = idle_session();
+    let next = resolve_with(request(9, 1, &[]), session);
+    assert_eq!(fetch_offsets(&next), []);
+    watchers.pop();
+    let next = resolve_with(request(9, 2, &[]), continued(next));
+    assert_eq!(fetch_offsets(&next), [("b", 1, 7)]);
+    let next = resolve_with(request(9, 3, &[("a", 0, 2)]), continued(next));
+    assert_eq!(fetch_offsets(&next), [("a", 0, 2), ("b", 1, 7)]);
+    let slots: Vec<usize> = continued(next).take_watchers(|_| true).iter().map(|(slot, _)| *slot).collect();
+    assert_eq!(slots, [1], "the other partition still has its watcher");
+}
+
+#[test]
+fn change_during_a_fetch_adds_the_partition_with_one_new_watcher() {
+    let (session, mut watchers) = idle_session();
+    let mut session = continued(resolve_with(request(9, 1, &[("a", 0, 5)]), session));
+    watchers.clear();
+    let further = session.further_partitions(1, Instant(0), PERIOD);
+    assert_eq!(further.iter().map(|(topic, _)| &*topic.name).collect::<Vec<_>>(), ["b"]);
+    let slots: Vec<usize> = session.take_watchers(|_| true).iter().map(|(slot, _)| *slot).collect();
+    assert_eq!(slots, [0, 1]);
+}
+
+#[test]
+fn idle_partitions_are_refreshed_in_turn() {
+    let (mut session, _watchers) = idle_session();
+    let mut refreshed = Vec::new();
+    for ms in (100..=2000).step_by(100) {
+        for (topic, at) in session.further_partitions(0, Instant(ms * 1_000_000), PERIOD) {
+            session.record_response(&topic, &data(at.partition, at.fetch_offset, b""), true);
+            refreshed.push((ms, at.partition));
+        }
+    }
+    assert_eq!(refreshed, [(500, 0), (1000, 1), (1500, 0), (2000, 1)]);
+}
+
+#[test]
+fn partition_without_a_watcher_or_with_an_error_stays_active() {
+    let mut session = new_session();
+    let _watchers = session.take_watchers(|slot| slot == 1);
+    session.record_response(&topic("a"), &data(0, 5, b""), true);
+    session.record_response(&topic("b"), &PartitionData { error_code: 6, ..data(1, -1, b"") }, true);
+    assert_eq!(fetch_offsets(&resolve_with(request(9, 1, &[]), session)).len(), 2);
+}
+
+#[test]
+fn ended_session_returns_its_idle_partitions_too() {
+    let (session, _watchers) = idle_session();
+    let ended = resolve_with(request(9, 1, &[]), session).without_session();
+    assert_eq!(fetch_offsets(&ended), [("a", 0, 5), ("b", 1, 7)]);
 }

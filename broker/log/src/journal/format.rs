@@ -1,0 +1,136 @@
+//! The journal's file names and frames. All integers are big-endian.
+//!
+//! ```text
+//! tidemark-NUMBER-SALT.journal     in the log directory: frames, each at a multiple of 4,096 bytes
+//! topic-0/TOKEN.journal-token      empty
+//!
+//! frame    "TMJ1"  checksum: u32  entries: u32  entry...  the batches of each entry...  zeros
+//! entry    key: u64  from: i64  to: i64  length: u32  CRC-32C of its batches: u32
+//! ```
+//!
+//! A frame's checksum is the CRC-32C of the file's salt, the frame's position, and the bytes from `entries` to
+//! the last entry. A reused file gets a new salt, which invalidates its old frames. Clients do not know the
+//! salt, so they cannot send records that look like a frame.
+
+use bytes::{Buf, BufMut, Bytes};
+use model::Offset;
+use records::batch::{crc32c, crc32c_append};
+use std::path::{Path, PathBuf};
+
+/// Frames are aligned to this size, so a write never touches a block that an earlier fsync made durable.
+pub(super) const BLOCK: u64 = 4096;
+/// Bytes of a frame before its first entry.
+pub(super) const HEADER_LEN: usize = 12;
+const ENTRY_LEN: usize = 32;
+const MAGIC: &[u8; 4] = b"TMJ1";
+const TOKEN_SUFFIX: &str = ".journal-token";
+static PADDING: [u8; BLOCK as usize] = [0; BLOCK as usize];
+
+/// Identifies a journal file. Files are written in the order of their numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FileId {
+    pub(super) number: u64,
+    pub(super) salt: u64,
+}
+
+impl FileId {
+    pub(super) fn path(self) -> PathBuf {
+        PathBuf::from(format!("tidemark-{:020}-{:016x}.journal", self.number, self.salt))
+    }
+
+    /// Returns `None` for the name of any other file.
+    pub(super) fn parse(name: &str) -> Option<FileId> {
+        let (number, salt) = name.strip_prefix("tidemark-")?.strip_suffix(".journal")?.split_once('-')?;
+        let id = FileId { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? };
+        (id.path() == Path::new(name)).then_some(id)
+    }
+}
+
+pub(super) fn token_path(dir: &Path, token: u64) -> PathBuf {
+    dir.join(format!("{token:016x}{TOKEN_SUFFIX}"))
+}
+
+/// The token that a file in a log's directory stands for, if it is one.
+pub(crate) fn parse_token(name: &str) -> Option<u64> {
+    let digits = name.strip_suffix(TOKEN_SUFFIX).filter(|digits| digits.len() == 16)?;
+    u64::from_str_radix(digits, 16).ok()
+}
+
+/// The key of a log's entries. It includes the directory's name, so a copy of the directory has other keys.
+pub(super) fn key(dir: &Path, token: u64) -> u64 {
+    token ^ u64::from(crc32c(dir.as_os_str().as_encoded_bytes()))
+}
+
+/// Describes consecutive batches of one log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Entry {
+    pub(super) key: u64,
+    /// The log end offset before the batches. The first batch starts later if compaction left a gap.
+    pub(super) from: Offset,
+    /// The log end offset after the batches.
+    pub(super) to: Offset,
+    pub(super) len: u32,
+    pub(super) crc: u32,
+}
+
+/// Encodes a frame. `batches` are the bytes of all entries, in order.
+pub(super) fn encode(
+    (salt, position): (u64, u64),
+    entries: &[Entry],
+    batches: impl Iterator<Item = Bytes>,
+) -> Vec<Bytes> {
+    let mut table = Vec::with_capacity(HEADER_LEN + entries.len() * ENTRY_LEN);
+    table.put_slice(MAGIC);
+    table.put_u32(0);
+    table.put_u32(entries.len() as u32);
+    for entry in entries {
+        table.put_u64(entry.key);
+        table.put_i64(entry.from.0);
+        table.put_i64(entry.to.0);
+        table.put_u32(entry.len);
+        table.put_u32(entry.crc);
+    }
+    let checksum = checksum((salt, position), &table);
+    table[4..8].copy_from_slice(&checksum.to_be_bytes());
+    let padding = Bytes::from_static(&PADDING[..(frame_len(entries) - unpadded_len(entries)) as usize]);
+    [Bytes::from(table)].into_iter().chain(batches).chain([padding]).collect()
+}
+
+/// The length of a frame's header and entries, if `bytes` can be the start of a frame.
+pub(super) fn table_len(bytes: &[u8]) -> Option<u64> {
+    let mut rest = bytes.get(..HEADER_LEN)?.strip_prefix(MAGIC)?;
+    rest.advance(4);
+    Some(HEADER_LEN as u64 + u64::from(rest.get_u32()) * ENTRY_LEN as u64)
+}
+
+/// Decodes the [`table_len`] bytes of a frame. Returns `None` if they are torn, corrupt or from an earlier use
+/// of the file.
+pub(super) fn decode((salt, position): (u64, u64), table: &[u8]) -> Option<Vec<Entry>> {
+    if table_len(table)? != table.len() as u64
+        || table[4..8] != checksum((salt, position), table).to_be_bytes()
+    {
+        return None;
+    }
+    let entry = |mut bytes: &[u8]| Entry {
+        key: bytes.get_u64(),
+        from: Offset(bytes.get_i64()),
+        to: Offset(bytes.get_i64()),
+        len: bytes.get_u32(),
+        crc: bytes.get_u32(),
+    };
+    Some(table[HEADER_LEN..].chunks_exact(ENTRY_LEN).map(entry).collect())
+}
+
+/// The distance from a frame with these entries to the next frame.
+pub(super) fn frame_len(entries: &[Entry]) -> u64 {
+    unpadded_len(entries).next_multiple_of(BLOCK)
+}
+
+fn unpadded_len(entries: &[Entry]) -> u64 {
+    entries.iter().fold(HEADER_LEN as u64, |sum, entry| sum + ENTRY_LEN as u64 + u64::from(entry.len))
+}
+
+fn checksum((salt, position): (u64, u64), table: &[u8]) -> u32 {
+    let place = crc32c_append(crc32c(&salt.to_be_bytes()), &position.to_be_bytes());
+    crc32c_append(place, &table[8..])
+}

@@ -1,0 +1,181 @@
+//! Tests for the journal's fsync count, its files, and corrupt or stale entries.
+
+use super::format::BLOCK;
+use super::tickets::TICKET_BYTES_MAX;
+use crate::memory_disk::{MemoryDisk, finish};
+use crate::{AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, PartitionName, Recovery};
+use model::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
+use records::batch::{BatchBuilder, BatchHeader};
+use std::path::PathBuf;
+
+type TestLog = Log<MemoryDisk>;
+
+pub(super) fn batch(base: Offset, epoch: i32, value: &[u8]) -> AppendBatch {
+    let mut builder = BatchBuilder::new(base, LeaderEpoch(epoch));
+    builder.push(Timestamp(1), None, Some(value));
+    let bytes = builder.build();
+    AppendBatch::whole(BatchHeader::parse(&bytes).unwrap(), bytes)
+}
+
+fn append(log: &mut TestLog, value: &[u8]) {
+    finish(log.append(&[batch(log.end().0, 0, value)])).unwrap();
+}
+
+fn open(disk: &MemoryDisk, index: usize) -> TestLog {
+    let dir = PathBuf::from(format!("t-{index}"));
+    let (mut log, _) =
+        finish(Log::open(disk.clone(), dir, LogConfig::default(), Recovery::default())).unwrap();
+    finish(log.replay_journal(&finish(JournalReplay::read(disk)).unwrap())).unwrap();
+    log.use_journal(true);
+    log
+}
+
+/// Gives the log a token, with one or two more records.
+fn join(log: &mut TestLog, token: u64) {
+    while log.durability.journal.tokens.is_empty() {
+        append(log, b"first");
+        log.prepare_journal(|| token);
+        finish(log.sync_now()).unwrap();
+    }
+}
+
+fn joined(disk: &MemoryDisk, index: usize) -> TestLog {
+    let mut log = open(disk, index);
+    join(&mut log, index as u64);
+    log
+}
+
+/// Appends a record to each log, and returns whether the journal made them durable.
+fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog]) -> bool {
+    logs.iter_mut().for_each(|log| append(log, b"journaled"));
+    let tickets: Vec<_> = logs.iter_mut().map(|log| log.begin_journal().unwrap()).collect();
+    let salt = writer.next_number() + 77;
+    let pin = finish(writer.write(&tickets, || salt)).unwrap();
+    logs.iter_mut().zip(tickets).all(|(log, ticket)| log.finish_journal(ticket.done(pin.clone())).is_some())
+}
+
+fn journal_files(disk: &MemoryDisk) -> Vec<String> {
+    disk.paths().into_iter().filter(|path| path.ends_with(".journal")).collect()
+}
+
+/// Cuts the first log's segment to `len` bytes, as a power loss may.
+fn lose_segment(disk: &MemoryDisk, len: u64) {
+    let path = "t-0/00000000000000000000.log";
+    disk.put(path, &disk.content(path).unwrap()[..len as usize]);
+}
+
+#[test]
+fn one_fsync_makes_a_hundred_logs_durable() {
+    let disk = MemoryDisk::default();
+    let mut logs: Vec<_> = (0..100).map(|index| joined(&disk, index)).collect();
+    let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
+    assert!(commit(&mut writer, &mut logs));
+    let before = disk.sync_calls();
+    assert!(commit(&mut writer, &mut logs));
+    assert_eq!(disk.sync_calls() - before, 1);
+    assert!(logs.iter().all(|log| log.durable_end().0 == Offset(3) && log.recovery_point() == Offset(1)));
+    disk.power_loss(1);
+    assert!((0..100).all(|index| open(&disk, index).durable_end().0 == Offset(3)));
+}
+
+#[test]
+fn large_append_and_the_small_one_after_it_need_an_fsync_of_the_segment() {
+    let disk = MemoryDisk::default();
+    let mut log = joined(&disk, 0);
+    append(&mut log, &vec![0; TICKET_BYTES_MAX]);
+    assert!(log.begin_journal().is_none());
+    let sync = log.begin_sync().unwrap();
+    append(&mut log, b"small");
+    assert!(log.begin_journal().is_none());
+    log.finish_sync(finish(sync.run(&disk)).unwrap());
+    assert!(log.begin_journal().is_some());
+}
+
+#[test]
+fn full_journal_declines_until_the_segments_are_fsynced_and_then_reuses_its_files() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    let mut writer = JournalWriter::new(disk.clone(), 0, BLOCK, 2);
+    assert!(commit(&mut writer, &mut logs) && commit(&mut writer, &mut logs));
+    assert!(!commit(&mut writer, &mut logs));
+    assert!(!finish(writer.remove_spare()).unwrap());
+    finish(logs[0].sync_now()).unwrap();
+    assert!(commit(&mut writer, &mut logs));
+    assert_eq!((journal_files(&disk).len(), writer.next_number()), (2, 3));
+}
+
+#[test]
+fn failed_fsync_of_a_segment_keeps_the_journal() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    let mut writer = JournalWriter::new(disk.clone(), 0, BLOCK, 2);
+    assert!(commit(&mut writer, &mut logs));
+    disk.fail_syncs(1);
+    assert!(finish(logs[0].sync_now()).is_err());
+    assert!(!finish(writer.remove_spare()).unwrap());
+}
+
+#[test]
+fn corrupt_frame_does_not_hide_later_frames_of_other_logs() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0), joined(&disk, 1)];
+    let synced = logs[0].size_bytes();
+    let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 2);
+    assert!(commit(&mut writer, &mut logs[1..]) && commit(&mut writer, &mut logs[..1]));
+    let path = &journal_files(&disk)[0];
+    let mut content = disk.content(path).unwrap();
+    content[20] ^= 1;
+    disk.put(path, &content);
+    lose_segment(&disk, synced);
+    assert_eq!(open(&disk, 0).end().0, Offset(2));
+}
+
+#[test]
+fn entries_after_a_corrupt_one_are_never_replayed_onto_other_records() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    let synced = logs[0].size_bytes();
+    let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 2);
+    assert!(commit(&mut writer, &mut logs) && commit(&mut writer, &mut logs));
+    let path = &journal_files(&disk)[0];
+    let mut content = disk.content(path).unwrap();
+    content[50] ^= 1;
+    disk.put(path, &content);
+    lose_segment(&disk, synced);
+    let mut log = open(&disk, 0);
+    assert_eq!(log.end().0, Offset(1));
+    append(&mut log, b"other");
+    finish(log.sync_now()).unwrap();
+    assert_eq!(open(&disk, 0).end().0, Offset(2));
+}
+
+#[test]
+fn closed_log_has_no_token() {
+    let disk = MemoryDisk::default();
+    finish(joined(&disk, 0).close()).unwrap();
+    assert!(!disk.paths().iter().any(|path| path.contains("journal")));
+}
+
+#[test]
+fn directory_keeps_the_journal_until_every_log_is_replayed() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0), joined(&disk, 1)];
+    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut logs));
+    let mut directory = finish(Directory::open(disk.clone())).unwrap();
+    finish(directory.begin(None, Uuid::ZERO)).unwrap();
+    for index in 0..2 {
+        assert_eq!(journal_files(&disk).len(), 1);
+        finish(directory.recovered(&PartitionName::new("t", PartitionIndex(index)))).unwrap();
+    }
+    assert!(journal_files(&disk).is_empty() && directory.journal().is_empty());
+}
+
+#[test]
+fn journal_is_discarded_after_a_clean_shutdown_of_a_broker_that_ignored_it() {
+    let disk = MemoryDisk::default();
+    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut [joined(&disk, 0)]));
+    finish(finish(Directory::open(disk.clone())).unwrap().close(BrokerEpoch(1))).unwrap();
+    let mut directory = finish(Directory::open(disk.clone())).unwrap();
+    finish(directory.begin(None, Uuid::ZERO)).unwrap();
+    assert!(journal_files(&disk).is_empty() && directory.journal().is_empty());
+}

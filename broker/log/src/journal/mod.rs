@@ -1,0 +1,38 @@
+//! The write-ahead journal of a log directory, which makes small appends to many logs durable with one fsync.
+//!
+//! ```text
+//! append ─▶ segment, in the page cache ───────────────── later: fsync ─▶ recovery point advances
+//!    └────▶ JournalTicket ─▶ JournalWriter: write, fsync ─▶ durable end advances
+//! ```
+//!
+//! Readers never use the journal. After a crash, a log recovers its segments as usual and then appends the
+//! batches that only the journal has.
+//!
+//! An entry belongs to a log only while the log's directory has the entry's *token*, an empty file with a
+//! random name. A log fsyncs its segments and removes its tokens before it is truncated or reset, and a deleted
+//! log takes them along. Old entries therefore never apply to other records with the same offsets.
+//!
+//! | file | job |
+//! |---|---|
+//! | `format` | file names and frames |
+//! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
+//! | `writer` | writes frames, and reuses the files that no log needs |
+//! | `replay` | reads the files of an earlier process, and appends their batches to a log |
+
+mod format;
+mod replay;
+mod tickets;
+mod writer;
+
+pub(crate) use format::parse_token;
+pub use replay::JournalReplay;
+pub use tickets::{JournalDone, JournalTicket};
+pub(crate) use tickets::{JournalState, create_token};
+pub use writer::{JournalPin, JournalWriter};
+
+#[cfg(test)]
+#[path = "crash_prop.rs"]
+mod crash_properties;
+#[cfg(test)]
+#[path = "journal_test.rs"]
+mod tests;

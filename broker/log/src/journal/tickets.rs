@@ -1,0 +1,217 @@
+//! A log's side of the journal: its tokens, and the appends that it has not handed to the journal yet.
+//!
+//! ```text
+//! begin_journal    the appends since the last ticket  ->  JournalTicket    several may be outstanding
+//! JournalWriter    write, fsync                       ->  JournalDone
+//! finish_journal   JournalDone                        ->  DurableEnd
+//! ```
+//!
+//! A replay can only continue a log. So a ticket starts where the durable end or the previous ticket ends,
+//! and after an append that the journal did not get, the log needs an fsync of its segments.
+
+use super::{JournalPin, format};
+use crate::checkpoint::non_retriable;
+use crate::{AppendBatch, Log};
+use bytes::Bytes;
+use model::{DurableEnd, Offset};
+use records::batch::crc32c_append;
+use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use std::path::Path;
+
+/// Maximum bytes in one ticket. Writing more than this twice costs more than an fsync of the segment.
+pub(super) const TICKET_BYTES_MAX: usize = 256 << 10;
+
+/// The journal state of one log.
+#[derive(Default)]
+pub(crate) struct JournalState {
+    /// Whether appends are kept for the journal.
+    is_enabled: bool,
+    /// The durable tokens in the log's directory. New entries use the last one.
+    pub(crate) tokens: Vec<u64>,
+    /// The token that the next fsync of the log creates.
+    pub(crate) next_token: Option<u64>,
+    /// The appends that no ticket covers. They end at the log end.
+    pending: Option<Appends>,
+    /// Whether the next append needs an fsync of the segments.
+    skips_next: bool,
+    /// The end of the last ticket, unless a ticket has failed since.
+    issued: Option<Offset>,
+    /// Keeps the entries that are above the recovery point.
+    pin: Option<JournalPin>,
+    /// The value of `pin` when the running fsync began. It stays here if that fsync fails.
+    syncing_pin: Option<JournalPin>,
+}
+
+/// Consecutive appends.
+struct Appends {
+    from: Offset,
+    pieces: Vec<Bytes>,
+    bytes: usize,
+}
+
+impl JournalState {
+    /// Records an append at the log end `from`.
+    pub(crate) fn appended(&mut self, from: Offset, batches: &[AppendBatch], bytes: usize) {
+        let earlier = self.pending.as_ref().map_or(0, |pending| pending.bytes);
+        if std::mem::take(&mut self.skips_next) || !self.is_enabled || earlier + bytes > TICKET_BYTES_MAX {
+            self.pending = None;
+            return;
+        }
+        let pending = self.pending.get_or_insert(Appends { from, pieces: Vec::new(), bytes: 0 });
+        let pieces = batches.iter().flat_map(|batch| [&batch.head, &batch.rest]);
+        pending.pieces.extend(pieces.filter(|piece| !piece.is_empty()).cloned());
+        pending.bytes += bytes;
+    }
+
+    /// Keeps the next append out of the journal. Until the segments are fsynced, a crash could restore other
+    /// batches at its offsets, and a replay would continue after those.
+    pub(crate) fn skip_next_append(&mut self) {
+        self.skips_next = true;
+    }
+
+    /// Records the start of an fsync that covers all appends.
+    pub(crate) fn sync_began(&mut self) {
+        self.pending = None;
+        self.syncing_pin = self.syncing_pin.take().or(self.pin.take());
+    }
+
+    /// Records the success of that fsync. `covers_all` is whether it has reached the durable end.
+    pub(crate) fn sync_succeeded(&mut self, covers_all: bool) {
+        self.syncing_pin = None;
+        self.pin.take_if(|_| covers_all);
+    }
+}
+
+/// Appends of one log, for [`JournalWriter::write`](super::JournalWriter::write).
+#[must_use = "nothing becomes durable until the ticket is written and finished"]
+pub struct JournalTicket {
+    token: u64,
+    key: u64,
+    appends: Appends,
+    to: Offset,
+}
+
+/// The result of a ticket.
+#[must_use = "pass it to Log::finish_journal"]
+#[derive(Debug)]
+pub struct JournalDone {
+    token: u64,
+    from: Offset,
+    to: Offset,
+    /// `None` if the journal did not take the ticket.
+    pin: Option<JournalPin>,
+}
+
+impl JournalTicket {
+    /// The size of its batches.
+    pub fn bytes(&self) -> usize {
+        self.appends.bytes
+    }
+
+    /// The result, given what [`JournalWriter::write`](super::JournalWriter::write) returned for it.
+    pub fn done(self, pin: Option<JournalPin>) -> JournalDone {
+        JournalDone { token: self.token, from: self.appends.from, to: self.to, pin }
+    }
+
+    pub(super) fn entry(&self) -> format::Entry {
+        let Appends { from, ref pieces, bytes } = self.appends;
+        let crc = pieces.iter().fold(0, |crc, piece| crc32c_append(crc, piece));
+        format::Entry { key: self.key, from, to: self.to, len: bytes as u32, crc }
+    }
+
+    pub(super) fn pieces(&self) -> &[Bytes] {
+        &self.appends.pieces
+    }
+}
+
+impl<D: Disk> Log<D> {
+    /// Sets whether small appends are kept for [`Log::begin_journal`]. It is off in a newly opened log.
+    pub fn use_journal(&mut self, is_enabled: bool) {
+        self.durability.journal.is_enabled = is_enabled;
+    }
+
+    /// Makes the next fsync create a token with a `random` value, if the log has small appends and needs one.
+    pub fn prepare_journal(&mut self, random: impl FnOnce() -> u64) {
+        let journal = &mut self.durability.journal;
+        if journal.tokens.is_empty() && journal.pending.is_some() {
+            journal.next_token = Some(random());
+        }
+    }
+
+    /// Returns a ticket for the appends that no ticket covers. Returns `None` if there are none, or if they
+    /// need [`Log::begin_sync`]. Results must be finished in the order of their tickets.
+    pub fn begin_journal(&mut self) -> Option<JournalTicket> {
+        let (durable, is_failed) = (self.durable_end().0, self.is_failed());
+        let journal = &mut self.durability.journal;
+        let token = *journal.tokens.last().filter(|_| !is_failed)?;
+        let issued = journal.issued;
+        let appends =
+            journal.pending.take_if(|pending| pending.from <= durable || Some(pending.from) == issued)?;
+        journal.issued = Some(self.end.0);
+        Some(JournalTicket { token, key: format::key(&self.dir, token), appends, to: self.end.0 })
+    }
+
+    /// Completes a ticket. Returns the durable end, or `None` if the ticket's appends need an fsync of the
+    /// segments instead.
+    pub fn finish_journal(&mut self, done: JournalDone) -> Option<DurableEnd> {
+        let JournalDone { token, from, to, pin } = done;
+        let durable = self.durable_end();
+        // Without the token, the ticket is from before a truncation or from an earlier log of this name.
+        if !self.durability.journal.tokens.contains(&token) || to <= durable.0 {
+            return Some(durable);
+        }
+        let Some(pin) = pin.filter(|_| from <= durable.0 && !self.is_failed()) else {
+            self.durability.journal.issued = None;
+            return None;
+        };
+        self.durability.journal.pin.get_or_insert(pin);
+        self.durability.journaled(DurableEnd(to));
+        self.assert_invariants();
+        Some(DurableEnd(to))
+    }
+
+    /// The oldest journal file that the log needs, apart from those that a running fsync will release.
+    pub fn journal_pin(&self) -> Option<&JournalPin> {
+        self.durability.journal.pin.as_ref()
+    }
+
+    /// Fsyncs the segments, and durably invalidates all of the log's entries. An error marks the log as
+    /// failed.
+    pub(crate) async fn leave_journal(&mut self) -> Result<(), DiskError> {
+        self.durability.journal.pending = None;
+        if self.durability.journal.tokens.is_empty() {
+            return Ok(());
+        }
+        self.durability.assert_idle();
+        let left = async {
+            if self.recovery_point() < self.end.0 {
+                self.sync_now().await?;
+            }
+            self.remove_tokens().await?;
+            self.disk.sync_dir(&self.dir).await
+        };
+        left.await.map_err(non_retriable).inspect_err(|error| self.durability.set_failed(error))
+    }
+
+    /// Removes the tokens. The segments must be durable up to the log end.
+    pub(crate) async fn remove_tokens(&mut self) -> Result<(), DiskError> {
+        self.durability.journal.issued = None;
+        for token in std::mem::take(&mut self.durability.journal.tokens) {
+            self.disk.remove_file(&format::token_path(&self.dir, token)).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Creates a token, which is durable after an fsync of the file and of `dir`. Returns `None` if the disk is
+/// full.
+pub(crate) async fn create_token<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    token: u64,
+) -> Result<Option<D::File>, DiskError> {
+    match disk.open(&format::token_path(dir, token), OpenMode::Truncate).await {
+        Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(None),
+        file => file.map(Some),
+    }
+}

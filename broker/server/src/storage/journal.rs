@@ -1,0 +1,237 @@
+//! The task that owns the log directory's write-ahead journal (`log::JournalWriter`).
+//!
+//! Shards send tickets at any time. Each round writes all waiting tickets as one frame and fsyncs it, so the
+//! number of fsyncs depends on neither the partitions nor the shards.
+//!
+//! The journal is only a faster way to durability. While it has its maximum size or the disk is full, it
+//! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full and
+//! when it is idle.
+
+use super::dir_failure::LogDirFailure;
+use super::disk_space::DiskSpaceMonitor;
+use super::disk_stall::StallWatch;
+use crate::support::deadline_timer::DeadlineTimer;
+use log::{JournalDone, JournalPin, JournalTicket, JournalWriter};
+use model::time::Duration;
+use model::{Instant, PartitionKey};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
+use tokio::sync::{mpsc, oneshot, watch};
+use tracing::error;
+
+/// The number of files into which `tidemark.journal.bytes` is divided.
+pub const FILES_MAX: u64 = 64;
+/// A round takes no further requests once it has this many bytes.
+const ROUND_BYTES: usize = 1 << 20;
+/// Time without a write after which unneeded files are removed.
+const IDLE_AFTER: Duration = Duration::from_secs(10);
+/// Interval between checks for unneeded files. After a write has found no space, tickets are declined for
+/// twice as long.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The results of one request. After an error the log directory has failed.
+pub type JournalOutcome = Result<Vec<(PartitionKey, JournalDone)>, DiskError>;
+
+/// A handle to the task. Cheap to clone.
+#[derive(Clone)]
+pub struct Journal {
+    /// Size limit: each shard limits the bytes of its outstanding tickets.
+    requests: mpsc::UnboundedSender<Request>,
+    status: watch::Receiver<JournalStatus>,
+    file_bytes: u64,
+}
+
+/// What the shards need to decide when to release journal files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct JournalStatus {
+    /// The number of the next journal file.
+    pub next_file: u64,
+    /// The logs that pin a file below this number should be fsynced now, because space is short.
+    pub release_below: u64,
+}
+
+enum Request {
+    Write(Write),
+    Close(oneshot::Sender<bool>),
+}
+
+struct Write {
+    keys: Vec<PartitionKey>,
+    tickets: Vec<JournalTicket>,
+    reply: mpsc::UnboundedSender<JournalOutcome>,
+}
+
+/// The disk's monitors.
+pub struct DiskHealth {
+    /// Set after an I/O error.
+    pub failure: LogDirFailure,
+    /// Whether the disk is full.
+    pub space: DiskSpaceMonitor,
+    /// Reports overdue fsyncs.
+    pub stall: StallWatch,
+}
+
+impl Journal {
+    /// Starts the task. Its files have numbers from `first_file` on, and about `bytes_max` together.
+    pub fn start<R: Runtime>(rt: &R, first_file: u64, bytes_max: u64, health: DiskHealth) -> Journal {
+        let (requests, inbox) = mpsc::unbounded_channel();
+        let (publisher, status) = watch::channel(JournalStatus { next_file: first_file, release_below: 0 });
+        let file_bytes = bytes_max.div_ceil(FILES_MAX);
+        let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
+        let task = JournalTask { rt: rt.clone(), writer, health, publisher, declines_until: None };
+        rt.spawn_detached("journal", task.run(inbox));
+        Journal { requests, status, file_bytes }
+    }
+
+    /// The size of one file; 0 if the journal is turned off.
+    pub fn file_bytes(&self) -> u64 {
+        self.file_bytes
+    }
+
+    /// Queues tickets. The outcomes of one sender arrive in the order of its requests.
+    pub fn write(
+        &self,
+        keys: Vec<PartitionKey>,
+        tickets: Vec<JournalTicket>,
+        reply: mpsc::UnboundedSender<JournalOutcome>,
+    ) {
+        // The task ends only after the shards have stopped.
+        let _ = self.requests.send(Request::Write(Write { keys, tickets, reply }));
+    }
+
+    /// The current status.
+    pub fn status(&self) -> JournalStatus {
+        *self.status.borrow()
+    }
+
+    /// Waits until the status changes. Cancel-safe.
+    pub async fn changed(&mut self) {
+        if self.status.changed().await.is_err() {
+            std::future::pending().await
+        }
+    }
+
+    /// Removes all files, after every log was closed cleanly. Returns whether that succeeded.
+    pub async fn close(&self) -> bool {
+        let (reply, closed) = oneshot::channel();
+        let _ = self.requests.send(Request::Close(reply));
+        closed.await.unwrap_or(false)
+    }
+}
+
+struct JournalTask<R: Runtime> {
+    rt: R,
+    writer: JournalWriter<R::Disk>,
+    health: DiskHealth,
+    publisher: watch::Sender<JournalStatus>,
+    /// Set when a write has found no space.
+    declines_until: Option<Instant>,
+}
+
+impl<R: Runtime> JournalTask<R> {
+    async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Request>) {
+        let rt = self.rt.clone();
+        let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
+        let (mut written_at, mut check_at) = (rt.now(), rt.now());
+        loop {
+            let mut request = tokio::select! { biased;
+                () = timer.until(check_at), if !self.writer.is_empty() => {
+                    let now = rt.now();
+                    check_at = now + CHECK_INTERVAL;
+                    if self.health.space.is_short() {
+                        self.release_all(now);
+                    }
+                    if now >= written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
+                        self.remove_spares().await;
+                    }
+                    continue;
+                }
+                request = inbox.recv() => match request {
+                    Some(request) => Some(request),
+                    None => return,
+                },
+            };
+            let (mut round, mut bytes) = (Vec::new(), 0);
+            while let Some(next) = request {
+                match next {
+                    Request::Write(write) => {
+                        bytes += write.tickets.iter().map(JournalTicket::bytes).sum::<usize>();
+                        round.push(write);
+                    }
+                    Request::Close(reply) => {
+                        self.remove_spares().await;
+                        let _ = reply.send(self.writer.is_empty() && !self.health.failure.has_failed());
+                        return;
+                    }
+                }
+                request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
+            }
+            self.write_round(round, &mut stall_timer).await;
+            written_at = rt.now();
+        }
+    }
+
+    async fn write_round(&mut self, mut round: Vec<Write>, timer: &mut DeadlineTimer<'_, R>) {
+        let tickets: Vec<JournalTicket> =
+            round.iter_mut().flat_map(|write| write.tickets.drain(..)).collect();
+        let written = self.write_frame(&tickets, timer).await;
+        let mut tickets = tickets.into_iter();
+        for Write { keys, reply, .. } in round {
+            let done = |pin: Option<JournalPin>| {
+                keys.into_iter()
+                    .zip(tickets.by_ref())
+                    .map(|(key, ticket)| (key, ticket.done(pin.clone())))
+                    .collect()
+            };
+            let _ = reply.send(written.clone().map(done));
+        }
+    }
+
+    async fn write_frame(
+        &mut self,
+        tickets: &[JournalTicket],
+        timer: &mut DeadlineTimer<'_, R>,
+    ) -> Result<Option<JournalPin>, DiskError> {
+        let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
+        if declines || self.health.failure.has_failed() {
+            return Ok(None);
+        }
+        let write = self.writer.write(tickets, || self.rt.draw());
+        let written = self.health.stall.watch(&self.rt, timer, write).await;
+        match &written {
+            Ok(Some(_)) => {
+                let next_file = self.writer.next_number();
+                self.publisher.send_if_modified(|status| {
+                    std::mem::replace(&mut status.next_file, next_file) != next_file
+                });
+            }
+            Ok(None) => self.release_all(self.rt.now()),
+            Err(error) => self.fail(error, OfflineReason::SyncFailed),
+        }
+        written
+    }
+
+    /// Asks the shards to fsync all logs that need the journal, and declines tickets meanwhile.
+    fn release_all(&mut self, now: Instant) {
+        self.declines_until = Some(now + 2 * CHECK_INTERVAL);
+        let next_file = self.writer.next_number();
+        self.publisher.send_replace(JournalStatus { next_file, release_below: next_file });
+    }
+
+    async fn remove_spares(&mut self) {
+        // After a failure, a log that was dropped may still need its entries.
+        while !self.health.failure.has_failed() {
+            match self.writer.remove_spare().await {
+                Ok(true) => {}
+                Ok(false) => return,
+                Err(error) => self.fail(&error, OfflineReason::WriteFailed),
+            }
+        }
+    }
+
+    fn fail(&self, error: &DiskError, why: OfflineReason) {
+        error!(%error, "the journal has failed");
+        if self.health.failure.fail(why) {
+            self.rt.observe(Event::Fenced(why));
+        }
+    }
+}
