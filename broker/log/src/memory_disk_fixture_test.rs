@@ -553,6 +553,11 @@ impl File for MemoryFile {
         Ok(bytes)
     }
 
+    async fn cached_range(&self, offset: u64, len: usize) -> Option<runtime::FileRange> {
+        let bytes = self.read_at(offset, len).await.ok()?;
+        Some(runtime::FileRange::new(std::sync::Arc::new(bytes), 0, len))
+    }
+
     async fn len(&self) -> Result<u64, DiskError> {
         self.disk.step().await;
         Ok(self.disk.state().inodes[&self.inode].visible.len() as u64)

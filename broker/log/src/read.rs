@@ -12,8 +12,8 @@ use crate::segment::SealedSegment;
 use crate::swap::NewSegment;
 use bytes::Bytes;
 use model::Offset;
-use records::batch::{BatchError, BatchHeader};
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use records::batch::{BatchError, BatchHeader, HEADER_LEN};
+use runtime::{Disk, DiskError, DiskErrorKind, File, FileRange, OpenMode};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
@@ -24,6 +24,23 @@ const SEARCH_LEN: usize = 8 << 10;
 /// Largest request that is read together with the scan. A larger one is read afterwards, because the indexed
 /// batch usually precedes the requested data and may be equally large.
 const COMBINED_READ_MAX: usize = 64 << 10;
+
+/// Minimum size of a file range. Below it, copying the bytes costs less than the additional system calls.
+const RANGE_LEN_MIN: usize = 64 << 10;
+
+/// Minimum average size of the batches in a file range, because each header takes a read of its own.
+const RANGE_BATCH_LEN_MIN: usize = 8 << 10;
+
+/// Whole batches.
+#[derive(Debug)]
+pub enum ReadBatches {
+    /// In memory.
+    Bytes(Bytes),
+    /// In a segment file, with the offset after the last batch. Only the headers have been read.
+    Range(FileRange, Offset),
+}
+
+const NO_BATCHES: ReadBatches = ReadBatches::Bytes(Bytes::new());
 
 /// Batches could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -86,6 +103,7 @@ impl<D: Disk> Log<D> {
             below: below.min(self.end.0),
             max_bytes,
             at_least_one,
+            prefers_range: false,
         }
     }
 
@@ -112,6 +130,7 @@ pub struct Slice<D: Disk> {
     below: Offset,
     max_bytes: usize,
     at_least_one: bool,
+    prefers_range: bool,
 }
 
 /// The part of a file that belongs to a segment.
@@ -128,7 +147,7 @@ struct SegmentBounds {
 /// The result of reading one segment.
 enum SegmentRead {
     /// The batches. Empty if the first is too large or beyond the upper bound.
-    Batches(Bytes),
+    Batches(ReadBatches),
     /// All batches are below the requested offset, so the read continues in the next segment.
     Below,
 }
@@ -136,12 +155,22 @@ enum SegmentRead {
 impl<D: Disk> Slice<D> {
     /// Reads the batches. The result is empty if none is within the bounds.
     pub async fn read(self) -> Result<Bytes, ReadError> {
+        match self.read_batches(false).await? {
+            ReadBatches::Bytes(bytes) => Ok(bytes),
+            ReadBatches::Range(..) => unreachable!("no range was requested"),
+        }
+    }
+
+    /// As [`Slice::read`]. With `prefers_range`, large batches in the page cache are returned as a range of
+    /// their file. Unlike bytes in memory, a range changes if the log is truncated.
+    pub async fn read_batches(mut self, prefers_range: bool) -> Result<ReadBatches, ReadError> {
+        self.prefers_range = prefers_range && self.max_bytes >= RANGE_LEN_MIN;
         if self.from >= self.below || (self.max_bytes == 0 && !self.at_least_one) {
-            return Ok(Bytes::new());
+            return Ok(NO_BATCHES);
         }
         for (segment, next_base) in self.view.sealed_from(self.from) {
             if segment.base >= self.below {
-                return Ok(Bytes::new());
+                return Ok(NO_BATCHES);
             }
             let file = self.view.open(segment.base).await?;
             let start = SearchStart::InFile(segment.offset_entries);
@@ -154,7 +183,7 @@ impl<D: Disk> Slice<D> {
         let range = SegmentBounds { base: active_base, next_base: Offset(i64::MAX), size: active_size };
         match self.read_segment(&self.view.active_file().await?, range, self.start).await? {
             SegmentRead::Batches(bytes) => Ok(bytes),
-            SegmentRead::Below => Ok(Bytes::new()),
+            SegmentRead::Below => Ok(NO_BATCHES),
         }
     }
 
@@ -207,11 +236,11 @@ impl<D: Disk> Slice<D> {
                 // The window ends within the header, or the file was truncated meanwhile. The batch after a
                 // large one is usually the requested one, so read the full amount.
                 Err(BatchError::Truncated { .. }) => {
-                    let all = self.max_bytes.saturating_add(SEARCH_LEN);
+                    let all = if self.prefers_range { 0 } else { self.max_bytes }.saturating_add(SEARCH_LEN);
                     if window.advance(all).await? {
                         continue;
                     }
-                    return Ok(SegmentRead::Batches(Bytes::new()));
+                    return Ok(SegmentRead::Batches(NO_BATCHES));
                 }
                 Err(error) => return Err(corrupt(&window, InvalidBatch::Batch(error))),
             };
@@ -234,14 +263,51 @@ impl<D: Disk> Slice<D> {
         };
         let wanted = first.total_len() <= self.max_bytes || self.at_least_one;
         if !wanted || first.next_offset() > self.below {
-            return Ok(SegmentRead::Batches(Bytes::new()));
+            return Ok(SegmentRead::Batches(NO_BATCHES));
         }
         let left = (window.size - window.position()) as usize;
         let len = first.total_len().max(self.max_bytes).min(left);
         if window.rest().len() < len {
+            if self.prefers_range
+                && let Some(located) = self.locate(&window, first, len, range.next_base).await?
+            {
+                return Ok(SegmentRead::Batches(located));
+            }
             window.advance(len).await?;
         }
-        Ok(SegmentRead::Batches(self.take(window.rest(), range.next_base)))
+        Ok(SegmentRead::Batches(ReadBatches::Bytes(self.take(window.rest(), range.next_base))))
+    }
+
+    /// Finds the batches that [`Slice::take`] would return of the next `len` bytes, by their headers alone.
+    /// Returns `None` if they should be read instead.
+    async fn locate(
+        &self,
+        window: &Window<'_, D::File>,
+        first: BatchHeader,
+        len: usize,
+        next_base: Offset,
+    ) -> Result<Option<ReadBatches>, DiskError> {
+        let (mut end, mut to, mut batches) = (first.total_len(), first.next_offset(), 1);
+        while end + HEADER_LEN <= len {
+            if end < batches * RANGE_BATCH_LEN_MIN {
+                return Ok(None);
+            }
+            let bytes = window.file.read_at(window.position() + end as u64, HEADER_LEN).await?;
+            let Ok(header) = BatchHeader::parse(&bytes) else { break };
+            if end + header.total_len() > len || !self.admits(&header, to, next_base) {
+                break;
+            }
+            (end, to, batches) = (end + header.total_len(), header.next_offset(), batches + 1);
+        }
+        if end < RANGE_LEN_MIN {
+            return Ok(None);
+        }
+        Ok(window.file.cached_range(window.position(), end).await.map(|range| ReadBatches::Range(range, to)))
+    }
+
+    /// Whether a batch starts at or after `expected`, belongs to its segment and ends within the bounds.
+    fn admits(&self, header: &BatchHeader, expected: Offset, next_base: Offset) -> bool {
+        (expected..next_base).contains(&header.base_offset) && header.next_offset() <= self.below
     }
 
     /// The whole batches at the start of `bytes` that are within the bounds.
@@ -252,8 +318,7 @@ impl<D: Disk> Slice<D> {
             let after = end.saturating_add(header.total_len());
             let fits = after <= self.max_bytes || (end == 0 && self.at_least_one);
             let whole = after <= bytes.len();
-            let in_order = header.base_offset >= expected && header.base_offset < next_base;
-            if !fits || !whole || !in_order || header.next_offset() > self.below {
+            if !fits || !whole || !self.admits(&header, expected, next_base) {
                 break;
             }
             expected = header.next_offset();
@@ -400,3 +465,7 @@ impl<'a, F: File> Window<'a, F> {
         Ok(self.bytes.len() > had)
     }
 }
+
+#[cfg(test)]
+#[path = "read_prop.rs"]
+mod properties;

@@ -56,7 +56,7 @@ counters! {
     appends,
     /// Records appended as the leader or as a follower.
     appended_records,
-    /// Fsyncs that advanced a log's durable end.
+    /// Advances of a log's durable end. An fsync of the journal counts once for each of its logs.
     syncs,
     /// High watermark updates.
     high_watermark_moves,

@@ -4,7 +4,7 @@ use crate::buffers::BufferPool;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::file_system;
-use crate::sync_strategy::{Strategy, dirty_bytes, sync_with};
+use crate::sync_strategy::{SYNC_THREADS, Strategy, dirty_bytes, sync_with};
 use crate::threads::join_blocking;
 use runtime::{Disk, DiskError, Entry, EntryKind, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -14,6 +14,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
 const SYNC_ALL_DIRTY_BYTES_MAX: u64 = 64 << 20;
@@ -29,6 +30,8 @@ pub struct TokioDisk {
     can_open_inline: bool,
     handle: Handle,
     buffers: BufferPool,
+    /// One permit for each thread that `sync_many` may use.
+    sync_threads: Arc<Semaphore>,
 }
 
 /// The lock on a data directory: `flock` and a POSIX record lock on the same file.
@@ -49,13 +52,21 @@ impl TokioDisk {
         let (syncfs_reports_errors, can_open_inline) =
             (file_system::syncfs_reports_errors(&root), file_system::is_local(&root));
         let (root, buffers) = (Arc::new(root), BufferPool::default());
-        Ok(TokioDisk { root, syncfs_reports_errors, can_open_inline, handle, buffers })
+        let sync_threads = Arc::new(Semaphore::new(SYNC_THREADS));
+        Ok(TokioDisk { root, syncfs_reports_errors, can_open_inline, handle, buffers, sync_threads })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
     /// as failed for every file.
     pub async fn sync_by(&self, strategy: Strategy, files: Vec<TokioFile>) -> Result<(), DiskError> {
-        sync_with(strategy, files, &self.root, &self.handle).await
+        sync_with(
+            strategy,
+            files,
+            &self.root,
+            &self.handle,
+            &Arc::new(Semaphore::new(Semaphore::MAX_PERMITS)),
+        )
+        .await
     }
 
     /// Runs `call` with the root's descriptor on a blocking thread.
@@ -153,7 +164,7 @@ impl Disk for TokioDisk {
         let strategy = Strategy::for_round(files.len(), || {
             if self.syncfs_reports_errors { dirty_bytes() } else { u64::MAX }
         });
-        self.sync_by(strategy, files).await
+        sync_with(strategy, files, &self.root, &self.handle, &self.sync_threads).await
     }
 
     async fn sync_all(&self) -> bool {

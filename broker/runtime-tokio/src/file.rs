@@ -5,7 +5,7 @@ use crate::buffers::{BufferPool, PooledBuffer};
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::threads::join_blocking;
 use bytes::Bytes;
-use runtime::{DiskError, File};
+use runtime::{DiskError, File, FileRange};
 use rustix::fd::{AsFd, OwnedFd};
 use rustix::io::{Errno, ReadWriteFlags};
 use std::io::{IoSlice, IoSliceMut};
@@ -33,6 +33,10 @@ const INLINE_BYTES_MAX: usize = 1 << 20;
 /// Maximum size of a read that is first tried on the calling worker, in bytes. It covers a consumer's usual
 /// megabyte per partition, plus the bytes read before it to find the first batch.
 const INLINE_READ_BYTES_MAX: usize = 2 << 20;
+
+/// Distance between the bytes whose presence in the page cache stands for a whole range. It is the kernel's
+/// default readahead.
+const CACHE_PROBE_STEP: usize = 128 << 10;
 
 /// Parts per `pwritev`: the kernel's UIO_MAXIOV.
 const PARTS_MAX: usize = 1024;
@@ -116,6 +120,13 @@ impl File for TokioFile {
         }
     }
 
+    async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
+        let mut probes = (0..len).step_by(CACHE_PROBE_STEP).chain(len.checked_sub(1));
+        probes
+            .all(|at| self.open.is_cached(offset + at as u64))
+            .then(|| FileRange::new(self.open.clone(), offset, len))
+    }
+
     async fn len(&self) -> Result<u64, DiskError> {
         self.open.len()
     }
@@ -135,6 +146,12 @@ impl File for TokioFile {
     async fn sync(&self) -> Result<(), DiskError> {
         self.blocking(OpenFile::sync).await
     }
+}
+
+/// Sends the start of `range` to a non-blocking socket with `sendfile`.
+pub(crate) fn send_range(socket: impl AsFd, range: &FileRange) -> std::io::Result<usize> {
+    let (file, mut offset) = (&range.source::<OpenFile>().fd, range.offset());
+    Ok(uninterrupted(|| rustix::fs::sendfile(&socket, file, Some(&mut offset), range.remaining()))?)
 }
 
 /// The result of reading from the page cache only.
@@ -181,6 +198,12 @@ impl OpenFile {
             IoSlice::advance_slices(&mut rest, written);
         }
         Ok(())
+    }
+
+    /// Whether the byte at `offset` can be read without waiting for the device.
+    fn is_cached(&self, offset: u64) -> bool {
+        rustix::io::preadv2(&self.fd, &mut [IoSliceMut::new(&mut [0])], offset, ReadWriteFlags::NOWAIT)
+            == Ok(1)
     }
 
     /// Reads as much as possible without waiting for the device.

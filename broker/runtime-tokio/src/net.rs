@@ -1,11 +1,11 @@
 //! TCP streams and listeners, with Nagle's algorithm off and halves that different tasks can own.
 
-use runtime::{Listener, Stream};
+use runtime::{FileRange, Listener, Stream};
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
@@ -46,6 +46,11 @@ impl Stream for TokioStream {
 
     fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.0.peer_addr()
+    }
+
+    async fn send_range(writer: &mut OwnedWriteHalf, range: &FileRange) -> io::Result<usize> {
+        let socket: &TcpStream = writer.as_ref();
+        socket.async_io(Interest::WRITABLE, || crate::file::send_range(socket, range)).await
     }
 }
 

@@ -9,6 +9,7 @@ use rustix::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 
 /// A strategy for syncing the files of a group commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +39,10 @@ pub enum Strategy {
     FileSystem,
 }
 
+/// The threads that all group commits of a process share. The other half of the blocking threads stays free
+/// for the journal, the metadata log and reads.
+pub(crate) const SYNC_THREADS: usize = 16;
+
 /// Minimum number of files for which `syncfs` saves more than the check of the dirty page cache costs.
 const SYNCFS_FILES_MIN: usize = 128;
 
@@ -46,7 +51,7 @@ const SYNCFS_FILES_MIN: usize = 128;
 const DIRTY_PER_FILE: u64 = 16 << 10;
 
 impl Strategy {
-    /// The fastest measured strategy for `files` files, given the dirty bytes in the machine's page cache.
+    /// The strategy for `files` files, given the dirty bytes in the machine's page cache.
     ///
     /// Median milliseconds per group commit, on ext4 without a journal, virtio and two cores, after appending
     /// 4 KiB to each file. The values in parentheses are with another process dirtying the page cache at full
@@ -62,13 +67,13 @@ impl Strategy {
     /// ```
     ///
     /// `syncfs` halves the time for many files, but is far slower beside a busy writer. It is therefore used
-    /// only when little is dirty.
+    /// only when little is dirty. 64 threads gain too little over 16 to be worth their memory.
     pub fn for_round(files: usize, dirty_bytes: impl FnOnce() -> u64) -> Strategy {
         match files {
             0 | 1 => Strategy::InTurn,
-            2..SYNCFS_FILES_MIN => Strategy::AtOnce(16),
+            2..SYNCFS_FILES_MIN => Strategy::AtOnce(SYNC_THREADS),
             _ if dirty_bytes() <= files as u64 * DIRTY_PER_FILE => Strategy::FileSystem,
-            _ => Strategy::AtOnce(64),
+            _ => Strategy::AtOnce(SYNC_THREADS),
         }
     }
 }
@@ -90,29 +95,38 @@ fn parse_dirty_bytes(meminfo: &str) -> u64 {
 }
 
 /// Syncs `files` with `strategy`. `root` is the data directory, opened before any of them was written. After
-/// an error, the sync counts as failed for every file.
+/// an error, the sync counts as failed for every file. Each thread takes one of the `permits`.
 pub(crate) async fn sync_with(
     strategy: Strategy,
     files: Vec<TokioFile>,
     root: &Arc<OwnedFd>,
     handle: &Handle,
+    permits: &Arc<Semaphore>,
 ) -> Result<(), DiskError> {
     match strategy {
-        Strategy::InTurn => sync_in_parallel(files, 1, handle).await,
-        Strategy::AtOnce(threads) => sync_in_parallel(files, threads, handle).await,
+        Strategy::InTurn => sync_in_parallel(files, 1, handle, permits).await,
+        Strategy::AtOnce(threads) => sync_in_parallel(files, threads, handle, permits).await,
         Strategy::FileSystem => {
-            let root = root.clone();
+            let (root, _permit) = (root.clone(), permits.acquire().await);
             join_blocking(handle.spawn_blocking(move || sync_file_system(&root, files))).await
         }
     }
 }
 
-async fn sync_in_parallel(files: Vec<TokioFile>, threads: usize, handle: &Handle) -> Result<(), DiskError> {
+async fn sync_in_parallel(
+    files: Vec<TokioFile>,
+    threads: usize,
+    handle: &Handle,
+    permits: &Arc<Semaphore>,
+) -> Result<(), DiskError> {
     let chunk = files.len().div_ceil(threads.max(1)).max(1);
     let mut running = Vec::with_capacity(threads);
     for chunk in files.chunks(chunk) {
-        let chunk = chunk.to_vec();
-        running.push(handle.spawn_blocking(move || sync_each(&chunk)));
+        let (chunk, permit) = (chunk.to_vec(), permits.clone().acquire_owned().await);
+        running.push(handle.spawn_blocking(move || {
+            let _permit = permit;
+            sync_each(&chunk)
+        }));
     }
     let mut outcome = Ok(());
     for chunk in running {

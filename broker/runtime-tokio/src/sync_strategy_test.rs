@@ -18,8 +18,8 @@ fn small_group_commit_does_not_check_dirty_bytes() {
 #[test]
 fn large_group_commit_avoids_syncfs_when_much_is_dirty() {
     assert_eq!(Strategy::for_round(1000, || 16_000 << 10), Strategy::FileSystem);
-    assert_eq!(Strategy::for_round(1000, || (16_000 << 10) + 1), Strategy::AtOnce(64));
-    assert_eq!(Strategy::for_round(128, || u64::MAX), Strategy::AtOnce(64));
+    assert_eq!(Strategy::for_round(1000, || (16_000 << 10) + 1), Strategy::AtOnce(16));
+    assert_eq!(Strategy::for_round(128, || u64::MAX), Strategy::AtOnce(16));
 }
 
 #[test]

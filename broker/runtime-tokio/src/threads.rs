@@ -19,7 +19,7 @@ pub struct Threads {
 
 impl Default for Threads {
     fn default() -> Threads {
-        Threads { workers: 0, blocking_max: 128 }
+        Threads { workers: 0, blocking_max: 32 }
     }
 }
 

@@ -78,6 +78,7 @@ checks! {
     bytes:
         bytes_arrive_in_order
         vectored_writes_keep_their_order
+        a_file_range_is_sent_in_order
         both_directions_at_once
         a_reader_that_waits_holds_the_writer_back
         many_connections_at_once;

@@ -26,6 +26,7 @@
 //! Paths are relative to the data directory and must stay inside it. Implementations assert that a path is
 //! not absolute and has no `..`. As on Unix, a handle stays usable after its file is renamed or removed.
 
+use crate::FileRange;
 use bytes::Bytes;
 use std::future::Future;
 use std::path::{Path, PathBuf};
@@ -92,6 +93,12 @@ pub trait File: Clone + Send + Sync + 'static {
 
     /// Reads `len` bytes starting at `offset`, or fewer if the file ends first.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send;
+
+    /// Returns `len` existing bytes from `offset` for [`Stream::send_range`](crate::Stream::send_range). Returns
+    /// `None` if sending them would wait for the device, or if the runtime cannot send files.
+    fn cached_range(&self, _offset: u64, _len: usize) -> impl Future<Output = Option<FileRange>> + Send {
+        std::future::ready(None)
+    }
 
     /// The file's length in bytes.
     fn len(&self) -> impl Future<Output = Result<u64, DiskError>> + Send;

@@ -6,6 +6,7 @@
 
 mod disk;
 mod event;
+mod file_range;
 mod loggers;
 mod metrics;
 mod net;
@@ -16,6 +17,7 @@ mod deprecated;
 
 pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
+pub use file_range::FileRange;
 pub use loggers::{LogLevel, Loggers};
 pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
 pub use net::{Listener, Stream};

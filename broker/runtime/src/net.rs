@@ -1,5 +1,6 @@
 //! Byte streams and listeners. Network errors are plain `std::io::Error`s and are not classified further.
 
+use crate::FileRange;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
@@ -17,6 +18,15 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
 
     /// The peer's address.
     fn peer_addr(&self) -> io::Result<SocketAddr>;
+
+    /// Sends the start of `range`, and returns the number of bytes sent: 0 if the file has been truncated.
+    /// Cancel-safe. A runtime whose files return ranges must implement it.
+    fn send_range(
+        _writer: &mut Self::Writer,
+        _range: &FileRange,
+    ) -> impl Future<Output = io::Result<usize>> + Send {
+        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
+    }
 }
 
 /// A bound, listening socket. Dropping it stops listening, but accepted streams stay open.

@@ -33,6 +33,7 @@ use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
 use crate::support::fd_budget::FdBudget;
+use crate::support::file_records::FileRangeLimit;
 use controller::ClusterImage;
 use log::Directory;
 use model::config::{BrokerSettings, Endpoint};
@@ -126,6 +127,7 @@ impl<R: Runtime> Broker<R> {
             space: space.clone(),
             stall: stall_watch,
             journal: journal.clone(),
+            file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
             corruption: corruption.clone(),
         };

@@ -4,9 +4,10 @@ use super::call::DiskCall;
 use super::directory::Inode;
 use super::perform::{DiskRequest, DiskResponse, FileRef};
 use crate::runtime::Process;
-use ::runtime::{Disk, DiskError, DiskErrorKind, Entry, File, OpenMode};
+use ::runtime::{Disk, DiskError, DiskErrorKind, Entry, File, FileRange, OpenMode};
 use bytes::Bytes;
 use std::path::Path;
+use std::sync::Arc;
 
 /// The disk of a simulated process's machine.
 #[derive(Clone)]
@@ -134,6 +135,11 @@ impl File for SimFile {
             DiskResponse::Data(data) => Ok(data),
             _ => unreachable!("read returns data"),
         }
+    }
+
+    async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
+        let bytes = self.read_at(offset, len).await.ok().filter(|bytes| bytes.len() == len)?;
+        Some(FileRange::new(Arc::new(bytes), 0, len))
     }
 
     async fn len(&self) -> Result<u64, DiskError> {

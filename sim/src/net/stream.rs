@@ -3,13 +3,13 @@
 use super::connection::{Segment, Side};
 use super::tap::Transfer;
 use crate::runtime::Process;
-use ::runtime::Stream;
+use ::runtime::{FileRange, Stream};
 use bytes::{Buf, Bytes, BytesMut};
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 /// Maximum segment size (as with TCP segmentation offload).
 const SEGMENT_BYTES: usize = 64 * 1024;
@@ -57,6 +57,10 @@ impl Stream for SimStream {
         let state = socket.process.shared.lock();
         let connection = state.net.connections.get(socket.connection).ok_or(ErrorKind::NotConnected)?;
         Ok(connection.ends[socket.side ^ 1].addr)
+    }
+
+    async fn send_range(writer: &mut SimWriter, range: &FileRange) -> io::Result<usize> {
+        writer.write(&range.source::<Bytes>()[range.offset() as usize..]).await
     }
 }
 

@@ -396,3 +396,31 @@ fn single_node_startup_waits_only_for_its_disk() {
         assert!(took < Duration::from_millis(25), "seed {seed}: {took:?} of simulated time");
     }
 }
+
+#[test]
+fn large_batches_are_sent_from_their_files() {
+    run(1, |fixture| async move {
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.create(&mut connection, "large", 2).await, ErrorCode::None);
+        let topic = Topic { name: "large".to_string(), id: TopicId(Uuid::ZERO) };
+        let limits = single::FetchLimits { max_wait_ms: 100, min_bytes: 1, max_bytes: 4 << 20 };
+        let mut fetch = single::fetch(&topic, PartitionIndex(0), model::Offset(1), limits);
+        let second = single::fetch(&topic, PartitionIndex(1), model::Offset(0), limits);
+        fetch.topics[0].partitions.extend(second.topics[0].partitions.clone());
+        for fill in 0..8u8 {
+            let mut batch = BatchBuilder::produced();
+            batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(&[fill; 100_000]));
+            let request =
+                single::produce(&topic, PartitionIndex(i32::from(fill % 2)), -1, 30_000, batch.build());
+            connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
+        }
+        let from_cache = connection.call(12, &fetch, fixture.soon()).await.unwrap();
+        assert!(from_cache.responses[0].partitions.iter().all(|data| data.records.len() > 300_000));
+        // A restart empties the tail cache.
+        assert!(fixture.starts().await);
+        let mut connection = fixture.connect().await;
+        for _ in 0..2 {
+            assert!(connection.call(12, &fetch, fixture.soon()).await.unwrap() == from_cache);
+        }
+    });
+}

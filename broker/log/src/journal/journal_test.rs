@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 type TestLog = Log<MemoryDisk>;
 
-pub(super) fn batch(base: Offset, epoch: i32, value: &[u8]) -> AppendBatch {
+pub(crate) fn batch(base: Offset, epoch: i32, value: &[u8]) -> AppendBatch {
     let mut builder = BatchBuilder::new(base, LeaderEpoch(epoch));
     builder.push(Timestamp(1), None, Some(value));
     let bytes = builder.build();
@@ -178,4 +178,24 @@ fn journal_is_discarded_after_a_clean_shutdown_of_a_broker_that_ignored_it() {
     let mut directory = finish(Directory::open(disk.clone())).unwrap();
     finish(directory.begin(None, Uuid::ZERO)).unwrap();
     assert!(journal_files(&disk).is_empty() && directory.journal().is_empty());
+}
+
+#[test]
+fn entries_do_not_continue_a_log_that_another_program_rewrote() {
+    let disk = MemoryDisk::default();
+    let mut log = open(&disk, 0);
+    join(&mut log, 7);
+    let base = log.end().0;
+    append(&mut log, b"old");
+    append(&mut log, b"old");
+    let ticket = log.begin_journal().unwrap();
+    let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
+    finish(writer.write(&[ticket], || 1)).unwrap().unwrap();
+    // Without its tokens in memory, the log truncates as a release without a journal does.
+    log.durability.journal.tokens.clear();
+    finish(log.truncate(base)).unwrap();
+    finish(log.append(&[batch(base, 1, b"new")])).unwrap();
+    finish(log.sync_now()).unwrap();
+    drop(log);
+    assert_eq!(open(&disk, 0).end().0, Offset(base.0 + 1));
 }

@@ -25,7 +25,7 @@ mod tickets;
 mod writer;
 
 pub(crate) use format::parse_token;
-pub use replay::JournalReplay;
+pub use replay::{JournalReplay, Replayed};
 pub use tickets::{JournalDone, JournalTicket};
 pub(crate) use tickets::{JournalState, create_token};
 pub use writer::{JournalPin, JournalWriter};
@@ -35,4 +35,4 @@ pub use writer::{JournalPin, JournalWriter};
 mod crash_properties;
 #[cfg(test)]
 #[path = "journal_test.rs"]
-mod tests;
+pub(crate) mod tests;

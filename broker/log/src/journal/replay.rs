@@ -34,6 +34,16 @@ struct StoredEntry {
     position: u64,
 }
 
+/// The result of [`Log::replay_journal`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Replayed {
+    /// The size of the appended batches.
+    pub bytes: u64,
+    /// The end of the log's entries, if the log could not be continued up to it. Either the last write was torn,
+    /// or the journal is corrupt.
+    pub unreached: Option<Offset>,
+}
+
 impl JournalReplay {
     /// Reads the journal files in a log directory.
     pub async fn read<D: Disk>(disk: &D) -> Result<JournalReplay, DiskError> {
@@ -64,7 +74,7 @@ impl JournalReplay {
         let id = self.files[index];
         let file = disk.open(&id.path(), OpenMode::Read).await?;
         let size = file.len().await?;
-        let (mut position, mut buffer) = (0, Bytes::new());
+        let (mut position, mut buffer, mut may_reread) = (0, Bytes::new(), true);
         while position < size {
             if buffer.len() < format::HEADER_LEN {
                 buffer = file.read_at(position, READ_LEN).await?;
@@ -75,6 +85,11 @@ impl JournalReplay {
                 None => Bytes::new(),
             };
             let entries = format::decode((id.salt, position), &table);
+            // A read can return wrong bytes once, so the first of a run of invalid blocks is read twice.
+            if std::mem::replace(&mut may_reread, entries.is_some()) && entries.is_none() {
+                buffer = Bytes::new();
+                continue;
+            }
             let step = entries.as_deref().map_or(BLOCK, format::frame_len);
             let mut batches_at = position + table.len() as u64;
             for entry in entries.unwrap_or_default() {
@@ -111,9 +126,9 @@ impl JournalReplay {
 }
 
 impl<D: Disk> Log<D> {
-    /// Durably appends the batches that only the journal has, and returns their size. Call it first after
+    /// Durably appends the batches that only the journal has. Call it first after
     /// [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
-    pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<u64, DiskError> {
+    pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
         let keys = self.durability.journal.tokens.iter().map(|token| format::key(&self.dir, *token));
         let entries: Vec<&StoredEntry> = keys.filter_map(|key| journal.entries.get(&key)).flatten().collect();
         let mut open: Option<(usize, D::File)> = None;
@@ -127,21 +142,25 @@ impl<D: Disk> Log<D> {
                 Some((_, file)) => file,
                 None => self.disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
-            let bytes = file.read_at(*position, entry.len as usize).await?;
-            open = Some((*index, file));
-            if bytes.len() == entry.len as usize && crc32c(&bytes) == entry.crc {
-                replayed += self.append_entry(bytes).await?;
+            for _attempt in 0..2 {
+                let bytes = file.read_at(*position, entry.len as usize).await?;
+                if bytes.len() == entry.len as usize && crc32c(&bytes) == entry.crc {
+                    replayed += self.append_entry(bytes).await?;
+                    break;
+                }
             }
+            open = Some((*index, file));
         }
         if replayed > 0 {
             self.sync_now().await?;
             self.opened_end = self.end.0;
         }
-        if entries.iter().any(|stored| stored.entry.to > self.end.0) {
+        let unreached = entries.iter().map(|stored| stored.entry.to).max().filter(|to| *to > self.end.0);
+        if unreached.is_some() {
             // The log will get other records at these offsets, and a later replay must not mix the two.
             self.leave_journal().await?;
         }
-        Ok(replayed)
+        Ok(Replayed { bytes: replayed, unreached })
     }
 
     /// Appends the batches of an entry that are above the log end, and returns their size.
@@ -150,6 +169,14 @@ impl<D: Disk> Log<D> {
         let batches = split(bytes).map_while(|batch| parse(batch.ok()?));
         let batches: Vec<AppendBatch> =
             batches.filter(|batch| batch.header.base_offset >= self.end.0).collect();
+        // A program that ignores the journal may have truncated the log and continued it in a later epoch.
+        let last_epoch = self.epoch_at(Offset(self.end.0.0 - 1));
+        if batches
+            .first()
+            .is_some_and(|first| last_epoch.is_some_and(|last| first.header.leader_epoch < last))
+        {
+            return Ok(0);
+        }
         let mut rest = &batches[..];
         while let Some(first) = rest.first() {
             let limit = Offset(first.header.base_offset.0.saturating_add(SPAN_MAX));

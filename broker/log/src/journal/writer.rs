@@ -106,7 +106,7 @@ impl<D: Disk> JournalWriter<D> {
         };
         self.next_number += 1;
         self.files.push_back(JournalPin(Arc::new(id)));
-        self.disk.sync_dir(Path::new("")).await?;
+        self.disk.sync_dir(Path::new("")).await.map_err(non_retriable)?;
         Ok(file)
     }
 

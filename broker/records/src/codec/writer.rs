@@ -54,7 +54,7 @@ impl Writer {
         self.len() == 0
     }
 
-    /// The written bytes as non-empty segments, for one vectored write.
+    /// The written bytes as segments, for one vectored write. Only the place of a gap is an empty segment.
     pub fn finish(self) -> Vec<Bytes> {
         assert!(!self.framed, "a frame must be finished with finish_frame");
         self.into_segments()
@@ -102,6 +102,14 @@ impl Writer {
         } else {
             self.shared_len += bytes.len();
             self.shared.push((self.gathered.len(), bytes.clone()));
+        }
+    }
+
+    /// Counts `len` bytes that the sender inserts itself, and marks their place with an empty segment.
+    pub(crate) fn gap(&mut self, len: usize) {
+        if len > 0 {
+            self.shared_len += len;
+            self.shared.push((self.gathered.len(), Bytes::new()));
         }
     }
 

@@ -18,12 +18,24 @@ pub struct RecordBytes {
     first: Bytes,
     /// The remaining segments, all non-empty.
     others: Vec<Bytes>,
+    /// Bytes after the segments that are not in memory.
+    gap: usize,
 }
 
 impl RecordBytes {
     /// No records.
     pub fn new() -> RecordBytes {
         RecordBytes::default()
+    }
+
+    /// Records of `len` bytes that the sender of the message inserts itself. The encoded message has an empty
+    /// segment in their place.
+    pub fn gap(len: usize) -> RecordBytes {
+        RecordBytes { gap: len, ..RecordBytes::default() }
+    }
+
+    pub(crate) fn gap_len(&self) -> usize {
+        self.gap
     }
 
     /// Appends batches that follow those already there.
@@ -35,14 +47,14 @@ impl RecordBytes {
         }
     }
 
-    /// Bytes in all segments.
+    /// Bytes in all segments, and in the gap.
     pub fn len(&self) -> usize {
-        self.segments().map(Bytes::len).sum()
+        self.segments().map(Bytes::len).sum::<usize>() + self.gap
     }
 
     /// True when there are no records.
     pub fn is_empty(&self) -> bool {
-        self.first.is_empty()
+        self.first.is_empty() && self.gap == 0
     }
 
     /// The segments in order, none of them empty.
@@ -61,7 +73,7 @@ impl RecordBytes {
 
 impl From<Bytes> for RecordBytes {
     fn from(bytes: Bytes) -> RecordBytes {
-        RecordBytes { first: bytes, others: Vec::new() }
+        RecordBytes { first: bytes, others: Vec::new(), gap: 0 }
     }
 }
 

@@ -292,6 +292,7 @@ impl Value for RecordBytes {
     fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         context.check_length(writer.long_length(Some(self.len()), context.flexible))?;
         self.segments().for_each(|segment| writer.shared(segment));
+        writer.gap(self.gap_len());
         Ok(())
     }
 

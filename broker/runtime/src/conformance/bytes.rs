@@ -1,8 +1,8 @@
 //! Checks for data transfer: order, volume and backpressure.
 
 use super::net::{ANY, pair, receive, send};
-use super::{HANG_TIMEOUT, pause, within};
-use crate::{Listener, Runtime, Stream};
+use super::{CheckDir, HANG_TIMEOUT, pause, within};
+use crate::{File, Listener, Runtime, Stream};
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -54,6 +54,29 @@ pub(super) async fn vectored_writes_keep_their_order<R: Runtime>(rt: &R) {
     });
     assert_eq!(receive(rt, &mut accepted, len).await, whole, "parts arrived out of order");
     sending.await.expect("the task is not aborted").expect("writing succeeds");
+}
+
+pub(super) async fn a_file_range_is_sent_in_order<R: Runtime>(rt: &R) {
+    let file = CheckDir::new(rt, "a_file_range_is_sent_in_order").await.file(rt, "file", b"").await;
+    let whole: Vec<u8> = (0..3 << 20).map(byte_at).collect();
+    file.write_at(0, vec![whole.clone().into()]).await.expect("writing succeeds");
+    let wanted = &whole[7..whole.len() - 9];
+    // A runtime may always decline, and the caller then reads the bytes.
+    let Some(mut range) = file.cached_range(7, wanted.len()).await else { return };
+    drop(file);
+    let (connected, mut accepted) = pair(rt).await;
+    let (_reader, mut writer) = connected.into_split();
+    let sending = rt.spawn("send", async move {
+        while range.remaining() > 0 {
+            let sent = R::Stream::send_range(&mut writer, &range).await?;
+            assert!(sent > 0, "nothing of an existing range was sent");
+            range.advance(sent);
+        }
+        writer.write_all(b"end").await
+    });
+    let received = receive(rt, &mut accepted, wanted.len() + 3).await;
+    assert!(received == [wanted, b"end"].concat(), "other bytes arrived");
+    sending.await.expect("the task is not aborted").expect("sending succeeds");
 }
 
 pub(super) async fn both_directions_at_once<R: Runtime>(rt: &R) {

@@ -18,6 +18,7 @@ use crate::shard::purgatory::WatchedOffset;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use records::RecordBytes;
 use records::batch::{BatchBuilder, BatchHeader, Compression, split};
 use runtime::{Acks, Runtime};
 use std::future::Future;
@@ -164,10 +165,13 @@ impl OffsetsLog {
         let (mut uncommitted, mut empty_reads) = (0, 0);
         while next < end {
             let fetched = self.fetch(next, ServingReplicas::LocalCoordinator).await?;
-            let batches = match fetched.records {
-                Records::None => Bytes::new(),
-                Records::Memory { pieces, .. } => Bytes::from(pieces.concat()),
-                Records::Disk { read, .. } => read.await.map_err(|_| ReloadNeeded)?.0,
+            let records = match fetched.records {
+                Records::Disk { read, .. } => read.await.map_err(|_| ReloadNeeded)?,
+                records => records,
+            };
+            let batches = match records {
+                Records::Memory { pieces, .. } => RecordBytes::from(pieces).into_bytes(),
+                _ => Bytes::new(),
             };
             let before = next;
             for batch in split(batches) {

@@ -152,5 +152,12 @@ async fn wait_until_applied(context: &Context, end: Offset) {
 fn framed(response: Bytes) -> EncodedResponse {
     let length = i32::try_from(response.len()).expect("the response arrived in a frame");
     let parts = vec![Bytes::from([&length.to_be_bytes()[..], &response[..]].concat())];
-    EncodedResponse { parts, events: Vec::new(), not_controller: false, lease: None, charge: None }
+    EncodedResponse {
+        parts,
+        files: Vec::new(),
+        events: Vec::new(),
+        not_controller: false,
+        lease: None,
+        charge: None,
+    }
 }

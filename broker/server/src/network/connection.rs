@@ -338,8 +338,14 @@ async fn serve_http<R: Runtime>(
         },
         () = rt.sleep_until(arrived + HTTP_TIMEOUT) => return CloseReason::Stalled,
     };
-    let response =
-        EncodedResponse { parts, events: Vec::new(), not_controller: false, lease: None, charge: None };
+    let response = EncodedResponse {
+        parts,
+        files: Vec::new(),
+        events: Vec::new(),
+        not_controller: false,
+        lease: None,
+        charge: None,
+    };
     let outcome = Outcome::Ready(Ok(response));
     let applied =
         AppliedRequest { api: http::NO_API, version: 0, arrived, outcome, permit: None, pending: None };

@@ -8,7 +8,6 @@ use super::vectored_write::Unwritten;
 use crate::context::Context;
 use crate::handlers::{EncodedResponse, ListenerType, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
-use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
 use runtime::{Event, Runtime, Stream};
@@ -86,7 +85,7 @@ impl<R: Runtime> Responder<R> {
             };
             drop((permit, pending));
             if let Some(response_result) = response {
-                let EncodedResponse { parts, events, lease, mut charge, .. } = match response_result {
+                let EncodedResponse { parts, files, events, lease, mut charge, .. } = match response_result {
                     Ok(response) => response,
                     Err(why) => {
                         warn!(api, version, %why, "closing connection: cannot build a response");
@@ -97,7 +96,9 @@ impl<R: Runtime> Responder<R> {
                     rt.observe(event);
                 }
                 let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
-                if !measured(pin!(self.write(parts, lease)), thread_time, || rt.now()).await {
+                if !measured(pin!(self.write(Unwritten::new(parts, files), lease)), thread_time, || rt.now())
+                    .await
+                {
                     return;
                 }
                 if let Some(charge) = charge {
@@ -113,9 +114,8 @@ impl<R: Runtime> Responder<R> {
 
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
     /// any other long response is charged here.
-    async fn write(&mut self, parts: Vec<Bytes>, mut lease: Option<Lease>) -> bool {
+    async fn write(&mut self, mut rest: Unwritten, mut lease: Option<Lease>) -> bool {
         let Responder { rt, writer, context, peer, listener_type, history, idle_max } = self;
-        let mut rest = Unwritten::new(parts);
         let bytes = rest.bytes();
         match &mut lease {
             Some(lease) => lease.resize(bytes),
@@ -137,7 +137,7 @@ impl<R: Runtime> Responder<R> {
         let mut deadline = timeout_at.min(began + DETACH_AFTER);
         while rest.bytes() > 0 {
             tokio::select! { biased;
-                written = rest.write(writer) => match written {
+                written = rest.write::<R::Stream>(writer) => match written {
                     Ok(written) => progress.moved(written, lease.as_mut()),
                     Err(_) => return false,
                 },

@@ -41,6 +41,7 @@ use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::StallWatch;
 use crate::storage::journal::Journal;
 use crate::support::deadline_timer::DeadlineTimer;
+use crate::support::file_records::FileRangeLimit;
 use cleanup::compaction::CompactionState;
 use cleanup::delete_records::DelayedDeleteRecords;
 use cleanup::log_start::LogStartAdvancer;
@@ -139,6 +140,8 @@ pub struct ShardHandles {
     pub journal: Journal,
     /// The number of segment files that each shard may keep open.
     pub open_files_max: usize,
+    /// The limit on records that responses send from files.
+    pub file_ranges: FileRangeLimit,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
 }
@@ -343,28 +346,30 @@ impl<R: Runtime> Shard<R> {
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            let before = partition.position();
+            let before = (partition.log.durable_end(), partition.position());
             self.recovery_points.add(key, done.bytes());
             let end = partition.log.finish_sync(done);
             self.became_durable(key, end, before, self.rt.now());
-            self.close_file_if_wanted(key);
+            self.close_file_after_sync(key);
         }
     }
 
-    /// Applies a log's new durable end. `before` is the follower's fetch position until now.
+    /// Applies a log's new durable end. `before` has the durable end and the follower's fetch position until now.
     fn became_durable(
         &mut self,
         key: PartitionKey,
         end: DurableEnd,
-        before: Option<(BrokerId, FetchPosition)>,
+        before: (DurableEnd, Option<(BrokerId, FetchPosition)>),
         now: Instant,
     ) {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         let step = partition.synced(end, now);
-        self.rt.observe(Event::Synced { partition: key, end });
+        if end != before.0 {
+            self.rt.observe(Event::Synced { partition: key, end });
+        }
         // In page-cache mode the fetcher already has the position. Sending it again late would move the
         // fetcher back.
-        if partition.position() != before {
+        if partition.position() != before.1 {
             self.update_fetcher(key);
         }
         self.offsets_changed(key, step);

@@ -68,22 +68,32 @@ impl<R: Runtime> Shard<R> {
             && let Some((_, key)) = self.open_files.by_age.pop_first()
         {
             self.open_files.closing.insert(key);
-            self.close_file_if_wanted(key);
+            if !self.close_file(key) {
+                self.group_commit.mark_background(key);
+            }
         }
     }
 
-    /// Closes the file of a log that was chosen for it, or requests the fsync that must come first.
-    pub(crate) fn close_file_if_wanted(&mut self, key: PartitionKey) {
-        let Some(partition) =
-            self.partitions.get_mut(&key).filter(|_| self.open_files.closing.contains(&key))
-        else {
-            return;
-        };
-        if partition.log.close_file() {
+    /// Closes the file of a log that was chosen for it. A log that was written during the fsync is busy, so it
+    /// keeps its file and becomes the last to be chosen again.
+    pub(crate) fn close_file_after_sync(&mut self, key: PartitionKey) {
+        if self.open_files.closing.contains(&key)
+            && !self.close_file(key)
+            && let Some(partition) = self.partitions.get_mut(&key)
+        {
+            self.open_files.closing.remove(&key);
+            partition.file_age = Some(self.open_files.add(key));
+        }
+    }
+
+    /// Closes the file of a chosen log, unless it needs an fsync first.
+    fn close_file(&mut self, key: PartitionKey) -> bool {
+        let Some(partition) = self.partitions.get_mut(&key) else { return false };
+        let is_closed = partition.log.close_file();
+        if is_closed {
             partition.file_age = None;
             self.open_files.closing.remove(&key);
-        } else {
-            self.group_commit.mark_background(key);
         }
+        is_closed
     }
 }

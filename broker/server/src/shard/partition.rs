@@ -11,6 +11,7 @@ use super::replica::messages::{FetchPosition, Role};
 use super::replica::missing_prefix::MissingPrefix;
 use super::replica::open_log::{OpenedLog, log_config};
 use super::replica::open_queue::PendingReplica;
+use crate::support::file_records::FileRangeLimit;
 use crate::support::topic_stats::TopicStats;
 use bytes::{Bytes, BytesMut};
 use log::producers::{Admission, Draft};
@@ -80,6 +81,8 @@ pub struct BrokerEnv {
     pub has_journal: bool,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
+    /// The limit on records that responses send from files.
+    pub file_ranges: FileRangeLimit,
 }
 
 /// The replication state for a partition's current role.

@@ -6,7 +6,7 @@
 
 /// Descriptors that neither connections nor active segments may use. They cover the process itself (listener,
 /// lock, poll, metadata log), each shard's segment rolls and group commits (three descriptors each) and log
-/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, and the log that is being
+/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, responses that send from a file, and the log that is being
 /// compacted.
 const RESERVE: u64 = 256;
 

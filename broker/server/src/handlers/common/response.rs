@@ -5,6 +5,7 @@ use super::request::RequestContext;
 use crate::context::Context;
 use crate::handlers::common::client_quota::RequestCharge;
 use crate::handlers::common::throttle_time;
+use crate::support::file_records::FileRecords;
 use bytes::Bytes;
 use protocol::{Frame, Response};
 use runtime::Event;
@@ -20,6 +21,8 @@ pub(crate) const LENGTH_LEN: usize = 4;
 pub struct EncodedResponse {
     /// The frame, including its length prefix.
     pub parts: Vec<Bytes>,
+    /// The records that take the place of the empty parts, in order.
+    pub files: Vec<FileRecords>,
     /// The events to record when the response is sent.
     pub events: Vec<Event>,
     /// Whether the request failed only because this node is not the active controller. The forwarding broker
@@ -53,7 +56,7 @@ pub fn encode<T: Response>(request_ctx: &RequestContext, response: &T, events: V
     if !request_ctx.throttle.is_zero() && throttle_time::is_first_field::<T>(request_ctx.version) {
         throttle_time::raise_throttle_time(&mut parts, T::KEY, request_ctx.version, request_ctx.throttle);
     }
-    Ok(EncodedResponse { parts, events, not_controller: false, lease: None, charge: None })
+    Ok(EncodedResponse { parts, files: Vec::new(), events, not_controller: false, lease: None, charge: None })
 }
 
 /// Encodes a controller's response. `not_controller` is true if the request must be retried on another

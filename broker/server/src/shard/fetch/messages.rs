@@ -2,6 +2,7 @@
 
 use super::watchers::Watcher;
 use crate::shard::purgatory::WatchedOffset;
+use crate::support::file_records::FileRecords;
 use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
 use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
@@ -128,6 +129,13 @@ pub enum Records {
         /// One past the last record.
         to: Offset,
     },
+    /// In a segment file, from which the response sends them.
+    File {
+        /// The batches.
+        records: FileRecords,
+        /// One past the last record.
+        to: Offset,
+    },
     /// On disk, to be read outside the shard.
     Disk {
         /// Maximum bytes that `read` returns. The first batch may exceed it.
@@ -137,9 +145,28 @@ pub enum Records {
     },
 }
 
-/// A read of record batches from segments: the batches, and one past their last record. An error means that
-/// the disk failed or the bytes are corrupt.
-pub type ColdRead = Pin<Box<dyn Future<Output = Result<(Bytes, Offset), ErrorCode>> + Send>>;
+impl Records {
+    /// Batches in memory that end at `to`; there may be none.
+    pub fn from_bytes(batches: Bytes, to: Offset) -> Records {
+        match batches.len() {
+            0 => Records::None,
+            bytes => Records::Memory { pieces: vec![batches], bytes, to },
+        }
+    }
+
+    /// Their length and the offset after them, unless there are none or they have not been read yet.
+    pub fn extent(&self) -> Option<(usize, Offset)> {
+        match self {
+            Records::Memory { bytes, to, .. } => Some((*bytes, *to)),
+            Records::File { records, to } => Some((records.range.remaining(), *to)),
+            Records::None | Records::Disk { .. } => None,
+        }
+    }
+}
+
+/// A read of record batches from segments. Its result is never [`Records::Disk`], and only a client's read
+/// returns [`Records::File`]. An error means that the disk failed or the bytes are corrupt.
+pub type ColdRead = Pin<Box<dyn Future<Output = Result<Records, ErrorCode>> + Send>>;
 
 /// A delayed fetch. The shard sends one `Wake` when a watched offset advances, or at the deadline.
 pub struct DelayFetch {

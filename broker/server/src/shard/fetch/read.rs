@@ -8,8 +8,9 @@ use crate::shard::corruption::CorruptionReporter;
 use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
 use crate::shard::{corruption, error_codes};
+use crate::support::file_records::FileRecords;
 use bytes::Bytes;
-use log::{ReadError, TimedOffset};
+use log::{ReadBatches, ReadError, TimedOffset};
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
@@ -129,7 +130,7 @@ impl<D: Disk> Partition<D> {
         if divergence.is_some() {
             return Ok((found, 0));
         }
-        Ok(self.fill(found, part.from, limits))
+        Ok(self.fill(found, part, limits))
     }
 
     /// How the fetcher's log diverges from this one, if it does. Fails if the offset is below the log start.
@@ -191,7 +192,7 @@ impl<D: Disk> Partition<D> {
         if divergence.is_some() || throttled {
             return Ok((found, 0, step));
         }
-        let (found, bytes) = self.fill(found, part.from, limits);
+        let (found, bytes) = self.fill(found, part, limits);
         Ok((found, bytes, step))
     }
 
@@ -206,10 +207,15 @@ impl<D: Disk> Partition<D> {
         ReadValidator { key: self.key, open, corruption, has_others }
     }
 
-    /// Adds the records from `from` up to the read limit.
-    fn fill(&self, mut found: PartitionRead, from: Offset, limits: ReadLimits<'_>) -> (PartitionRead, usize) {
+    /// Adds the records from `part.from` up to the read limit.
+    fn fill(
+        &self,
+        mut found: PartitionRead,
+        part: &FetchPart,
+        limits: ReadLimits<'_>,
+    ) -> (PartitionRead, usize) {
         let ReadLimits { bytes_max, at_least_one, tail } = limits;
-        let below = found.read_limit;
+        let (from, below) = (part.from, found.read_limit);
         if from >= below || (bytes_max == 0 && !at_least_one) {
             return (found, 0);
         }
@@ -223,15 +229,27 @@ impl<D: Disk> Partition<D> {
         }
         let slice = self.log.slice(from, below, bytes_max, at_least_one);
         let validator = self.validator();
+        // With other replicas, the validator must read the bytes to check them, and a truncation could change
+        // them while they are sent.
+        let may_send_file = !validator.has_others && part.served_by != ServingReplicas::LocalCoordinator;
+        let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
         let read = Box::pin(async move {
-            let read = match slice.read().await {
+            let permit = file_ranges.and_then(|limit| limit.try_acquire());
+            let read = match slice.read_batches(permit.is_some()).await {
                 // The segment was compacted meanwhile. Return nothing; the next fetch reads the new one.
-                Err(ReadError::Replaced) => Ok(Bytes::new()),
+                Err(ReadError::Replaced) => Ok(ReadBatches::Bytes(Bytes::new())),
                 read => read,
             };
-            let batches = validator.read(read)?;
-            let to = validator.last_of(&batches)?.map_or(from, |header| header.next_offset());
-            Ok((batches, to))
+            Ok(match validator.read(read)? {
+                ReadBatches::Bytes(batches) => {
+                    let to = validator.last_of(&batches)?.map_or(from, |header| header.next_offset());
+                    Records::from_bytes(batches, to)
+                }
+                ReadBatches::Range(range, to) => {
+                    let _permit = permit.expect("a range is returned only on request");
+                    Records::File { records: FileRecords { range, _permit }, to }
+                }
+            })
         });
         found.records = Records::Disk { bytes_max, read };
         (found, bytes_max)

@@ -109,6 +109,8 @@ impl<R: Runtime> GroupCommit<R> {
             if let Some(ticket) = partitions.get_mut(&key).and_then(|partition| partition.log.begin_sync()) {
                 keys.push(key);
                 tickets.push(ticket);
+                // Large appends, and appends that need a descriptor, wait behind it.
+                awaited = true;
             }
         }
         if keys.is_empty() {

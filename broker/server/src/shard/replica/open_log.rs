@@ -6,12 +6,13 @@ use crate::storage::checkpoints::{CheckpointedState, Checkpoints};
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::DirOwner;
 use log::{
-    CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, RenameReason, partition_metadata,
+    CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, RenameReason, Replayed,
+    partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
-use tracing::debug;
+use tracing::{debug, warn};
 
 /// An open log, all of it durable.
 pub struct OpenedLog<D: Disk> {
@@ -100,9 +101,12 @@ pub async fn open<D: Disk>(
     let CheckpointedState { recovery, high_watermark, journal } =
         checkpoints.checkpointed_state(name.clone()).await;
     let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
-    let bytes = log.replay_journal(&journal).await?;
+    let Replayed { bytes, unreached } = log.replay_journal(&journal).await?;
     if bytes > 0 {
         debug!(dir = %name, bytes, end = %log.end(), "restored records from the journal");
+    }
+    if let Some(journal_end) = unreached {
+        warn!(dir = %name, end = %log.end(), %journal_end, "discarding journal entries after a torn or corrupt one");
     }
     log.close_file();
     if !owned {

@@ -104,6 +104,7 @@ impl<R: Runtime> Shard<R> {
                     lag_max,
                     has_journal: self.journal.is_enabled(),
                     corruption: self.others.corruption.clone(),
+                    file_ranges: self.others.file_ranges.clone(),
                 };
                 let partition = Partition::new(host, key, &pending, opened, self.rt.now());
                 if !self.checkpoints.record(crate::shard::log_offsets(&partition)) {

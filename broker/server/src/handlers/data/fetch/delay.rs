@@ -55,11 +55,8 @@ pub(super) async fn can_complete(
     if slots.iter().zip(found.iter()).any(urgent) {
         return true;
     }
-    let in_memory = |found: &PartitionRead| match found.records {
-        Records::Memory { bytes, .. } => bytes,
-        Records::None | Records::Disk { .. } => 0,
-    };
-    let mut bytes: usize = found.iter().flatten().map(in_memory).sum();
+    let known = found.iter().flatten().filter_map(|found| found.records.extent());
+    let mut bytes: usize = known.map(|(bytes, _)| bytes).sum();
     bytes += counted.iter().map(|counted| counted.bytes).sum::<usize>();
     if bytes > 0 {
         let all = slots.iter().zip(found.iter()).zip(counted.iter());
@@ -80,11 +77,11 @@ pub(super) async fn can_complete(
         if let Records::Disk { read, .. } = std::mem::replace(records, Records::None) {
             let _open = reads.acquire().await;
             match read.await {
-                Ok((batches, _)) if batches.is_empty() => {}
-                Ok((batches, to)) => {
-                    bytes += batches.len();
-                    *counted = CountedRead { bytes: counted.bytes + batches.len(), to: Some(to) };
-                    *records = Records::Memory { bytes: batches.len(), pieces: vec![batches], to };
+                Ok(read) => {
+                    let Some((len, to)) = read.extent() else { continue };
+                    bytes += len;
+                    *counted = CountedRead { bytes: counted.bytes + len, to: Some(to) };
+                    *records = read;
                     if to < *threshold || is_follower {
                         return true;
                     }
@@ -104,6 +101,7 @@ pub(super) async fn can_complete(
 fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
     let (bytes, to) = match found.records {
         Records::Memory { bytes, to, .. } => (bytes, to),
+        Records::File { ref records, to } => (records.range.remaining(), to),
         Records::None if !part.replica.is_some_and(|replica| replica.throttled) => (0, part.from),
         Records::None | Records::Disk { .. } => return 0,
     };

@@ -77,9 +77,8 @@ impl Sizing<'_> {
 /// to all of them, except to its first batch.
 fn estimate(found: &[Result<PartitionRead, ErrorCode>], bytes_max: usize) -> usize {
     let sizes = found.iter().flatten().map(|found| match found.records {
-        Records::Memory { bytes, .. } => bytes,
         Records::Disk { bytes_max, .. } => bytes_max,
-        Records::None => 0,
+        ref records => records.extent().map_or(0, |(bytes, _)| bytes),
     });
     let (sum, longest) =
         sizes.fold((0, 0), |(sum, longest), bytes| (bytes.saturating_add(sum), bytes.max(longest)));

@@ -61,7 +61,7 @@ fn memory(bytes: usize) -> Result<PartitionRead, ErrorCode> {
 }
 
 fn disk(result: Result<usize, ErrorCode>) -> Result<PartitionRead, ErrorCode> {
-    let result = result.map(|bytes| (Bytes::from(vec![0; bytes]), Offset(1)));
+    let result = result.map(|bytes| Records::from_bytes(Bytes::from(vec![0; bytes]), Offset(1)));
     found(Records::Disk { bytes_max: 1000, read: Box::pin(async move { result }) })
 }
 
@@ -149,7 +149,7 @@ fn delayed_fetch_reads_nothing_more_than_twice() {
     for batches in 1.. {
         let from = counted[0].remainder(*slot.part.as_ref().unwrap()).from.0;
         let (new, end) = ((batches - from) * BATCH, Offset(batches));
-        let result = Ok((Bytes::from(vec![0; new as usize]), end));
+        let result = Ok(Records::from_bytes(Bytes::from(vec![0; new as usize]), end));
         read += new;
         queries += 1;
         let read = Box::pin(async move { result });

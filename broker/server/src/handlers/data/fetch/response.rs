@@ -11,6 +11,7 @@ use crate::quotas;
 use crate::quotas::Throttle;
 use crate::shard::fetch::messages::{LogDivergence, PartitionRead, Records};
 use crate::support::client_pools::UNPOOLED_BYTES;
+use crate::support::file_records::FileRecords;
 use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
 use model::time::Duration;
@@ -54,6 +55,8 @@ struct LoadedPartition {
     /// The topic's counters, if the result may have records.
     traffic: Option<Arc<TopicStats>>,
     records: RecordBytes,
+    /// The content of `records`, if that is a gap.
+    file: Option<FileRecords>,
     /// One past the last record.
     to: Offset,
     aborted: log::AbortedTransactions,
@@ -104,7 +107,7 @@ pub(super) async fn respond(
     let image = context.image();
     let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
     let mut last = None;
-    let mut events = Vec::new();
+    let (mut events, mut files) = (Vec::new(), Vec::new());
     let mut charged = 0;
     for ((FetchSlot { topic, index, part, throttled }, elsewhere), filled) in
         slots.into_iter().zip(partitions)
@@ -136,6 +139,7 @@ pub(super) async fn respond(
                 data.aborted_transactions = (read_committed && filled.diverging.is_none())
                     .then(|| crate::storage::open_transactions::aborted(&filled.aborted, from, filled.to));
                 data.records = filled.records;
+                files.extend(filled.file);
                 if let Some(EpochEnd { epoch, end }) = filled.diverging {
                     data.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
                 }
@@ -209,6 +213,7 @@ pub(super) async fn respond(
         let length = encoded.parts.iter().map(Bytes::len).sum();
         EncodedResponse {
             lease: holds.or_else(|| (length > UNPOOLED_BYTES).then(|| pool.charge(length))),
+            files,
             ..encoded
         }
     });
@@ -250,23 +255,27 @@ async fn fill(
     };
     let (used, left) = (budget.used, budget.allowance.bytes_max.saturating_sub(budget.used));
     let fits = |bytes: usize| used == 0 || bytes <= left;
-    let (mut records, mut to) = match records {
-        Records::Memory { pieces, to, bytes } if fits(bytes) => (RecordBytes::from(pieces), to),
+    let mut records = match records {
         Records::Disk { bytes_max, read } if fits(bytes_max) => {
             let _open = context.cold_reads.acquire().await;
-            let (bytes, to) = read.await?;
-            (RecordBytes::from(bytes), to)
+            read.await?
         }
-        // Each shard applies the limit separately, so their total may exceed it.
-        _ => (RecordBytes::new(), Offset::ZERO),
+        records => records,
     };
-    // Each shard gives a first batch whole, but only the first batch of the response may exceed a limit.
-    if !fits(records.len()) || used > 0 && records.len() > partition_max {
-        (records, to) = (RecordBytes::new(), Offset::ZERO);
-    } else if !budget.allowance.stretch(budget.pool, used + records.len()) {
-        budget.missing = (used == 0).then(|| records.len());
-        (records, to) = (RecordBytes::new(), Offset::ZERO);
+    let len = records.extent().map_or(0, |(len, _)| len);
+    // Each shard applies the limit separately and gives a first batch whole, but only the first batch of the
+    // response may exceed a limit.
+    if !fits(len) || used > 0 && len > partition_max {
+        records = Records::None;
+    } else if !budget.allowance.stretch(budget.pool, used + len) {
+        budget.missing = (used == 0).then_some(len);
+        records = Records::None;
     }
+    let (records, file, to) = match records {
+        Records::Memory { pieces, to, .. } => (RecordBytes::from(pieces), None, to),
+        Records::File { records, to } => (RecordBytes::gap(len), Some(records), to),
+        Records::None | Records::Disk { .. } => (RecordBytes::new(), None, Offset::ZERO),
+    };
     budget.used += records.len();
-    Ok(LoadedPartition { high_watermark, log_start, diverging, is_idle, traffic, records, to, aborted })
+    Ok(LoadedPartition { high_watermark, log_start, diverging, is_idle, traffic, records, file, to, aborted })
 }
