@@ -6,6 +6,8 @@
 use model::time::Instant;
 
 const PPM: i128 = 1_000_000;
+/// The largest step that brokers take for a routine adjustment of the clock (`model::RetentionClock`).
+const SMALL_STEP_MS: i64 = 60_000;
 
 /// A machine's clocks. Values named `true_nanos` are nanoseconds on the simulation's global clock.
 #[derive(Clone, Debug)]
@@ -18,13 +20,21 @@ pub struct Clock {
     drift_ppm: i32,
     /// Wall time, in nanoseconds since the epoch, when this clock shows zero.
     wall_at_zero: i128,
+    /// The latest wall time, in milliseconds, from which a small step has set the clock back.
+    stepped_back_from_ms: i64,
 }
 
 impl Clock {
     /// Creates a clock that reads `local` (monotonic) and `wall_ms` (wall) at true time zero.
     pub fn new(local: Instant, wall_ms: i64) -> Clock {
         let wall_at_zero = i128::from(wall_ms) * 1_000_000 - i128::from(local.0);
-        Clock { anchor_true: 0, anchor_local: local.0, drift_ppm: 0, wall_at_zero }
+        Clock {
+            anchor_true: 0,
+            anchor_local: local.0,
+            drift_ppm: 0,
+            wall_at_zero,
+            stepped_back_from_ms: i64::MIN,
+        }
     }
 
     /// The monotonic clock at a true time.
@@ -68,6 +78,19 @@ impl Clock {
     /// Moves the wall clock forward or back by `by_ms` milliseconds. The monotonic clock is unaffected.
     pub fn jump_wall(&mut self, by_ms: i64) {
         self.wall_at_zero += i128::from(by_ms) * 1_000_000;
+    }
+
+    /// As [`Clock::jump_wall`] at a true time, which [`Clock::latest_wall_ms`] needs.
+    pub(crate) fn jump_wall_at(&mut self, true_nanos: u64, by_ms: i64) {
+        if (-SMALL_STEP_MS..0).contains(&by_ms) {
+            self.stepped_back_from_ms = self.latest_wall_ms(true_nanos);
+        }
+        self.jump_wall(by_ms);
+    }
+
+    /// The latest wall time that a broker may have trusted: small steps back do not lower it.
+    pub(crate) fn latest_wall_ms(&self, true_nanos: u64) -> i64 {
+        self.wall_ms(true_nanos).max(self.stepped_back_from_ms)
     }
 
     /// The current drift, in parts per million.

@@ -50,3 +50,13 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_a_small_step_back_keeps_the_latest_wall_time() {
+    for (step_ms, latest_ms) in [(14_000, 15_000), (61_000, 1_000)] {
+        let mut clock = Clock::new(Instant(0), 1_000);
+        clock.jump_wall_at(0, step_ms);
+        clock.jump_wall_at(0, -step_ms);
+        assert_eq!((clock.wall_ms(0), clock.latest_wall_ms(0)), (1_000, latest_ms));
+    }
+}

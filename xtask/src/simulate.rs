@@ -24,6 +24,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         None => "sim".to_string(),
     };
 
+    eprintln!("building the simulator; the first build takes a few minutes");
     call(&build(&cargo::root(), &cargo::target_dir(), &profile, cargo::cores())?, args)
 }
 
@@ -37,11 +38,11 @@ pub(crate) fn call(binary: &Path, args: Vec<String>) -> Outcome {
 pub(crate) fn command(binary: &Path, mut args: Vec<String>) -> Command {
     let first = args.first().map_or("--", String::as_str);
     if !COMMANDS.contains(&first) && !["--help", "-h"].contains(&first) {
-        if first != "hunt" {
+        if !["hunt", "run", "shrink"].contains(&first) {
             let command = if names_no_scenario(&args) { "hunt" } else { "run" };
             args.insert(0, command.to_string());
         }
-        if !args.iter().any(|arg| arg == "--keep") {
+        if !args.iter().any(|arg| arg == "--keep" || arg.starts_with("--keep=")) {
             args.push("--keep".to_string());
             args.push(cargo::target_dir().join("simulate").display().to_string());
         }

@@ -12,6 +12,7 @@ fn arguments_without_a_scenario_start_a_hunt() {
         ("--seed 1 slow_disk", "run"),
         ("--twice all", "run"),
         ("merge a.jsonl", "merge"),
+        ("shrink all", "shrink"),
         ("--help", "--help"),
     ] {
         let command = command(Path::new("sim"), args.split_whitespace().map(String::from).collect());

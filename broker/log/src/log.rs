@@ -71,8 +71,8 @@ impl<D: Disk> Log<D> {
         self.durability.end()
     }
 
-    /// The offset for the recovery point checkpoint. Everything below it is durable in the segments, including
-    /// indexes and epochs. Recovery validates only the batches from here on.
+    /// The offset for the recovery point checkpoint. Everything below it is durable in the segments,
+    /// including indexes and epochs. Recovery validates only the batches from here on.
     pub fn recovery_point(&self) -> Offset {
         self.durability.synced()
     }

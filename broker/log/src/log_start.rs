@@ -93,9 +93,9 @@ impl<D: Disk> Log<D> {
     /// there are none, if the log has failed, or during a cleaning. The active segment is never deleted, so
     /// roll first to include it.
     ///
-    /// `below` must not exceed the recovery point. If `below` is above the log start offset, the removal durably
-    /// advances the start to the first remaining segment. This works on a disk that has no space for the
-    /// checkpoint.
+    /// `below` must not exceed the recovery point. If `below` is above the log start offset, the removal
+    /// durably advances the start to the first remaining segment. This works on a disk that has no space for
+    /// the checkpoint.
     ///
     /// Until [`Log::finish_removal`], only appends, rolls and syncs may modify the log. An outstanding slice
     /// returns its planned data or an error.

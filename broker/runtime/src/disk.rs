@@ -94,8 +94,8 @@ pub trait File: Clone + Send + Sync + 'static {
     /// Reads `len` bytes starting at `offset`, or fewer if the file ends first.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send;
 
-    /// Returns `len` existing bytes from `offset` for [`Stream::send_range`](crate::Stream::send_range). Returns
-    /// `None` if sending them would wait for the device, or if the runtime cannot send files.
+    /// Returns `len` existing bytes from `offset` for [`Stream::send_range`](crate::Stream::send_range).
+    /// Returns `None` if sending them would wait for the device, or if the runtime cannot send files.
     fn cached_range(&self, _offset: u64, _len: usize) -> impl Future<Output = Option<FileRange>> + Send {
         std::future::ready(None)
     }

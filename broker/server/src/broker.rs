@@ -228,7 +228,17 @@ impl<R: Runtime> Broker<R> {
                 (channel("alterations"), channel("producer-ids"), channel("damage"));
             alter_partition::start(&broker.rt, me, lifecycle.epoch(), to_alter, shards.clone(), proposed);
             producer_id_manager::start(&broker.rt, me, lifecycle.epoch(), for_ids, id_requests);
-            log_cleaner::start(&broker.rt, &settings, cluster.image.clone(), shards.clone(), corruption);
+            let context = broker.context.clone();
+            let all_in_sync_at: log_cleaner::AllInSyncAt =
+                Box::new(move |key| Box::pin(context.clone().all_in_sync_at(key)));
+            log_cleaner::start(
+                &broker.rt,
+                &settings,
+                cluster.image.clone(),
+                shards.clone(),
+                corruption,
+                all_in_sync_at,
+            );
             let dir_failure = broker.dir_failure.clone();
             replica_repair::start(
                 &broker.rt,

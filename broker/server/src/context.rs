@@ -20,7 +20,7 @@ use crate::support::request_memory::{REQUEST_BYTES_MAX, RequestMemory};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
-use model::{Instant, Timestamp};
+use model::{Instant, PartitionKey, Timestamp};
 use runtime::{Disk, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
@@ -192,6 +192,26 @@ impl Context {
         tokio::select! { biased;
             is_current = confirmed => is_current,
             () = self.sleep_until(self.now() + METADATA_CURRENT_TIMEOUT) => false,
+        }
+    }
+
+    /// A time at which the controllers had all replicas of a partition in its ISR. Returns `None` if this
+    /// broker's metadata has a replica outside the ISR, or if its age is unknown.
+    pub async fn all_in_sync_at(self: Arc<Self>, key: PartitionKey) -> Option<Instant> {
+        let replicas_if_in_sync = move |image: &ClusterImage| {
+            let partition = image.topic(key.topic)?.partitions.get(&key.index)?;
+            (partition.isr.len() == partition.replicas.len()).then_some(partition.replicas.len())
+        };
+        if replicas_if_in_sync(&self.image())? == 1 {
+            return Some(self.now());
+        }
+        let at = self.metadata.read(move |seen| {
+            replicas_if_in_sync(seen.controller.committed()).and(seen.quorum.current_at(seen.now))
+        });
+        // The metadata task does not respond while the disk is full, which is when compaction must go on.
+        tokio::select! { biased;
+            at = at => at.flatten(),
+            () = self.sleep_until(self.now() + METADATA_CURRENT_TIMEOUT) => None,
         }
     }
 

@@ -104,7 +104,7 @@ pub enum Seen<'a> {
         start: Offset,
         /// The batches on disk, including those below `start` that are not deleted yet.
         stored: &'a [Stored],
-        /// The broker's wall clock, in milliseconds since the epoch.
+        /// The latest time that the broker's wall clock has shown, in milliseconds since the epoch.
         now_ms: i64,
     },
     /// Each file on a broker's disk was compared with its expected contents.

@@ -120,7 +120,7 @@ impl Broker {
         let inspector = MachineInspector {
             metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
             log: Arc::new(move |partition| {
-                (stored(&log_of(&log_node, partition)), log_node.clock().wall_ms())
+                (stored(&log_of(&log_node, partition)), log_node.clock().latest_wall_ms())
             }),
         };
         recorder.name_broker(node.id(), id, inspector);

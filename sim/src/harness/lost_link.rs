@@ -1,5 +1,5 @@
-//! Cuts the link between one voter and the leader of the metadata quorum while the cluster is healthy and idle.
-//! The other voters still follow the leader, so they must not help to replace it (KIP-996).
+//! Cuts the link between one voter and the leader of the metadata quorum while the cluster is healthy and
+//! idle. The other voters still follow the leader, so they must not help to replace it (KIP-996).
 
 use super::Run;
 use crate::checkers::audits::{Audited, Observation};
@@ -10,8 +10,7 @@ use model::time::Duration;
 const CHANCE: u32 = 300_000;
 /// Time for all voters to find the leader after a restart.
 const SETTLING: Duration = Duration::from_secs(3);
-/// Time for the voter to reach its fetch timeout and to ask for votes. Its broker session lasts longer, so the
-/// metadata log stays idle and the voter's log stays up to date.
+/// Time for the voter to reach its fetch timeout and to ask for votes.
 const CUT: Duration = Duration::from_secs(4);
 
 impl Run {
@@ -35,13 +34,15 @@ impl Run {
         };
         self.world.note(format!("cutting the link from b{voter} to the quorum leader b{leader}"));
         let began = self.world.now_nanos();
+        let observe = |what| self.recorder.audited(&Audited { client: "harness", began, what });
+        observe(Observation::LinkCut(Some(voter)));
         self.world.net().block_traffic(node(voter), node(leader), Traffic::All);
         self.world.sleep(CUT).await;
         if leadership() != before {
-            let what = Observation::LeaderReplaced { leader, voter };
-            self.recorder.audited(&Audited { client: "harness", began, what });
+            observe(Observation::LeaderReplaced { leader, voter });
         }
         self.world.net().unblock_traffic(node(voter), node(leader), Traffic::All);
         self.world.sleep(SETTLING).await;
+        observe(Observation::LinkCut(None));
     }
 }

@@ -11,8 +11,8 @@ const RETRY_MS: u64 = 1_000;
 const BROKERS_MAX: usize = 10;
 
 impl Run {
-    /// Describes the cluster once it is stable. Returns `None` after a violation, and in the scenarios in which
-    /// the state may change: with permanent packet loss, disks that lose data, or offsets that expire.
+    /// Describes the cluster once it is stable. Returns `None` after a violation, and in the scenarios in
+    /// which the state may change: with permanent packet loss, disks that lose data, or offsets that expire.
     pub(super) async fn describe_cluster(&self) -> Option<Facts> {
         let scenario = &self.scenario;
         if scenario.net.link.loss_ppm > 0

@@ -6,7 +6,11 @@ use std::path::PathBuf;
 
 /// Tidemark's deterministic simulator.
 #[derive(Debug, Parser)]
-#[command(name = "tidemark-sim", args_override_self = true)]
+#[command(
+    name = "tidemark-sim",
+    args_override_self = true,
+    after_help = "`cargo xtask simulate coverage` lists the code that a hunt does not execute."
+)]
 pub(super) enum Command {
     /// Search the swarm and all scenarios for a failure, then shrink it and write a report
     Hunt(HuntArguments),
@@ -56,7 +60,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     pub whole: bool,
     /// Time limit in minutes. For `run`, this is processor time
-    #[arg(long, value_name = "M")]
+    #[arg(long, value_name = "M", value_parser = positive)]
     pub minutes: Option<f64>,
     /// The invariant or checker that must fail. Can be repeated with --until-failure
     #[arg(long = "invariant", value_name = "ID")]
@@ -149,7 +153,9 @@ fn shard(text: &str) -> Result<(u64, u64), &'static str> {
 
 fn range(text: &str) -> Result<(u64, u64), &'static str> {
     let bounds = text.split_once("..").and_then(|(from, to)| Some((from.parse().ok()?, to.parse().ok()?)));
-    bounds.ok_or("expected a range of numbers, such as 0..100")
+    bounds
+        .filter(|(from, to)| from < to)
+        .ok_or("expected a range of numbers that is not empty, such as 0..100")
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use super::one::SeedResult;
 use super::results::Tally;
 use super::schedule::Schedule;
 use super::source::{self, Source};
-use super::worker::Worker;
+use super::worker::{HANGS, Worker};
 use super::{all, many, shrink};
 use crate::scenario::Scenario;
 use std::fs::File;
@@ -71,7 +71,10 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     clear_progress();
     println!("{}", hunt.tally);
     println!("results: {}", results_path.display());
-    if let Some(scenario) = hunt.first_failure.filter(|_| !arguments.no_shrink) {
+    // Each further run of a scenario that hangs would take the whole time limit.
+    let mut violations = hunt.tally.failures.iter().take(1).flat_map(|failure| &failure.violations);
+    let hangs = violations.any(|violation| violation.what.starts_with(HANGS));
+    if let Some(scenario) = hunt.first_failure.filter(|_| !arguments.no_shrink && !hangs) {
         explain(scenario, &arguments.keep)?;
     }
     hunt.tally.verdict()

@@ -41,6 +41,9 @@ fn read(name: &str) -> Result<Distribution, String> {
     let text = std::fs::read_to_string(&path)
         .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;
     let distribution = Distribution::from_toml(&text).map_err(|e| format!("{}: {e}", path.display()))?;
+    for config in distribution.unknown_configs() {
+        eprintln!("warning: {}: brokers have no config {config:?}, so it has no effect", path.display());
+    }
     if distribution.name != name {
         return Err(format!(
             "{} has name = {}, which does not match its file name",

@@ -66,13 +66,21 @@ pub fn run(scenario: &Scenario, timeline: Option<Timeline>) -> SeedResult {
     }
 }
 
+/// Escapes the control characters that a terminal would interpret, apart from line breaks.
+fn printable(text: &str) -> String {
+    let escaped = |c: char| if c.is_control() && c != '\n' { c.escape_debug().to_string() } else { c.into() };
+    text.chars().map(escaped).collect()
+}
+
 impl SeedResult {
     /// Prints the seed and its violations.
     pub fn print_failure(&self) {
-        println!("FAILED {} seed {}", self.name, self.seed);
+        println!("FAILED {} seed {}", printable(&self.name), self.seed);
         for violation in &self.violations {
             let at = violation.time as f64 / 1e9;
-            println!("  {} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
+            let line =
+                format!("{} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
+            println!("  {}", printable(&line));
         }
     }
 

@@ -13,7 +13,8 @@ use std::path::{Path, PathBuf};
 /// Reads a scenario from a file, skipping its description.
 pub fn read(path: &Path) -> Result<Scenario, String> {
     let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
-    Scenario::from_json(strip_description(&text)).map_err(|e| format!("{}: {e}", path.display()))
+    Scenario::from_json(strip_description(text.trim_start_matches('\u{feff}')))
+        .map_err(|e| format!("{}: {e}", path.display()))
 }
 
 /// The text after the leading `//` lines.

@@ -31,6 +31,11 @@ fn file_of_a_killed_hunt_or_from_another_editor_is_read() {
 
 #[test]
 fn empty_or_foreign_file_is_an_error() {
-    assert_eq!(merged(&[String::new()]).unwrap_err(), "f0 has no results");
+    assert_eq!(
+        merged(&[String::new(), line(1, true)]).unwrap().0.verdict().unwrap_err(),
+        "f0 has no results; 1 of 1 runs failed"
+    );
+    let cut = line(0, false) + line(1, true).trim_end().strip_suffix('}').unwrap();
+    assert!(merged(&[cut]).unwrap().0.verdict().unwrap_err().contains("is of a failed run"));
     assert!(merged(&[line(0, false) + "{}\n"]).unwrap_err().starts_with("f0:2: not the result of a run"));
 }

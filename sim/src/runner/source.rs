@@ -31,7 +31,9 @@ impl Source {
 
     pub(super) fn sample(&self, seed: u64) -> Result<Scenario, String> {
         match self {
-            Source::Named(distribution) => Ok(distribution.sample(seed)),
+            Source::Named(distribution) => distribution
+                .try_sample(seed)
+                .map_err(|why| format!("{} seed {seed}: {why}", distribution.name)),
             Source::Swarm(swarm) => swarm.sample(seed),
         }
     }

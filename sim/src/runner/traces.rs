@@ -48,7 +48,8 @@ pub(super) fn open(path: &Path) -> Result<Lines, String> {
     let name = path.display().to_string();
     let file = std::fs::File::open(path).map_err(|e| format!("{name}: {e}"))?;
     let mut lines = BufReader::new(file).lines().zip(1..).map(move |(text, number)| {
-        let line = text.map_err(|e| e.to_string()).and_then(|text| parse(&text));
+        let line =
+            text.map_err(|e| e.to_string()).and_then(|text| parse(text.trim_start_matches('\u{feff}')));
         line.map_err(|why| format!("{name}:{number}: not a line of a trace: {why}"))
     });
     match lines.next().transpose()? {

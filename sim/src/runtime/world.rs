@@ -480,7 +480,15 @@ impl ClockControl {
 
     /// Moves the wall clock, either way.
     pub fn jump_wall_ms(&self, by_ms: i64) {
-        self.world.shared.lock().machine_mut(self.id).clock.jump_wall(by_ms);
+        let mut state = self.world.shared.lock();
+        let now = state.queue.now();
+        state.machine_mut(self.id).clock.jump_wall_at(now, by_ms);
+    }
+
+    /// The machine's wall clock, not counting small steps back.
+    pub(crate) fn latest_wall_ms(&self) -> i64 {
+        let state = self.world.shared.lock();
+        state.machine(self.id).clock.latest_wall_ms(state.queue.now())
     }
 
     /// The machine's wall clock, in milliseconds since the epoch.

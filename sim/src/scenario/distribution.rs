@@ -17,6 +17,7 @@ use crate::checkers::Usage;
 use crate::history::COMPACTED;
 use crate::random::Stream;
 use crate::scenario::load::Load;
+use model::config::{Lookup, Scope, lookup};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -188,8 +189,21 @@ impl Distribution {
         Ok(distribution)
     }
 
+    /// The broker configs that no broker knows. They have no effect, so they are probably misspelled.
+    pub fn unknown_configs(&self) -> impl Iterator<Item = &str> {
+        let is_unknown = |name: &&str| matches!(lookup(Scope::Broker, name), Lookup::Unknown);
+        self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
+    }
+
     /// Samples the scenario of a seed. It depends only on the distribution and the seed.
+    ///
+    /// Panics where [`Distribution::try_sample`] returns an error.
     pub fn sample(&self, seed: u64) -> Scenario {
+        self.try_sample(seed).unwrap_or_else(|why| panic!("{} seed {seed}: {why}", self.name))
+    }
+
+    /// Samples the scenario of a seed, or says why its values do not fit together.
+    pub fn try_sample(&self, seed: u64) -> Result<Scenario, String> {
         let key = self.former_name.as_ref().unwrap_or(&self.name);
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{key}/{part}"));
         let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
@@ -244,8 +258,7 @@ impl Distribution {
             self.liveness.as_ref().and_then(|phase| phase.sample(&mut stream("liveness"), &scenario));
         scenario.scheduler =
             self.scheduler.as_ref().and_then(|all| all.sample(&mut stream("scheduler"), &scenario));
-        assert_eq!(scenario.validate(), Ok(()));
-        scenario
+        scenario.validate().map(|()| scenario)
     }
 }
 

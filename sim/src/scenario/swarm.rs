@@ -53,6 +53,9 @@ impl Swarm {
             }
         }
         for (name, feature) in &swarm.features {
+            if feature.percent > 100 {
+                return Err(format!("feature {name} has a percent above 100"));
+            }
             let mut others = feature.needs.iter().chain(&feature.excludes);
             if let Some(unknown) = others.find(|other| !swarm.features.contains_key(*other)) {
                 return Err(format!("feature {name} refers to the unknown feature {unknown}"));
@@ -60,7 +63,10 @@ impl Swarm {
         }
         for name in swarm.features.keys() {
             swarm.depth(name, 0).ok_or_else(|| format!("the needs of feature {name} form a cycle"))?;
-            swarm.compose(0, &[name]).map_err(|why| format!("feature {name}: {why}"))?;
+            let alone = swarm.compose(0, &[name]).map_err(|why| format!("feature {name}: {why}"))?;
+            if let Some(config) = alone.unknown_configs().next() {
+                return Err(format!("feature {name}: brokers have no config {config}"));
+            }
         }
         Ok(swarm)
     }
@@ -79,39 +85,43 @@ impl Swarm {
     }
 
     /// The features of a seed, each after those that it needs.
-    pub fn features(&self, seed: u64) -> Vec<&str> {
-        let stream = |part: &str| Stream::new(seed, &format!("swarm/{part}"));
-        let mut drawn: Vec<(usize, u64, &str)> = Vec::new();
-        for (name, feature) in &self.features {
-            // One stream per feature, so that a new feature leaves the others of a seed unchanged.
-            let mut stream = stream(name);
-            if stream.chance(feature.percent * PERCENT) {
-                drawn.push((
-                    self.depth(name, 0).expect("`from_files` rejects cycles"),
-                    stream.next_u64(),
-                    name,
-                ));
-            }
-        }
-        drawn.sort_unstable();
+    pub fn features<'a>(&'a self, seed: u64) -> Vec<&'a str> {
+        // One stream per feature, so that a new feature leaves the others of a seed unchanged.
+        let draw = |(name, feature): (&'a String, &Feature)| {
+            let mut stream = Stream::new(seed, &format!("swarm/{name}"));
+            stream.chance(feature.percent * PERCENT).then(|| (name.as_str(), stream.next_u64()))
+        };
+        let drawn: BTreeMap<&str, u64> = self.features.iter().filter_map(draw).collect();
+        let mut by_priority: Vec<&str> = drawn.keys().copied().collect();
+        by_priority.sort_by_key(|name| drawn[name]);
+        let excludes = |a: &str, b: &str| self.features[a].excludes.iter().any(|other| other == b);
         let mut selected: Vec<&str> = Vec::new();
-        for (.., name) in drawn {
-            let excludes = |a: &str, b: &str| self.features[a].excludes.iter().any(|other| other == b);
-            let has_needs = self.features[name].needs.iter().all(|need| selected.contains(&need.as_str()));
-            if has_needs && !selected.iter().any(|other| excludes(name, other) || excludes(other, name)) {
-                selected.push(name);
+        for name in by_priority {
+            let with_needs = self.with_needs(name);
+            let is_possible = |name: &&str| {
+                let mut others = selected.iter().chain(&with_needs);
+                drawn.contains_key(name)
+                    && !others.any(|other| excludes(name, other) || excludes(other, name))
+            };
+            if with_needs.iter().all(is_possible) {
+                selected.extend(with_needs);
             }
         }
+        selected.sort_by_cached_key(|name| (self.depth(name, 0), drawn[name], *name));
+        selected.dedup();
         selected
+    }
+
+    /// A feature and all that it needs, directly or not. It may list one twice.
+    fn with_needs<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
+        self.features[name].needs.iter().flat_map(|need| self.with_needs(need)).chain([name]).collect()
     }
 
     /// The scenario of a seed. It depends only on the features and the seed.
     pub fn sample(&self, seed: u64) -> Result<Scenario, String> {
         let features = self.features(seed);
-        let distribution = self.compose(seed, &features);
-        Ok(distribution
-            .map_err(|why| format!("swarm seed {seed} ({}): {why}", features.join(", ")))?
-            .sample(seed))
+        let scenario = self.compose(seed, &features).and_then(|distribution| distribution.try_sample(seed));
+        scenario.map_err(|why| format!("swarm seed {seed} ({}): {why}", features.join(", ")))
     }
 
     /// The length of the longest chain of needs from `name`, or `None` for a cycle. `base` comes before all.

@@ -6,10 +6,10 @@ use proptest::prelude::*;
 const FEATURES: &str = r#"
 [feature.base]
 percent = 100
-set = { brokers.count = 1, brokers.configs.a = [10, 20], faults = [{ action.reset = {} }] }
+set = { brokers.count = 1, brokers.configs."num.partitions" = [10, 20], faults = [{ action.reset = {} }] }
 [feature.cluster]
 percent = 50
-set = { brokers.count = 3, brokers.configs.b = ["x", "y"] }
+set = { brokers.count = 3, brokers.configs."broker.rack" = ["x", "y"] }
 [feature.five]
 percent = 50
 needs = ["cluster"]
@@ -32,8 +32,8 @@ proptest! {
         let has = |name| features.contains(&name);
         prop_assert!(!has("five") || (has("cluster") && !has("crash")));
         prop_assert_eq!(scenario.topology.brokers.len(), if has("five") { 5 } else if has("cluster") { 3 } else { 1 });
-        prop_assert!((10..=20).contains(&scenario.knobs.configs["a"].parse::<u32>().unwrap()));
-        prop_assert_eq!(scenario.knobs.configs.contains_key("b"), has("cluster"));
+        prop_assert!((10..=20).contains(&scenario.knobs.configs["num.partitions"].parse::<u32>().unwrap()));
+        prop_assert_eq!(scenario.knobs.configs.contains_key("broker.rack"), has("cluster"));
         let kills = scenario.faults.iter().any(|fault| fault.action == crate::scenario::Action::Kill { down_ms: 7 });
         prop_assert_eq!(kills, has("crash"));
         prop_assert_eq!(scenario, swarm.sample(seed).unwrap());
@@ -56,8 +56,23 @@ fn invalid_feature_is_rejected_by_name() {
         ("needs = ['f']", "cycle"),
         ("set.load.typo = 1", "unknown field `typo`"),
         ("set.brokers.configs.a = [2, 1]", "a must be a string"),
+        ("set.brokers.configs.'log.roll.msec' = '1'", "no config log.roll.msec"),
     ] {
         let error = parse(&format!("[feature.f]\npercent = 1\n{keys}")).unwrap_err();
         assert!(error.contains("feature f") && error.contains(why), "{error}");
     }
+}
+
+#[test]
+fn a_feature_with_needs_wins_its_share_of_conflicts() {
+    let swarm = parse(FEATURES).unwrap();
+    // A quarter of the seeds draw `five` and `cluster`. Half of those also draw `crash`, which wins half.
+    let five = (0..4000).filter(|seed| swarm.features(*seed).contains(&"five")).count();
+    assert!((650..850).contains(&five), "{five}");
+}
+
+#[test]
+fn an_impossible_scenario_is_an_error() {
+    let error = parse("[feature.f]\npercent = 100\nset.topics.replicas = 3").unwrap().sample(7).unwrap_err();
+    assert!(error.contains("seed 7 (f)") && error.contains("replication factor 3"), "{error}");
 }

@@ -82,9 +82,15 @@ pub struct Cleaning<D: Disk> {
     pub(super) last_batches: LastBatches,
     /// A token that expires when the log is truncated or closed.
     pub(super) alive: Weak<()>,
+    pub(super) keeps_tombstones: bool,
 }
 
 impl<D: Disk> Cleaning<D> {
+    /// Keeps all tombstones and transaction markers, because another replica may still need them.
+    pub fn keep_tombstones(&mut self) {
+        self.keeps_tombstones = true;
+    }
+
     /// Runs the cleaning. The caller must then call [`crate::Log::end_cleaning`], whatever the result.
     pub async fn run(self, params: CleanerParams, host: &mut impl Host<D>) -> Result<Cleaned, CleanerError> {
         let mut last_batches = self.last_batches.clone();
@@ -92,7 +98,8 @@ impl<D: Disk> Cleaning<D> {
         let sources: Vec<Source> =
             self.view.sealed_from(self.start).take_while(|(segment, _)| segment.base < mapped).collect();
         let mut filter = Filter::new((map, mapped), last_batches, params.now, params.delete_retention_ms)
-            .dirty_from(self.from);
+            .dirty_from(self.from)
+            .keeping_tombstones(self.keeps_tombstones);
         let mut cleaned = Cleaned { to: mapped, ..Cleaned::default() };
         for group in groups(&sources, &self.config) {
             let mut target = GroupWriter::new(&self.view, &self.config, group);

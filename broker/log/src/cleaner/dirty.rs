@@ -75,6 +75,7 @@ impl<D: Disk> Log<D> {
         }
         let alive = Arc::new(());
         let cleaning = Cleaning {
+            keeps_tombstones: false,
             view: self.view(),
             config: self.config.clone(),
             start: self.start,

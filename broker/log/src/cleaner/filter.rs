@@ -60,6 +60,7 @@ pub(super) struct Filter {
     /// The last offset of each key in the dirty range, up to `mapped`.
     map: OffsetMap,
     mapped: Offset,
+    /// Delete horizons up to this time have passed.
     now: Timestamp,
     /// The delete horizon for batches that get one in this cleaning.
     horizon: Timestamp,
@@ -108,6 +109,11 @@ impl Filter {
     /// Sets the offset from which the map covers the keys.
     pub(super) fn dirty_from(self, dirty_from: Offset) -> Filter {
         Filter { dirty_from, ..self }
+    }
+
+    /// With `keeps`, no delete horizon counts as passed.
+    pub(super) fn keeping_tombstones(self, keeps: bool) -> Filter {
+        Filter { now: if keeps { Timestamp(i64::MIN) } else { self.now }, ..self }
     }
 
     /// The first batch so far that could not be compacted.

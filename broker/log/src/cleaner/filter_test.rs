@@ -278,3 +278,11 @@ fn tombstones_stay_after_padded_gzip_that_an_earlier_cleaner_left() {
     assert_eq!(pass(&mut filter, &expired_tombstone(10)), Retained::Whole);
     assert_eq!(filter.skipped(), Some(Skipped { offset: Offset(5), error: None }));
 }
+
+#[test]
+fn an_expired_tombstone_can_be_kept() {
+    for keeps in [false, true] {
+        let mut filter = filter_after_first_batch(1000, &[], &Producers::default()).keeping_tombstones(keeps);
+        assert_eq!(matches!(pass(&mut filter, &expired_tombstone(10)), Retained::Whole), keeps);
+    }
+}

@@ -1,5 +1,5 @@
-//! Compares logs that share a journal with lists of batches, under kills, power losses at any operation, failed
-//! fsyncs and full disks.
+//! Compares logs that share a journal with lists of batches, under kills, power losses at any operation,
+//! failed fsyncs and full disks.
 //!
 //! The properties: no batch below a reported durable end is lost or replaced, and no truncated batch returns.
 
@@ -219,7 +219,8 @@ impl Model {
     fn end_truncation(&mut self, log: usize, to: usize) {
         let Expected { batches, possible, .. } = &mut self.expected[log];
         let removed = batches.split_off(to);
-        // An fsync of a file whose earlier fsync has failed has no effect, so such a truncation may be undone.
+        // An fsync of a file whose earlier fsync has failed has no effect, so such a truncation may be
+        // undone.
         possible.retain(|batch| self.has_failed_sync || !removed.contains(batch));
     }
 

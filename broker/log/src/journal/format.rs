@@ -8,9 +8,9 @@
 //! entry    key: u64  from: i64  to: i64  length: u32  CRC-32C of its batches: u32
 //! ```
 //!
-//! A frame's checksum is the CRC-32C of the file's salt, the frame's position, and the bytes from `entries` to
-//! the last entry. A reused file gets a new salt, which invalidates its old frames. Clients do not know the
-//! salt, so they cannot send records that look like a frame.
+//! A frame's checksum is the CRC-32C of the file's salt, the frame's position, and the bytes from `entries`
+//! to the last entry. A reused file gets a new salt, which invalidates its old frames. Clients do not know
+//! the salt, so they cannot send records that look like a frame.
 
 use bytes::{Buf, BufMut, Bytes};
 use model::Offset;
@@ -103,8 +103,8 @@ pub(super) fn table_len(bytes: &[u8]) -> Option<u64> {
     Some(HEADER_LEN as u64 + u64::from(rest.get_u32()) * ENTRY_LEN as u64)
 }
 
-/// Decodes the [`table_len`] bytes of a frame. Returns `None` if they are torn, corrupt or from an earlier use
-/// of the file.
+/// Decodes the [`table_len`] bytes of a frame. Returns `None` if they are torn, corrupt or from an earlier
+/// use of the file.
 pub(super) fn decode((salt, position): (u64, u64), table: &[u8]) -> Option<Vec<Entry>> {
     if table_len(table)? != table.len() as u64
         || table[4..8] != checksum((salt, position), table).to_be_bytes()

@@ -9,8 +9,8 @@
 //! batches that only the journal has.
 //!
 //! An entry belongs to a log only while the log's directory has the entry's *token*, an empty file with a
-//! random name. A log fsyncs its segments and removes its tokens before it is truncated or reset, and a deleted
-//! log takes them along. Old entries therefore never apply to other records with the same offsets.
+//! random name. A log fsyncs its segments and removes its tokens before it is truncated or reset, and a
+//! deleted log takes them along. Old entries therefore never apply to other records with the same offsets.
 //!
 //! | file | job |
 //! |---|---|

@@ -39,8 +39,8 @@ struct StoredEntry {
 pub struct Replayed {
     /// The size of the appended batches.
     pub bytes: u64,
-    /// The end of the log's entries, if the log could not be continued up to it. Either the last write was torn,
-    /// or the journal is corrupt.
+    /// The end of the log's entries, if the log could not be continued up to it. Either the last write was
+    /// torn, or the journal is corrupt.
     pub unreached: Option<Offset>,
 }
 

@@ -125,8 +125,8 @@ impl<D: Disk> JournalWriter<D> {
         self.files.is_empty()
     }
 
-    /// Removes the oldest file if no log needs it, and returns whether it did. If a crash restores the file, a
-    /// replay skips its entries, because the logs have them.
+    /// Removes the oldest file if no log needs it, and returns whether it did. If a crash restores the file,
+    /// a replay skips its entries, because the logs have them.
     pub async fn remove_spare(&mut self) -> Result<bool, DiskError> {
         if !self.has_spare() {
             return Ok(false);

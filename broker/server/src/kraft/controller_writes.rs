@@ -289,7 +289,8 @@ impl WriteContext<'_> {
         Ok(decision)
     }
 
-    /// The accepted topics whose new partitions would give this node more than its maximum number of replicas.
+    /// The accepted topics whose new partitions would give this node more than its maximum number of
+    /// replicas.
     fn over_budget<T>(
         &self,
         records: &[MetadataRecord],

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 /// Maximum number of replicas on the node.
 const REPLICAS_MAX: u64 = 1_000_000;
 
-/// Returns the topics that do not fit in addition to the `held` replicas. Each requested topic is a name and a
-/// number of replicas; earlier topics take precedence.
+/// Returns the topics that do not fit in addition to the `held` replicas. Each requested topic is a name and
+/// a number of replicas; earlier topics take precedence.
 pub(super) fn topics_over_limit<'a>(
     held: usize,
     requested: impl IntoIterator<Item = (&'a str, i32)>,

@@ -1,4 +1,5 @@
-//! The unwritten part of a response: a list of buffers and file ranges, written in as few system calls as the socket allows.
+//! The unwritten part of a response: a list of buffers and file ranges, written in as few system calls as the
+//! socket allows.
 
 use crate::support::file_records::FileRecords;
 use bytes::{Buf, Bytes};

@@ -13,7 +13,7 @@ use crate::shard::fetch::offset_messages::ListOffsets;
 use crate::shard::replica::messages::{AssignReplica, IsrChangeResult, RemoveReplica, ReplicatedData};
 use crate::support::topic_stats::TopicStats;
 use model::config::{CleanerSettings, TopicConfig};
-use model::{BrokerEpoch, BrokerId, LogEnd, Offset, PartitionKey};
+use model::{BrokerEpoch, BrokerId, Instant, LogEnd, Offset, PartitionKey};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -45,6 +45,8 @@ pub enum Message {
         partition: PartitionKey,
         /// Offset to compact up to.
         up_to: Offset,
+        /// A time at which all of the partition's replicas were in the ISR, if they are now.
+        all_in_sync_at: Option<Instant>,
         /// The cleaner's settings.
         settings: Box<CleanerSettings>,
         /// The current I/O rate limit.

@@ -295,8 +295,8 @@ impl<R: Runtime> Shard<R> {
                 let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
             }
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
-            Message::Clean { partition, up_to, settings, rate, reply } => {
-                let _ = reply.send(self.clean(partition, up_to, *settings, rate));
+            Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
+                let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
             }
             Message::AssignReplica(assignment) => self.assign_replica(*assignment),
             Message::RemoveReplica(removal) => self.remove_replica(removal),
@@ -354,7 +354,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Applies a log's new durable end. `before` has the durable end and the follower's fetch position until now.
+    /// Applies a log's new durable end. `before` has the durable end and the follower's fetch position until
+    /// now.
     fn became_durable(
         &mut self,
         key: PartitionKey,

@@ -1,9 +1,9 @@
 //! Limits the number of active segment files that a shard keeps open, so that the process's file limit does
 //! not bound its partitions.
 //!
-//! A log opens its file at its first write. Above three quarters of the limit, the shard closes the files that
-//! were opened first, after an fsync in the background if they need one. At the limit, a write to another log
-//! waits for such an fsync.
+//! A log opens its file at its first write. Above three quarters of the limit, the shard closes the files
+//! that were opened first, after an fsync in the background if they need one. At the limit, a write to
+//! another log waits for such an fsync.
 
 use crate::shard::Shard;
 use model::PartitionKey;
@@ -74,8 +74,8 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Closes the file of a log that was chosen for it. A log that was written during the fsync is busy, so it
-    /// keeps its file and becomes the last to be chosen again.
+    /// Closes the file of a log that was chosen for it. A log that was written during the fsync is busy, so
+    /// it keeps its file and becomes the last to be chosen again.
     pub(crate) fn close_file_after_sync(&mut self, key: PartitionKey) {
         if self.open_files.closing.contains(&key)
             && !self.close_file(key)

@@ -1,13 +1,13 @@
 //! Divides the process's file descriptor limit between connections, segment files and a reserve.
 //!
 //! Each connection uses one descriptor, and so does each log that is being written (`shard::open_files`).
-//! The broker's other work must never run out: an fsync that cannot open a directory fails the log directory. Index files
-//! and sealed segments are open only while in use, and count against the reserve.
+//! The broker's other work must never run out: an fsync that cannot open a directory fails the log directory.
+//! Index files and sealed segments are open only while in use, and count against the reserve.
 
 /// Descriptors that neither connections nor active segments may use. They cover the process itself (listener,
 /// lock, poll, metadata log), each shard's segment rolls and group commits (three descriptors each) and log
-/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, responses that send from a file, and the log that is being
-/// compacted.
+/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, responses that send from a
+/// file, and the log that is being compacted.
 const RESERVE: u64 = 256;
 
 /// Minimum number of connections allowed on the controller listener.
@@ -31,8 +31,8 @@ pub struct FdBudget {
 
 impl FdBudget {
     /// Divides `limit`. Connections get the requested number, up to half of what the reserve leaves, and
-    /// segment files get the rest. The reserve is at most half of `limit`. `has_quorum` is true if the node has
-    /// a controller listener for other nodes.
+    /// segment files get the rest. The reserve is at most half of `limit`. `has_quorum` is true if the node
+    /// has a controller listener for other nodes.
     pub fn new(limit: u64, connections_wanted: u32, has_quorum: bool) -> FdBudget {
         let shared = limit - RESERVE.min(limit / 2);
         let half = u32::try_from(shared / 2).unwrap_or(u32::MAX).max(1);

@@ -51,6 +51,8 @@ pub(crate) enum Observation {
     OffsetFetched { group: String, found: bool },
     /// The harness asked a broker to shut down while all others were running.
     ShutdownRequested(i32),
+    /// The harness has cut the link from this voter to the quorum leader, or with `None` restored it.
+    LinkCut(Option<i32>),
     /// The quorum leader lost its leadership while only this voter could not reach it.
     LeaderReplaced { leader: i32, voter: i32 },
     /// The harness stopped waiting for the work that this text describes.

@@ -1,4 +1,5 @@
-//! Invariant I49: without faults, every response to an auditor with a model is the one that Kafka's rules give.
+//! Invariant I49: without faults, every response to an auditor with a model is the one that Kafka's rules
+//! give.
 //!
 //! A fault can delay a request beyond later ones, or keep a change from reaching a broker. So a round counts
 //! only if the run was [undisturbed](crate::checkers::support::conditions) from its start.

@@ -2,6 +2,7 @@
 //!
 //! Non-idempotent producers never resend a value, and idempotent producers resend it with the same sequence
 //! number. So a value at two offsets is a duplicate created by a broker, or by a client with a sequence bug.
+//! Only an unclean election may bring back a copy that an earlier attempt left on another replica.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
@@ -12,9 +13,9 @@ use std::collections::BTreeMap;
 /// The state of the `acked_offset` checker.
 #[derive(Default)]
 pub struct AckedOffset {
-    /// Per value: the partition's number, the offset, and whether it was first seen as acknowledged or as
-    /// read.
-    locations: ByValue<(usize, i64, &'static str)>,
+    /// Per value: the partition's number, the offset, whether it was first seen as acknowledged or as read,
+    /// and the topic's era when that request began.
+    locations: ByValue<(usize, i64, &'static str, u32)>,
     /// The number assigned to each partition.
     partitions: BTreeMap<TopicPartition, usize>,
 }
@@ -28,19 +29,20 @@ impl Checker for AckedOffset {
         "I3"
     }
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
+        let eras = |topic: &str| (operation.era, context.unclean.is_some().then(|| context.era(topic)));
         match (&operation.call, reply) {
             (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
-                let partition = self.number(topic, *partition);
+                let (partition, eras) = (self.number(topic, *partition), eras(topic));
                 for (offset, value) in (*base..).zip(values) {
-                    self.record_location(*value, partition, offset, "acknowledged", report);
+                    self.record_location(*value, partition, offset, "acknowledged", eras, report);
                 }
             }
             (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
-                let partition = self.number(topic, *partition);
+                let (partition, eras) = (self.number(topic, *partition), eras(topic));
                 for (offset, value) in records {
-                    self.record_location(*value, partition, *offset, "read", report);
+                    self.record_location(*value, partition, *offset, "read", eras, report);
                 }
             }
             _ => {}
@@ -49,20 +51,25 @@ impl Checker for AckedOffset {
 }
 
 impl AckedOffset {
+    /// `era_now` is `None` unless unclean elections are enabled.
     fn record_location(
         &mut self,
         value: Value,
         partition: usize,
         offset: i64,
         source: &'static str,
+        (era, era_now): (u32, Option<u32>),
         report: &mut Report,
     ) {
-        let Some((partition_before, offset_before, previous_source)) = self.locations.get(value).copied()
+        let Some((partition_before, offset_before, previous_source, era_before)) =
+            self.locations.get(value).copied()
         else {
-            self.locations.insert(value, (partition, offset, source));
+            self.locations.insert(value, (partition, offset, source, era));
             return;
         };
-        if (partition_before, offset_before) != (partition, offset) {
+        if (partition_before, offset_before) != (partition, offset)
+            && era_now.is_none_or(|now| now == era_before.min(era))
+        {
             let (before, now) = (self.name_of(partition_before), self.name_of(partition));
             report.violation(format!(
                 "{value} was {previous_source} at {before} offset {offset_before} and {source} at {now} \

@@ -7,7 +7,7 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Seen};
-use crate::history::Call;
+use crate::history::{Call, Note};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of the `owners` checker.
@@ -19,6 +19,8 @@ pub struct Owners {
     latest: BTreeMap<(String, TopicPartition), (i32, String)>,
     /// Members that have left, as (group, member, generation).
     left: BTreeSet<(String, String, i32)>,
+    /// The groups in which a member's commit has been acknowledged.
+    with_offsets: BTreeSet<String>,
     /// In-flight commits that must be rejected, with the reason.
     stale_commits: BTreeMap<u64, String>,
 }
@@ -34,6 +36,12 @@ impl Checker for Owners {
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {
+            // All earlier members are gone. A group without offsets may have been deleted, and its
+            // generations then start again.
+            Seen::Note(Note::ReadAll { .. }) => {
+                self.assignments.retain(|(group, ..), _| self.with_offsets.contains(group));
+                self.latest.retain(|(group, _), _| self.with_offsets.contains(group));
+            }
             Seen::Invoked(operation) => {
                 if let Call::CommitOffsets { group, generation, offsets } = &operation.call
                     && let Some(why) = self.stale_reason(&operation.client, group, *generation, offsets)
@@ -51,6 +59,9 @@ impl Checker for Owners {
                     self.left.insert((group.clone(), operation.client.clone(), *generation));
                 }
                 (Call::CommitOffsets { group, generation, .. }, outcome) => {
+                    if *generation >= 0 && matches!(outcome, Outcome::Ok(_)) {
+                        self.with_offsets.insert(group.clone());
+                    }
                     if let (Some(why), Outcome::Ok(_)) = (self.stale_commits.remove(&operation.id), outcome) {
                         report.violation(format!(
                             "{group}: {} committed in generation {generation}, although {why}",

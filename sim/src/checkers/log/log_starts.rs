@@ -49,8 +49,8 @@ impl Checker for LogStarts {
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, .. } } => {
                 let reported = self.reported.insert((*broker, *partition), *start);
-                // A crash can keep a follower from reporting that it has replaced its log with an empty one at
-                // the base of the batch that contains the start offset.
+                // A crash can keep a follower from reporting that it has replaced its log with an empty one
+                // at the base of the batch that contains the start offset.
                 let may_be_replaced = end.0 == *start
                     && context.topic(*partition).is_some_and(|topic| context.replicated(topic));
                 if let Some(reported) = reported.filter(|reported| reported > start && !may_be_replaced) {

@@ -30,6 +30,9 @@ struct Key {
     sent_at: Option<u64>,
     /// Whether the tombstone was acknowledged, and where.
     deleted: Option<Option<i64>>,
+    /// The topic's era at the first acknowledgement. An unclean election since then may have lost the key's
+    /// records.
+    era: Option<u32>,
 }
 
 impl Checker for Tombstones {
@@ -60,7 +63,12 @@ impl Checker for Tombstones {
                     if topic.starts_with(COMPACTED) && context.durable(topic) =>
                 {
                     for (n, value) in (0..).zip(values).filter(|_| context.binding(operation, topic)) {
-                        self.acked((topic.clone(), *partition), *value, (*base >= 0).then(|| base + n));
+                        self.acked(
+                            (topic.clone(), *partition),
+                            *value,
+                            (*base >= 0).then(|| base + n),
+                            operation.era,
+                        );
                     }
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
@@ -89,9 +97,10 @@ impl Checker for Tombstones {
 }
 
 impl Tombstones {
-    fn acked(&mut self, place: TopicPartition, value: Value, offset: Option<i64>) {
+    fn acked(&mut self, place: TopicPartition, value: Value, offset: Option<i64>, era: u32) {
         let Some(tombstone) = value.tombstone() else { return };
         let key = self.keys.entry((place, tombstone)).or_default();
+        key.era.get_or_insert(era);
         match value == tombstone {
             true => key.deleted = Some(offset),
             false => key.written = Some((value, offset)),
@@ -106,7 +115,7 @@ impl Tombstones {
             let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
             let has_expired = |since: u64| context.now - since >= retention;
             let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
-            if found.contains(&(place, *tombstone)) {
+            if found.contains(&(place, *tombstone)) || key.era != Some(context.era(topic)) {
                 continue;
             }
             let may_have_expired = key.sent_at.is_some_and(has_expired);

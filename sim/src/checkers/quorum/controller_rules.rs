@@ -1,5 +1,5 @@
-//! Invariant I51: every batch in a metadata log obeys the rules for leaders, ISRs and eligible leader replicas
-//! (KIP-841, KIP-966).
+//! Invariant I51: every batch in a metadata log obeys the rules for leaders, ISRs and eligible leader
+//! replicas (KIP-841, KIP-966).
 //!
 //! A broken rule loses records only if the right replica fails next, which few runs achieve. So the checker
 //! replays the metadata log on each disk that the simulator inspects, and checks the rules after each batch.

@@ -4,6 +4,7 @@
 //! except in calm scenarios, where the only faults are process exits and broken connections. A process that
 //! is shutting down may refuse connections before it exits, so a fencing is checked after a grace period.
 
+use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use crate::history::Note;
@@ -19,6 +20,8 @@ const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
 pub struct OnlyTheDead {
     /// Whether a broker can be unresponsive only because its process is dead.
     calm: bool,
+    /// The broker whose link to the active controller the harness has cut.
+    cut_off: Option<i32>,
     /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
     serving: BTreeMap<i32, BrokerEpoch>,
     /// Running brokers that were fenced, with the time and the reason.
@@ -27,7 +30,7 @@ pub struct OnlyTheDead {
 
 impl OnlyTheDead {
     pub(crate) fn new(calm: bool) -> OnlyTheDead {
-        OnlyTheDead { calm, serving: BTreeMap::new(), fenced: BTreeMap::new() }
+        OnlyTheDead { calm, cut_off: None, serving: BTreeMap::new(), fenced: BTreeMap::new() }
     }
 
     fn check(&mut self, now: u64, report: &mut Report) {
@@ -62,12 +65,14 @@ impl Checker for OnlyTheDead {
                 self.fenced.remove(broker);
             }
             Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
-                let is_conclusive = *sign == FencingReason::Refused || self.calm;
+                let is_conclusive =
+                    *sign == FencingReason::Refused || (self.calm && self.cut_off != Some(broker.0));
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
                 if is_conclusive && serves {
                     self.fenced.entry(broker.0).or_insert((context.now, *sign));
                 }
             }
+            Seen::Audited(Audited { what: Observation::LinkCut(voter), .. }) => self.cut_off = *voter,
             _ => {}
         }
         self.check(context.now, report);

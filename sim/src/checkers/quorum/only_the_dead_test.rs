@@ -52,3 +52,12 @@ fn fencing_dead_or_stopping_broker_passes() {
     after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused))
         .assert_violations(&["only_the_dead"]);
 }
+
+#[test]
+fn only_the_broker_with_a_cut_link_may_be_fenced() {
+    use crate::checkers::audits::Observation::LinkCut;
+    for (cut, fires) in [(Some(1), &[][..]), (Some(3), &["only_the_dead"]), (None, &["only_the_dead"])] {
+        let builder = serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut));
+        after_grace_period(fenced(builder, FencingReason::Unanswered)).assert_violations(fires);
+    }
+}

@@ -1,5 +1,5 @@
-//! Describes an idle cluster as its brokers report it: topics, replicas, configs, quotas and committed offsets.
-//! The harness compares such descriptions between brokers, and from before a restart to after it.
+//! Describes an idle cluster as its brokers report it: topics, replicas, configs, quotas and committed
+//! offsets. The harness compares such descriptions between brokers, and from before a restart to after it.
 
 use super::groups::EXPIRING;
 use super::{Client, Session, call};

@@ -2,10 +2,9 @@
 //! value and its tombstone are gone.
 
 use super::Client;
-use super::rounds::{OwnLog, Patience, Round};
+use super::rounds::{OwnLog, Round, Timeout};
 use crate::history::Value;
 use ::runtime::Runtime;
-use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 
 /// Time limit for two cleanings with `delete.retention.ms` between them.
@@ -37,16 +36,19 @@ async fn delete_a_key(client: &mut Client, number: u32, (own, others): &mut (u64
     // Enough distinct keys between the two may fill the cleaner's offset map.
     let between = (0..=client.stream.below(40)).map(|_| other(7)).collect();
     let client = &*client;
-    let from = write(client, &mut log, vec![pair[0]], 0).await?;
-    write(client, &mut log, between, 0).await?;
-    write(client, &mut log, vec![pair[1]], 0).await?;
-    let patience = Patience::of_ms(client, CLEANED_MS);
+    let from = write(client, round, &mut log, vec![pair[0]], 0).await?;
+    write(client, round, &mut log, between, 0).await?;
+    write(client, round, &mut log, vec![pair[1]], 0).await?;
+    let timeout = Timeout::of_ms(client, CLEANED_MS);
     loop {
         // Each batch fills most of a segment, so the log is cleaned again and again.
-        write(client, &mut log, vec![other(0)], 1_200).await?;
-        let mut left = log.read(client, from).await?.ok()?;
+        write(client, round, &mut log, vec![other(0)], 1_200).await?;
+        let mut left = match log.read(client, from).await? {
+            Ok(left) => left,
+            Err(code) => return round.expect_success(client, "a fetch from a compacted topic", code),
+        };
         left.retain(|value| pair.contains(value));
-        if !patience.waits(client, left.is_empty()).await {
+        if !timeout.waits(client, left.is_empty()).await {
             return round.expect(
                 client,
                 "the records of a deleted key after 12 s of cleaning",
@@ -58,7 +60,14 @@ async fn delete_a_key(client: &mut Client, number: u32, (own, others): &mut (u64
 }
 
 /// Returns the base offset.
-async fn write(client: &Client, log: &mut OwnLog, values: Vec<Value>, len: usize) -> Option<i64> {
+async fn write(
+    client: &Client,
+    round: Round,
+    log: &mut OwnLog,
+    values: Vec<Value>,
+    len: usize,
+) -> Option<i64> {
     let batch = log.batch(BatchBuilder::produced(), values, len, client.runtime.wall_ms());
-    log.produce(client, batch).await.filter(|(code, _)| *code == ErrorCode::None).map(|(_, base)| base)
+    let (code, base) = log.produce(client, batch).await?;
+    round.expect_success(client, "a produce to a compacted topic", code).map(|()| base)
 }

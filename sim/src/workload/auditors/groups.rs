@@ -1,5 +1,5 @@
-//! An auditor that takes a new group through its life, and compares each response with Kafka's rules: commits,
-//! fencing, offset expiry, leaving and deletion.
+//! An auditor that takes a new group through its life, and compares each response with Kafka's rules:
+//! commits, fencing, offset expiry, leaving and deletion.
 
 use super::Client;
 use super::member::{KIND, LONG_MS, Member};

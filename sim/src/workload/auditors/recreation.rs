@@ -1,5 +1,5 @@
-//! An auditor that creates a replicated topic, writes to it, deletes it and starts again with the same name. A
-//! new topic must be empty on every replica, also on one that was down in between.
+//! An auditor that creates a replicated topic, writes to it, deletes it and starts again with the same name.
+//! A new topic must be empty on every replica, also on one that was down in between.
 //!
 //! The history identifies a partition by its name, so it does not get these records, and the read-back skips
 //! the topic. The checkers of broker events use the topic ID.
@@ -12,7 +12,6 @@ use crate::workload::topic_admin::{self, Created};
 use ::runtime::Runtime;
 use client::single;
 use model::PartitionIndex;
-use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 
 /// The start of the names of these auditors and their topics.
@@ -40,7 +39,7 @@ async fn write(client: &mut Client, round: Round, number: u32) -> Option<()> {
         let request = single::produce(&log.topic, PartitionIndex(0), -1, REQUEST_MS as i32, batch);
         let response = call(client, &mut log.session, 0, &request).await?;
         let produced = single::produced(&response)?;
-        verdict(produced.error_code).filter(|code| *code == ErrorCode::None)?;
+        round.expect_success(client, "a produce to a new topic", verdict(produced.error_code)?)?;
         round.expect(client, "an offset in a new topic", produced.base_offset, offset as i64)?;
     }
     Some(())

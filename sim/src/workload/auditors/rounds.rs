@@ -44,6 +44,13 @@ pub(super) struct Round {
 }
 
 impl Round {
+    /// As [`Round::expect`] for no error. A broker whose metadata lags may not know the topic, which only
+    /// ends the round.
+    pub(super) fn expect_success(self, client: &Client, what: &str, code: ErrorCode) -> Option<()> {
+        let is_unknown = matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
+        if is_unknown { None } else { self.expect(client, what, code, ErrorCode::None) }
+    }
+
     pub(super) fn begin(client: &Client) -> Round {
         Round { began: client.true_now() }
     }
@@ -68,11 +75,11 @@ impl Round {
 }
 
 /// The time that a change has to take effect.
-pub(super) struct Patience(model::time::Instant);
+pub(super) struct Timeout(model::time::Instant);
 
-impl Patience {
-    pub(super) fn of_ms(client: &Client, ms: u64) -> Patience {
-        Patience(client.after_ms(ms))
+impl Timeout {
+    pub(super) fn of_ms(client: &Client, ms: u64) -> Timeout {
+        Timeout(client.after_ms(ms))
     }
 
     /// Sleeps and returns true if the caller should look again, because the result is not `done` yet.

@@ -1,11 +1,11 @@
 //! An auditor that administers a topic of its own, and compares each response with Kafka's rules: config
 //! levels, size limits, DeleteRecords, idempotence, reassignments and their throttle.
 //!
-//! Rounds leave their traces, such as a log start inside a batch or a batch above the size limit. Later rounds
-//! and faults then make new replicas copy such a log.
+//! Rounds leave their traces, such as a log start inside a batch or a batch above the size limit. Later
+//! rounds and faults then make new replicas copy such a log.
 
 use super::producer_expiry::init_producer_id;
-use super::rounds::{OwnLog, Patience, Round, verdict};
+use super::rounds::{OwnLog, Round, Timeout, verdict};
 use super::{Client, EARLIEST, LATEST, REQUEST_MS, call};
 use crate::history::{Call, Reply, Value};
 use crate::workload::code;
@@ -78,7 +78,7 @@ impl Audit<'_> {
         (len, ahead_ms): (usize, i64),
         expected: ErrorCode,
     ) -> Option<()> {
-        let patience = Patience::of_ms(self.client, APPLY_MS);
+        let timeout = Timeout::of_ms(self.client, APPLY_MS);
         loop {
             let values = self.values(1);
             let batch = self.log.batch(
@@ -88,7 +88,7 @@ impl Audit<'_> {
                 self.client.runtime.wall_ms() + ahead_ms,
             );
             let (found, _) = self.log.produce(self.client, batch).await?;
-            if !patience.waits(self.client, found == expected).await {
+            if !timeout.waits(self.client, found == expected).await {
                 return self.round.expect(self.client, what, found, expected);
             }
         }
@@ -109,7 +109,8 @@ impl Audit<'_> {
         self.round.expect(self.client, &format!("a change of {config}"), found, ErrorCode::None)
     }
 
-    /// A topic's config overrides its leader's, which overrides the cluster's. Deleting one uncovers the next.
+    /// A topic's config overrides its leader's, which overrides the cluster's. Deleting one uncovers the
+    /// next.
     async fn config_levels(&mut self) -> Option<()> {
         let (topic, leader) = (self.log.topic.name.clone(), self.leader()?.to_string());
         let levels = [
@@ -303,7 +304,7 @@ impl Audit<'_> {
         if cancels {
             return self.reassign(None).await.map(drop);
         }
-        let (patience, mut sorted) = (Patience::of_ms(self.client, REASSIGN_MS), target.clone());
+        let (timeout, mut sorted) = (Timeout::of_ms(self.client, REASSIGN_MS), target.clone());
         sorted.sort_unstable();
         let expected = (target, sorted);
         loop {
@@ -312,7 +313,7 @@ impl Audit<'_> {
             let mut partition = topic.partitions.into_iter().next()?;
             partition.isr_nodes.sort_unstable();
             let found = (partition.replica_nodes, partition.isr_nodes);
-            if !patience.waits(self.client, found == expected).await {
+            if !timeout.waits(self.client, found == expected).await {
                 return self.round.expect(
                     self.client,
                     "the replicas and the ISR after a reassignment",

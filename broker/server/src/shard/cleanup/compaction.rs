@@ -18,11 +18,15 @@ use crate::storage::dir_failure::LogDirFailure;
 use log::cleaner::{Cleaned, CleanerError, CleanerParams, CleanerThresholds, DedupeBuffer, Host, Skipped};
 use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
-use model::{Offset, PartitionKey, Timestamp};
+use model::time::Duration;
+use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
+
+/// The age up to which a view of the ISR always counts as current. It exceeds the wait of a metadata fetch.
+const ISR_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// A request from a compaction job to the shard.
 pub(crate) enum CompactionRequest<D: Disk> {
@@ -108,6 +112,7 @@ impl<R: Runtime> Shard<R> {
         &mut self,
         key: PartitionKey,
         up_to: Offset,
+        all_in_sync_at: Option<Instant>,
         settings: CleanerSettings,
         rate: IoRateLimit,
     ) -> Option<CleaningWork> {
@@ -116,7 +121,13 @@ impl<R: Runtime> Shard<R> {
         }
         let now = self.retention_time();
         let partition = self.partitions.get_mut(&key)?;
-        let cleaning = partition.log.begin_cleaning(up_to)?;
+        let mut cleaning = partition.log.begin_cleaning(up_to)?;
+        // A replica that misses a tombstone keeps the deleted value. An expired tombstone was committed more
+        // than `delete.retention.ms` ago, so a replica that was in sync since then has it.
+        let retention = Duration::from_millis(partition.config.delete_retention_ms).max(ISR_AGE_MIN);
+        if all_in_sync_at.is_none_or(|at| self.rt.now().since(at) > retention) {
+            cleaning.keep_tombstones();
+        }
         let options = CleanerParams {
             now,
             delete_retention_ms: signed(partition.config.delete_retention_ms),

@@ -19,6 +19,7 @@ use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp};
 use runtime::{DiskErrorKind, Runtime, YIELD_BYTES, yield_now};
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{SetOnce, oneshot};
@@ -37,6 +38,11 @@ const DISK_FULL_BACKOFF_MS: i64 = 60_000;
 /// Returns the current `log.cleaner.io.max.bytes.per.second`, which covers reads and writes.
 pub type IoRateLimit = Arc<dyn Fn() -> f64 + Send + Sync>;
 
+/// Returns a time at which the controllers had all replicas of a partition in its ISR, unless this broker
+/// knows that they have not.
+pub type AllInSyncAt =
+    Box<dyn Fn(PartitionKey) -> Pin<Box<dyn Future<Output = Option<Instant>> + Send>> + Send + Sync>;
+
 /// Starts the task.
 pub fn start<R: Runtime>(
     rt: &R,
@@ -44,10 +50,22 @@ pub fn start<R: Runtime>(
     image: Arc<Snapshot<ClusterImage>>,
     shards: Shards,
     corruption: CorruptionReporter,
+    all_in_sync_at: AllInSyncAt,
 ) {
     let (unreadable, waiting) = (BTreeSet::new(), BTreeMap::new());
     let (rt, me, given) = (rt.clone(), settings.node_id, settings.given.clone());
-    let cleaner = Cleaner { rt, me, given, image, shards, corruption, stopped: false, unreadable, waiting };
+    let cleaner = Cleaner {
+        rt,
+        me,
+        given,
+        image,
+        shards,
+        corruption,
+        all_in_sync_at,
+        stopped: false,
+        unreadable,
+        waiting,
+    };
     if cleaner.settings().enabled {
         cleaner.rt.clone().spawn_detached("cleaner", cleaner.run());
     }
@@ -61,6 +79,7 @@ struct Cleaner<R: Runtime> {
     image: Arc<Snapshot<ClusterImage>>,
     shards: Shards,
     corruption: CorruptionReporter,
+    all_in_sync_at: AllInSyncAt,
     /// Whether the shards are stopping.
     stopped: bool,
     /// Logs that are skipped because they are unreadable. Size limit: the dirty logs.
@@ -139,7 +158,8 @@ impl<R: Runtime> Cleaner<R> {
             CleanerSettings::resolve(&image.load().layers_below(me, &given)).bytes_per_second
         });
         let settings = Box::new(self.settings());
-        let clean = Message::Clean { partition: key, up_to, settings, rate, reply };
+        let all_in_sync_at = (self.all_in_sync_at)(key).await;
+        let clean = Message::Clean { partition: key, up_to, all_in_sync_at, settings, rate, reply };
         self.shards.send(self.shards.shard_of(key), clean).await;
         let Ok(Some(work)) = response.await else { return false };
         let begun = self.rt.now();

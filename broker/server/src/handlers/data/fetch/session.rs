@@ -15,8 +15,8 @@
 //!
 //! A fetch reads only the session's *active* partitions. A partition becomes idle when the client has all of
 //! its records and offsets, and active again when the client lists it or its shard reports a change
-//! (`shard::fetch::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells a
-//! leader that its follower is alive, and a consumer that its replica has lost contact with the others.
+//! (`shard::fetch::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells
+//! a leader that its follower is alive, and a consumer that its replica has lost contact with the others.
 
 use crate::shard::fetch::watchers::{Subscription, Watcher};
 use model::time::Duration;
