@@ -6,6 +6,7 @@ pub(crate) mod decompression;
 pub(crate) mod fd_budget;
 pub(crate) mod file_records;
 pub(crate) mod frame_pool;
+pub(crate) mod idle_fetch_wait;
 pub(crate) mod incidents;
 pub(crate) mod node_client;
 pub(crate) mod principal;

@@ -24,6 +24,7 @@
 //! newer registration overrides a probe's result, and so does a heartbeat received after the probe began.
 //! Each broker has at most one probe at a time, and the total is limited.
 
+mod lateness;
 pub(crate) mod probe;
 pub(crate) mod suspicion;
 
@@ -31,6 +32,7 @@ use super::Handle;
 use super::handle::QuorumView;
 use crate::support::node_client::NodeClient;
 use controller::{Broker, Decision, NodeEndpoint};
+use lateness::Lateness;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch};
@@ -97,6 +99,7 @@ pub(super) struct FailureDetector<R: Runtime> {
     verified: BTreeMap<BrokerId, BrokerEpoch>,
     /// Unfenced brokers already logged as unreachable.
     unreachable: BTreeMap<BrokerId, BrokerEpoch>,
+    lateness: Lateness,
 }
 
 /// A probed broker and the outcome.
@@ -143,6 +146,7 @@ impl<R: Runtime> FailureDetector<R> {
             next_probe_at: BTreeMap::new(),
             verified: BTreeMap::new(),
             unreachable: BTreeMap::new(),
+            lateness: Lateness::default(),
         }
     }
 
@@ -161,7 +165,7 @@ impl<R: Runtime> FailureDetector<R> {
                     }
                     LivenessAlert::LeaderChanged => {}
                 },
-                () = self.rt.sleep_until(next) => {}
+                () = self.rt.sleep_until(next) => self.lateness.timer_fired(next, self.rt.now()),
             }
             let leader = self.metadata.leadership().leader;
             if leader != Some(self.me) {
@@ -236,10 +240,12 @@ impl<R: Runtime> FailureDetector<R> {
         if self.leading.is_none_or(|(before, _)| before != epoch) {
             // Earlier alerts went to the previous controller, so probe every broker.
             self.leading = Some((epoch, now));
+            self.lateness = Lateness::default();
             self.suspects.extend(watched.keys());
             self.deposed = self.unresponsive.take();
         }
         let (_, since) = self.leading.expect("just set");
+        self.lateness.observe(watched, now);
         for (id, broker) in watched {
             if !self.next_probe_at.contains_key(id) && broker.is_silent(now, since, self.heartbeat_every) {
                 self.suspects.insert(*id);
@@ -263,6 +269,7 @@ impl<R: Runtime> FailureDetector<R> {
             .chain(unverified)
             .filter(|id| !self.in_flight.contains(id));
         let free: Vec<BrokerId> = free.copied().collect();
+        let allowance = self.lateness.allowance();
         for id in free {
             if self.in_flight.len() >= PROBES_MAX {
                 return;
@@ -281,6 +288,7 @@ impl<R: Runtime> FailureDetector<R> {
                 known: self.verified.get(&id) == Some(&broker.epoch) && alone,
                 since: self.leading.map_or(self.rt.now(), |(_, since)| since),
                 heartbeat_every: self.heartbeat_every,
+                allowance,
                 metadata: self.metadata.clone(),
                 link: NodeClient::new(self.rt.clone(), at, format!("controller-{}-probe", self.me)),
             };
@@ -356,6 +364,8 @@ struct Probe<R: Runtime> {
     /// Since when this node is the active controller.
     since: Instant,
     heartbeat_every: Duration,
+    /// The time that is added to the limits on its silence.
+    allowance: Duration,
     metadata: Handle,
     link: NodeClient<R>,
 }
@@ -421,12 +431,13 @@ impl<R: Runtime> Probe<R> {
 
     /// Fences the broker only if it is also silent. A broker that fails a probe may be busy or unreachable.
     async fn fence_if(&mut self, began: Instant, silence: Silence) -> ProbeOutcome {
-        let (id, since, heartbeat_every) = (self.id, self.since, self.heartbeat_every);
+        let Probe { id, since, heartbeat_every, allowance, .. } = *self;
         let is_dead = move |view: &QuorumView<'_>| {
             let (_, watched) = watched(view);
+            let now = Instant(view.now.0.saturating_sub(allowance.as_nanos() as u64));
             watched.get(&id).is_some_and(|broker| match silence {
-                Silence::Lost => broker.is_lost(view.now, since, heartbeat_every),
-                Silence::Unresponsive => broker.is_unresponsive(view.now, since, began),
+                Silence::Lost => broker.is_lost(now, since, heartbeat_every),
+                Silence::Unresponsive => broker.is_unresponsive(now, since, began),
             })
         };
         match self.metadata.read(is_dead).await {

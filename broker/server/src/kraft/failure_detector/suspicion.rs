@@ -11,7 +11,7 @@ use model::time::Duration;
 use std::sync::Arc;
 
 /// Time without a metadata fetch after which a broker is silent.
-const NO_FETCH_MAX: Duration = Duration::from_millis(600);
+pub(super) const NO_FETCH_MAX: Duration = Duration::from_millis(600);
 /// Time without a metadata fetch after which a broker that fails two probes is unresponsive. It exceeds one
 /// TCP retransmission.
 const UNRESPONSIVE_FETCH_MAX: Duration = Duration::from_millis(1100);

@@ -21,6 +21,7 @@ use crate::shard::messages::Message;
 use crate::shard::replica::messages::{
     FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
 };
+use crate::support::idle_fetch_wait::idle_fetch_wait;
 use crate::support::node_client::{NodeClient, NodeClientError};
 use client::CallError;
 use model::time::Duration;
@@ -94,6 +95,8 @@ pub(super) struct ReplicaFetcher<R: Runtime> {
     /// Whether an overdue fetch was abandoned since the last response. The next one then gets its full
     /// timeout, so that a slow link still makes progress.
     has_reconnected: bool,
+    /// Whether the last response had no partitions.
+    is_idle: bool,
     /// End of the current backoff.
     backoff_until: Instant,
     /// When the last response was handed to the shards.
@@ -121,6 +124,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             in_flight: VecDeque::new(),
             failures: 0,
             has_reconnected: false,
+            is_idle: false,
             backoff_until: Instant::default(),
             handed_over: Instant::default(),
             throttling: FollowerThrottle::new(quotas),
@@ -257,6 +261,9 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 self.session_state.next_deadline()
             };
             wait = wanted_again.map_or(wait, |at| wait.min(at.max(sent_at).since(sent_at)));
+        } else if self.is_idle && fetch.assigned.is_empty() {
+            let brokers = self.cluster.image.load().brokers().filter(|broker| !broker.fenced).count();
+            wait = idle_fetch_wait(&self.cluster.settings.replication, brokers);
         }
         let request = request(&self.cluster, fetch, wait);
         match link.send(FETCH, |_| Some(request)).await {
@@ -295,7 +302,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             }
             code => return self.failed(&code.to_string()),
         }
-        self.failures = 0;
+        (self.failures, self.is_idle) = (0, response.responses.is_empty());
         if begins {
             self.session_state.begun(response.session_id);
         }

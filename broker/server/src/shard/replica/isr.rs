@@ -7,6 +7,7 @@
 use super::messages::IsrChangeResult;
 use crate::shard::purgatory::WatchedOffset;
 use crate::shard::{Shard, TICK_EVERY};
+use crate::support::idle_fetch_wait::idle_fetch_wait;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
 use protocol::ErrorCode;
@@ -74,7 +75,7 @@ impl<R: Runtime> Shard<R> {
     }
 
     fn silent_after(&self) -> Duration {
-        ISOLATED_AFTER + Duration::from_millis(self.settings.fetch_wait_ms.into())
+        ISOLATED_AFTER + idle_fetch_wait(&self.settings, self.brokers.len())
     }
 
     /// Updates the brokers that are eligible for an ISR.

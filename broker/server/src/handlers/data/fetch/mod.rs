@@ -341,7 +341,10 @@ async fn serve(
         }
         // The delayed fetch holds no data.
         let watched = if session_action.session().is_none() { watched(&slots, &found) } else { Vec::new() };
-        drop((found, allowance));
+        // Until a watcher reports a change, a follower's idle partitions need no second read.
+        let is_idle = |found: &Result<PartitionRead, _>| found.as_ref().is_ok_and(|found| found.is_idle);
+        let keeps = is_follower && session_action.session().is_some() && found.iter().all(is_idle);
+        let unchanged = keeps.then_some((found, allowance, read_replicas));
         // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
         // another wait.
         let woken = tokio::select! { biased;
@@ -354,6 +357,9 @@ async fn serve(
             // The partitions stay active, so the response to the next fetch has their changes.
             let response = FetchResponse { session_id: session.id(), ..FetchResponse::default() };
             return (encode(&request_ctx, &response, Vec::new()), Some(session));
+        }
+        if let Some(unchanged) = unchanged.filter(|_| woken == Some(Wake::Respond)) {
+            break unchanged;
         }
         may_wait = woken == Some(Wake::Retry) && context.now() < deadline;
     };
