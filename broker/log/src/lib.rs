@@ -52,7 +52,9 @@ pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 pub use inspect::inspect;
-pub use journal::{JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed};
+pub use journal::{
+    JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
+};
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};

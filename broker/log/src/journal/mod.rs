@@ -26,7 +26,7 @@ mod writer;
 
 pub(crate) use format::parse_token;
 pub use replay::{JournalReplay, Replayed};
-pub use tickets::{JournalDone, JournalTicket};
+pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};
 pub use writer::{JournalPin, JournalWriter};
 

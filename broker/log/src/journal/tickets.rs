@@ -19,7 +19,7 @@ use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::path::Path;
 
 /// Maximum bytes in one ticket. Writing more than this twice costs more than an fsync of the segment.
-pub(super) const TICKET_BYTES_MAX: usize = 256 << 10;
+pub const TICKET_BYTES_MAX: usize = 256 << 10;
 
 /// The journal state of one log.
 #[derive(Default)]

@@ -13,7 +13,7 @@
 //! ```
 
 use model::{Instant, Offset, PartitionKey};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 
 /// The offset of a partition that an operation waits for.
@@ -62,6 +62,8 @@ pub struct Purgatory<T> {
     /// All waits, ordered by partition, watched offset and threshold. One set serves all partitions, because
     /// a follower's fetch watches thousands, and few have more than one waiter.
     watchers: BTreeSet<(Wait, Token)>,
+    /// The number of waits for each [`WatchedOffset`], which saves the search for those that have none.
+    wait_counts: [usize; 4],
     deadlines: BTreeSet<(Instant, Token)>,
     next: u64,
     delayed_max: usize,
@@ -71,8 +73,8 @@ pub struct Purgatory<T> {
 struct DelayedOperation<T> {
     operation: T,
     until: Until,
-    /// The unsatisfied waits. Never empty.
-    waits: Vec<Wait>,
+    /// The unsatisfied waits, sorted. Never empty.
+    waits: VecDeque<Wait>,
     deadline: Instant,
 }
 
@@ -82,6 +84,7 @@ impl<T> Purgatory<T> {
         Purgatory {
             delayed: BTreeMap::new(),
             watchers: BTreeSet::new(),
+            wait_counts: [0; 4],
             deadlines: BTreeSet::new(),
             next: 0,
             delayed_max,
@@ -108,8 +111,9 @@ impl<T> Purgatory<T> {
         let token = Token(self.next);
         self.next += 1;
         self.watchers.extend(waits.iter().map(|wait| (*wait, token)));
+        waits.iter().for_each(|wait| self.wait_counts[wait.watched as usize] += 1);
         self.deadlines.insert((deadline, token));
-        self.delayed.insert(token, DelayedOperation { operation, until, waits, deadline });
+        self.delayed.insert(token, DelayedOperation { operation, until, waits: waits.into(), deadline });
         Ok(token)
     }
 
@@ -122,11 +126,12 @@ impl<T> Purgatory<T> {
         to: Offset,
         completed: &mut Vec<T>,
     ) {
-        let satisfied: Vec<_> =
-            self.watchers.extract_if(waits_up_to(partition, watched, to), |_| true).collect();
-        for (reached, token) in satisfied {
+        if self.wait_counts[watched as usize] == 0 {
+            return;
+        }
+        for (reached, token) in self.take_waits(partition, watched, to) {
             let Some(delayed) = self.delayed.get_mut(&token) else { continue };
-            delayed.waits.retain(|wait| *wait != reached);
+            delayed.waits.remove(delayed.waits.binary_search(&reached).expect("an operation has its waits"));
             if delayed.until == Until::Any || delayed.waits.is_empty() {
                 completed.extend(self.remove(token).map(|delayed| delayed.operation));
             }
@@ -141,7 +146,7 @@ impl<T> Purgatory<T> {
                 break;
             }
             let delayed = self.remove(token).expect("a deadline without its waiter");
-            expired.push((delayed.operation, delayed.waits));
+            expired.push((delayed.operation, delayed.waits.into()));
         }
         expired
     }
@@ -157,9 +162,9 @@ impl<T> Purgatory<T> {
     ) -> Vec<T> {
         let mut tokens = BTreeSet::new();
         for watched in offsets.iter().copied() {
-            let waiting =
-                self.watchers.extract_if(waits_up_to(partition, watched, Offset(i64::MAX)), |_| true);
-            tokens.extend(waiting.map(|(_, token)| token));
+            tokens.extend(
+                self.take_waits(partition, watched, Offset(i64::MAX)).into_iter().map(|(_, token)| token),
+            );
         }
         let mut completed = Vec::new();
         for token in tokens {
@@ -199,12 +204,24 @@ impl<T> Purgatory<T> {
         self.delayed.len()
     }
 
+    /// Removes and returns the waits with a threshold up to `to`.
+    fn take_waits(
+        &mut self,
+        partition: PartitionKey,
+        watched: WatchedOffset,
+        to: Offset,
+    ) -> Vec<(Wait, Token)> {
+        let waits: Vec<_> = self.watchers.extract_if(waits_up_to(partition, watched, to), |_| true).collect();
+        self.wait_counts[watched as usize] -= waits.len();
+        waits
+    }
+
     fn remove(&mut self, token: Token) -> Option<DelayedOperation<T>> {
         let delayed = self.delayed.remove(&token)?;
         let had_deadline = self.deadlines.remove(&(delayed.deadline, token));
         assert!(had_deadline, "a waiter without its deadline");
         for wait in &delayed.waits {
-            self.watchers.remove(&(*wait, token));
+            self.wait_counts[wait.watched as usize] -= usize::from(self.watchers.remove(&(*wait, token)));
         }
         Some(delayed)
     }

@@ -4,6 +4,9 @@
 //! A fetch waits at the leader until there are records. A second fetch ends that wait, so the leader learns
 //! of a local fsync at once. At most two are in flight.
 //!
+//! Small batches share one fsync of the journal, which ends soon. The next fetch waits for it, so that one
+//! request reports all of them. Large batches are fsynced while the other partitions are fetched.
+//!
 //! A Kafka leader handles a connection's requests one at a time, so a second fetch would wait behind the
 //! first. It gets one fetch at a time, and none that it may delay while a local fsync is running. The fetcher
 //! waits for the fsync, and polls for the other partitions every [`FSYNC_WAIT_MAX`] meanwhile.
@@ -47,7 +50,7 @@ const FETCH: RangeInclusive<i16> = 15..=17;
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
 /// Maximum number of fetches in flight.
 const IN_FLIGHT_MAX: usize = 2;
-/// How long the next fetch from a Kafka leader waits for the fsync of the previous response's records.
+/// How long the next fetch waits for the fsync of the previous response's records.
 const FSYNC_WAIT_MAX: Duration = Duration::from_millis(10);
 /// Request timeout, in addition to the fetch's maximum wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -142,8 +145,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             if now >= self.not_before() && self.may_fetch() {
                 self.send_fetch().await;
             }
-            let backoff_until =
-                (!self.session_state.is_empty() && self.in_flight.is_empty()).then(|| self.not_before());
+            let backoff_until = self.may_fetch().then(|| self.not_before());
             let deadline = self
                 .session_state
                 .next_deadline()
@@ -225,7 +227,8 @@ impl<R: Runtime> ReplicaFetcher<R> {
 
     /// The earliest time for the next fetch.
     fn not_before(&self) -> Instant {
-        match self.is_sequential() && self.session_state.is_processing() {
+        let session = &self.session_state;
+        match session.is_processing_small() || (self.is_sequential() && session.is_processing()) {
             true => self.backoff_until.max(self.handed_over + FSYNC_WAIT_MAX),
             false => self.backoff_until,
         }
@@ -404,8 +407,12 @@ impl<R: Runtime> ReplicaFetcher<R> {
         self.throttling.record_fetched(&self.cluster, &parts, self.rt.now()).await;
         for (part, position) in parts {
             requested.insert(part.partition, position);
-            if !matches!(&part.found, ReplicatedPayload::Records(bytes) if bytes.is_empty()) {
-                self.session_state.processing(part.partition);
+            match &part.found {
+                ReplicatedPayload::Records(bytes) if bytes.is_empty() => {}
+                ReplicatedPayload::Records(bytes) => {
+                    self.session_state.processing(part.partition, bytes.len() <= log::TICKET_BYTES_MAX)
+                }
+                _ => self.session_state.processing(part.partition, false),
             }
             by_shard.entry(self.shards.shard_of(part.partition)).or_default().push(part);
         }

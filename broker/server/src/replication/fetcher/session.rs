@@ -39,9 +39,11 @@ pub struct FollowerSession {
     /// Partitions that may differ from the session, so that a request need not scan the others. Size limit:
     /// the partitions ever followed.
     changed: BTreeSet<PartitionKey>,
-    /// Partitions whose data a shard is still processing, usually in an fsync. Size limit: the followed
-    /// partitions.
-    processing: BTreeSet<PartitionKey>,
+    /// Partitions whose data a shard is still processing, usually in an fsync, and whether that data is small.
+    /// Size limit: the followed partitions.
+    processing: BTreeMap<PartitionKey, bool>,
+    /// The number of those with small data.
+    processing_small: usize,
     /// Partitions that are backing off, with the end of the backoff.
     delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
     /// Position and count of a partition's consecutive failed appends. Each failure doubles the backoff.
@@ -167,9 +169,15 @@ impl FollowerSession {
     }
 
     /// Records that a shard is processing fetched data for the partition.
-    pub fn processing(&mut self, key: PartitionKey) {
+    pub fn processing(&mut self, key: PartitionKey, is_small: bool) {
         self.set(key, None);
-        self.processing.insert(key);
+        self.processing.insert(key, is_small);
+        self.processing_small += usize::from(is_small);
+    }
+
+    /// Whether a shard is processing small data for any partition.
+    pub fn is_processing_small(&self) -> bool {
+        self.processing_small > 0
     }
 
     /// Whether a shard is processing any partition, which it will soon assign again.
@@ -184,7 +192,7 @@ impl FollowerSession {
     }
 
     fn set(&mut self, key: PartitionKey, position: Option<FetchPosition>) {
-        self.processing.remove(&key);
+        self.processing_small -= usize::from(self.processing.remove(&key) == Some(true));
         let before = match position {
             Some(position) => self.assigned.insert(key, position),
             None => self.assigned.remove(&key),

@@ -43,11 +43,11 @@ fn incremental_fetch_omits_unchanged_partitions() {
 #[test]
 fn partition_leaves_session_while_its_data_is_processed() {
     let mut state = begun();
-    state.processing(key(1));
+    state.processing(key(1), false);
     assert_eq!(next_request(&mut state), (9, 1, vec![], vec![1]));
     state.assign(key(1), at(6));
     assert_eq!(next_request(&mut state), (9, 2, vec![(1, 6)], vec![]));
-    state.processing(key(1));
+    state.processing(key(1), false);
     state.assign(key(1), at(8));
     assert_eq!(
         next_request(&mut state),

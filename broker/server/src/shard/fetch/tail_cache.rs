@@ -129,7 +129,11 @@ impl TailCache {
         at_least_one: bool,
     ) -> Option<Slice> {
         let tail = self.tails.get(&partition)?;
-        let first = tail.partition_point(|entry| entry.end <= from);
+        let first = match tail.back()?.base == from {
+            // The usual case needs no search through entries that are not in the processor's cache.
+            true => tail.len() - 1,
+            false => tail.partition_point(|entry| entry.end <= from),
+        };
         if first == 0 && tail.front()?.base > from {
             return None;
         }
