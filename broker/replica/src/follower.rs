@@ -161,7 +161,13 @@ impl Follower {
     /// records. Returns the high watermark advance and the new log start offset, each only if it moved.
     pub fn update_offsets(&mut self, response: &LeaderResponse) -> (Option<Advance>, Option<Offset>) {
         let from = self.high_watermark;
-        let to = response.high_watermark.min(self.ends.log.0).max(from);
+        // After an unclean election this becomes a leader's high watermark, which covers only durable
+        // records.
+        let end = match self.durability {
+            Durability::Durable => self.ends.durable.0,
+            Durability::PageCache => self.ends.log.0,
+        };
+        let to = response.high_watermark.min(end).max(from);
         self.high_watermark = to;
         let start = response.start.min(to);
         self.assert_invariants();

@@ -25,10 +25,13 @@ impl Run {
         let (context, (sender, described)) = (self.quiesce_context(), oneshot::channel());
         self.harness.boot(move |runtime| async move {
             let mut client = Client::of_harness("describer", context, runtime);
-            let mut result = cluster_state(&mut client).await;
-            while result.is_err() && !client.over() {
-                client.rest_ms(RETRY_MS).await;
-                result = cluster_state(&mut client).await;
+            // A description misses a group whose coordinator moves meanwhile, so two must agree.
+            let (mut previous, mut result) = (None, cluster_state(&mut client).await);
+            while (result.is_err() || result.as_ref().ok() != previous.as_ref()) && !client.over() {
+                if result.is_err() {
+                    client.rest_ms(RETRY_MS).await;
+                }
+                previous = std::mem::replace(&mut result, cluster_state(&mut client).await).ok();
             }
             let _ = sender.send(result);
         });

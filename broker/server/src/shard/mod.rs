@@ -208,6 +208,7 @@ impl<R: Runtime> Shard<R> {
         let mut drained = Vec::with_capacity(DRAIN_MAX);
         let rt = self.rt.clone();
         let mut timer = DeadlineTimer::new(&rt);
+        let (stall, mut stall_timer) = (self.others.stall.clone(), DeadlineTimer::new(&rt));
         loop {
             let deadline = self.due();
             tokio::select! { biased;
@@ -224,34 +225,12 @@ impl<R: Runtime> Shard<R> {
                 }
                 () = timer.until(deadline) => {}
             }
-            let mut run: Vec<Produce> = Vec::new();
-            for message in drained.drain(..) {
-                match message {
-                    Message::Produce(produce) => {
-                        // Append a request that has a request quota on its own, so that its client is not
-                        // charged for other clients' batches.
-                        if produce.has_request_quota
-                            || run.last().is_some_and(|before| before.has_request_quota)
-                        {
-                            self.produce(std::mem::take(&mut run)).await;
-                        }
-                        run.push(produce);
-                    }
-                    other => {
-                        self.produce(std::mem::take(&mut run)).await;
-                        match other {
-                            Message::Stop(stopped) => {
-                                let _ = stopped.send(self.stop().await);
-                                return;
-                            }
-                            Message::ReplicatedData(replicated) => self.apply_replicated(replicated).await,
-                            other => self.serve(other),
-                        }
-                    }
-                }
+            // A segment roll or a truncation fsyncs in this task, and blocks all of its partitions meanwhile.
+            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, self.apply_messages(&mut drained)).await
+            {
+                let _ = stopped.send(self.stop().await);
+                return;
             }
-            self.produce(run).await;
-            self.roll_expired().await;
             // The following steps take negligible time, so one clock reading serves them all.
             let now = rt.now();
             self.start_retention_checks(now);
@@ -265,6 +244,38 @@ impl<R: Runtime> Shard<R> {
             self.checkpoint_high_watermarks_if_due(now);
             self.report_recovery_points(now);
         }
+    }
+
+    /// Handles messages up to the first `Stop`, and returns that one's reply channel.
+    async fn apply_messages(
+        &mut self,
+        drained: &mut Vec<Message>,
+    ) -> Option<tokio::sync::oneshot::Sender<bool>> {
+        let mut run: Vec<Produce> = Vec::new();
+        for message in drained.drain(..) {
+            match message {
+                Message::Produce(produce) => {
+                    // Append a request that has a request quota on its own, so that its client is not
+                    // charged for other clients' batches.
+                    if produce.has_request_quota || run.last().is_some_and(|before| before.has_request_quota)
+                    {
+                        self.produce(std::mem::take(&mut run)).await;
+                    }
+                    run.push(produce);
+                }
+                other => {
+                    self.produce(std::mem::take(&mut run)).await;
+                    match other {
+                        Message::Stop(stopped) => return Some(stopped),
+                        Message::ReplicatedData(replicated) => self.apply_replicated(replicated).await,
+                        other => self.serve(other),
+                    }
+                }
+            }
+        }
+        self.produce(run).await;
+        self.roll_expired().await;
+        None
     }
 
     /// The earliest deadline of the shard's timed work.

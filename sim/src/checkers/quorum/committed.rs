@@ -56,6 +56,10 @@ pub struct Committed {
     /// replacement.
     replaced: Vec<(i32, Log)>,
     committed: Vec<Batch>,
+    /// The end of the committed log when each epoch last extended it.
+    committed_in: BTreeMap<LeaderEpoch, Offset>,
+    /// The epoch of the leader that each broker last followed.
+    follows: BTreeMap<i32, LeaderEpoch>,
 }
 
 impl Committed {
@@ -66,6 +70,8 @@ impl Committed {
             logs: BTreeMap::new(),
             replaced: Vec::new(),
             committed: Vec::new(),
+            committed_in: BTreeMap::new(),
+            follows: BTreeMap::new(),
         }
     }
 }
@@ -198,7 +204,13 @@ impl Checker for Committed {
                 ));
             }
             Event::Truncated { partition: METADATA, end } => {
-                log.check_truncation(*broker, end.0, &self.committed, "truncated its log", report);
+                // A deposed leader may truncate a follower whose copy a later epoch's commit did not count.
+                let is_spared = self.follows.get(broker).is_some_and(|epoch| {
+                    self.committed_in.range(..=epoch).all(|(_, committed)| *committed <= end.0)
+                });
+                if !is_spared {
+                    log.check_truncation(*broker, end.0, &self.committed, "truncated its log", report);
+                }
                 log.truncate(end.0);
             }
             Event::Appended { partition: METADATA, epoch, base, end, crc } => {
@@ -206,7 +218,13 @@ impl Checker for Committed {
                 log.batches.push(Batch { base: *base, end: end.0, epoch: *epoch, crc: *crc });
             }
             Event::Synced { partition: METADATA, end } => log.durable = log.durable.max(end.0),
-            Event::HighWatermark { partition: METADATA, to } => self.advance(*broker, *to, report),
+            Event::HighWatermark { partition: METADATA, to } => {
+                self.advance(*broker, *to, report);
+                self.committed_in.extend(self.committed.last().map(|last| (last.epoch, last.end)));
+            }
+            Event::BecameFollower { partition: METADATA, epoch, .. } => {
+                _ = self.follows.insert(*broker, *epoch)
+            }
             _ => {}
         }
     }

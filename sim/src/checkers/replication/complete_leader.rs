@@ -50,6 +50,9 @@ impl CompleteLeader {
             | Event::Truncated { partition, end } => {
                 self.ends.insert((broker, *partition), end.0);
             }
+            Event::SnapshotInstalled { partition, end, .. } => {
+                _ = self.ends.insert((broker, *partition), *end)
+            }
             Event::Left { partition } => {
                 self.ends.remove(&(broker, *partition));
                 self.leads.remove(&(broker, *partition));

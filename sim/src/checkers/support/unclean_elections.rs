@@ -20,6 +20,8 @@ pub(crate) struct UncleanElections {
 struct Partition {
     /// The last ISR that was not empty.
     isr: Vec<BrokerId>,
+    /// The leader epoch of `isr`.
+    isr_epoch: Option<LeaderEpoch>,
     /// The leader epoch of the latest unclean election.
     unclean_epoch: Option<LeaderEpoch>,
     /// The brokers that act as leader, each with its epoch.
@@ -50,8 +52,16 @@ impl UncleanElections {
                     partition.unclean_epoch = Some(*epoch);
                 }
                 partition.isr.clone_from(members);
+                partition.isr_epoch = Some(*epoch);
             }
-            Event::BecameLeader { epoch, .. } => _ = partition.leaders.insert(broker, *epoch),
+            Event::BecameLeader { epoch, .. } => {
+                partition.leaders.insert(broker, *epoch);
+                // A controller that is replaced before its write commits reports no election.
+                let is_unreported = partition.isr_epoch.is_some_and(|known| known < *epoch);
+                if is_unreported && partition.isr.iter().all(|id| id.0 != broker) {
+                    (may_lose, partition.unclean_epoch) = (true, Some(*epoch));
+                }
+            }
             Event::BecameFollower { .. } => _ = partition.leaders.remove(&broker),
             _ => {}
         }

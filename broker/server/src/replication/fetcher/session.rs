@@ -39,8 +39,8 @@ pub struct FollowerSession {
     /// Partitions that may differ from the session, so that a request need not scan the others. Size limit:
     /// the partitions ever followed.
     changed: BTreeSet<PartitionKey>,
-    /// Partitions whose data a shard is still processing, usually in an fsync, and whether that data is small.
-    /// Size limit: the followed partitions.
+    /// Partitions whose data a shard is still processing, usually in an fsync, and whether that data is
+    /// small. Size limit: the followed partitions.
     processing: BTreeMap<PartitionKey, bool>,
     /// The number of those with small data.
     processing_small: usize,

@@ -125,7 +125,7 @@ proptest! {
             match step {
                 0 | 1 => state.assign(key(index), at(from)),
                 2 => state.remove(key(index)),
-                3 => state.processing(key(index)),
+                3 => state.processing(key(index), index % 2 == 0),
                 4 => state.delay(key(index), at(from), Instant(1)),
                 5 => state.wake(Instant(1)),
                 6 => {

@@ -3,7 +3,7 @@
 //!
 //! It collects the dirty logs from the shards and runs the compaction job that a shard returns. With nothing
 //! to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`, and the shard's part is
-//! in `compaction`. An unreadable log is reported once and skipped until the next start, or until it
+//! in `compaction`. A corrupt log is reported once and skipped until the next start, or until it
 //! is replicated again (`corruption`).
 
 use super::messages::DirtyLog;
@@ -34,6 +34,9 @@ const RATE_RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which a log is skipped after its compaction ran out of disk space. Other logs may need less space
 /// and free some.
 const DISK_FULL_BACKOFF_MS: i64 = 60_000;
+
+/// Time for which a log is skipped after a read error that may be temporary.
+const READ_ERROR_BACKOFF_MS: i64 = 5_000;
 
 /// Returns the current `log.cleaner.io.max.bytes.per.second`, which covers reads and writes.
 pub type IoRateLimit = Arc<dyn Fn() -> f64 + Send + Sync>;
@@ -143,7 +146,7 @@ impl<R: Runtime> Cleaner<R> {
                 // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
                 Err(ReadError::Disk(error)) if error.kind == DiskErrorKind::NoSpace => {}
-                Err(error) => self.mark_uncleanable(partition, &CleanerError::Unreadable(error)),
+                Err(error) => self.read_failed(partition, (up_to, when), error),
             }
         }
         None
@@ -177,8 +180,8 @@ impl<R: Runtime> Cleaner<R> {
                 self.waiting.insert(key, (all, when, until));
                 true
             }
-            Err(error @ CleanerError::Unreadable(_)) => {
-                self.mark_uncleanable(key, &error);
+            Err(CleanerError::Unreadable(error)) => {
+                self.read_failed(key, (all, when), error);
                 true
             }
             // The shard has logged the error and failed the log directory.
@@ -186,12 +189,21 @@ impl<R: Runtime> Cleaner<R> {
         }
     }
 
-    fn mark_uncleanable(&mut self, key: PartitionKey, error: &CleanerError) {
-        warn!(partition = %key, %error, "cannot read a log; it will no longer be compacted");
-        self.unreadable.insert(key);
-        if let CleanerError::Unreadable(error) = error
-            && corruption::is_unreadable(error)
-        {
+    /// Skips a log: for a while after an I/O error that may be temporary, and otherwise for good.
+    fn read_failed(
+        &mut self,
+        key: PartitionKey,
+        (up_to, when): (Offset, CleanerThresholds),
+        error: ReadError,
+    ) {
+        if matches!(error, ReadError::Disk(_)) {
+            warn!(partition = %key, %error, "cannot read a log; its compaction will be retried");
+            self.waiting.insert(key, (up_to, when, Timestamp(self.rt.wall_ms() + READ_ERROR_BACKOFF_MS)));
+        } else {
+            warn!(partition = %key, %error, "cannot read a log; it will no longer be compacted");
+            self.unreadable.insert(key);
+        }
+        if corruption::is_unreadable(&error) {
             self.corruption.report(key);
         }
     }

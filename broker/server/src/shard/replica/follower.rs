@@ -67,6 +67,8 @@ impl<R: Runtime> Shard<R> {
             return FetchContinuation::Stop;
         };
         let action = follower.handle_response(&response);
+        // An assignment that the fetcher received late can have replaced a newer position.
+        let is_current = follower.position() == Some(response.from);
         let busy = self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key);
         let applied = match (action, part.found) {
             (FollowerAction::Append, ReplicatedPayload::Records(bytes)) => {
@@ -89,7 +91,7 @@ impl<R: Runtime> Shard<R> {
             (FollowerAction::Cut(to), _) => self.truncate(key, to).await,
             (FollowerAction::StartOver(at), _) => self.start_over(key, at).await,
             // The leader's offset range has changed since it responded.
-            (FollowerAction::Nothing, ReplicatedPayload::OutOfRange) => Ok(false),
+            (FollowerAction::Nothing, ReplicatedPayload::OutOfRange) if is_current => Ok(false),
             _ => Ok(true),
         };
         match applied {
