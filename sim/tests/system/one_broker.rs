@@ -417,6 +417,7 @@ fn large_batches_are_sent_from_their_files() {
         let from_cache = connection.call(12, &fetch, fixture.soon()).await.unwrap();
         assert!(from_cache.responses[0].partitions.iter().all(|data| data.records.len() > 300_000));
         // A restart empties the tail cache.
+        fixture.broker.kill();
         assert!(fixture.starts().await);
         let mut connection = fixture.connect().await;
         for _ in 0..2 {

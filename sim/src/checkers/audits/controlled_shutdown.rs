@@ -33,7 +33,7 @@ impl Checker for ControlledShutdown {
         match seen {
             Seen::Audited(Audited { what: Observation::ShutdownRequested(id), .. }) => {
                 let id = BrokerId(*id);
-                let exists = |key| context.topic(key).is_some_and(|topic| !self.deleted.contains(topic));
+                let exists = |key| context.topic(key).is_none_or(|topic| !self.deleted.contains(topic));
                 let shared = self
                     .in_sync
                     .iter()

@@ -1,6 +1,7 @@
 //! Tests that `definite_error` reports rejected records that are in the log, whether the read or the error
 //! comes first.
 
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, produce, recovered};
 use crate::history::Step;
 
@@ -44,7 +45,8 @@ fn rejecting_retry_of_written_batch_is_reported() {
 
 #[test]
 fn retry_may_be_rejected_after_log_is_reopened() {
-    HistoryBuilder::topic(true)
+    HistoryBuilder::with(Checkers::only(super::DefiniteError::default()))
+        .created(true, 1)
         .acked(1, &[1], 0)
         .event(recovered(0, 1))
         .rejected(1, &[1])
