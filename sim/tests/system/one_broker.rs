@@ -407,6 +407,8 @@ fn large_batches_are_sent_from_their_files() {
         let mut fetch = single::fetch(&topic, PartitionIndex(0), model::Offset(1), limits);
         let second = single::fetch(&topic, PartitionIndex(1), model::Offset(0), limits);
         fetch.topics[0].partitions.extend(second.topics[0].partitions.clone());
+        // A read from disk reserves its whole limit in the response.
+        fetch.topics[0].partitions.iter_mut().for_each(|partition| partition.partition_max_bytes = 1 << 20);
         for fill in 0..8u8 {
             let mut batch = BatchBuilder::produced();
             batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(&[fill; 100_000]));

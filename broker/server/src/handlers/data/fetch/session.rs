@@ -330,6 +330,7 @@ impl FetchSession {
 ///
 /// Errors apply to the whole request: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
 /// FETCH_SESSION_TOPIC_ID_ERROR.
+#[expect(clippy::result_large_err, reason = "both variants hold the session")]
 pub fn resolve(
     session: Option<FetchSession>,
     request: &mut FetchRequest,
