@@ -15,7 +15,9 @@ use log::{JournalDone, JournalPin, JournalTicket, JournalWriter};
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
-use tokio::sync::{mpsc, oneshot, watch};
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
 /// The number of files into which `tidemark.journal.bytes` is divided.
@@ -36,7 +38,9 @@ pub type JournalOutcome = Result<Vec<(PartitionKey, JournalDone)>, DiskError>;
 pub struct Journal {
     /// Size limit: each shard limits the bytes of its outstanding tickets.
     requests: mpsc::UnboundedSender<Request>,
-    status: watch::Receiver<JournalStatus>,
+    status: Arc<SharedStatus>,
+    /// The status when `changed` last returned.
+    seen: JournalStatus,
     file_bytes: u64,
 }
 
@@ -47,6 +51,22 @@ pub struct JournalStatus {
     pub next_file: u64,
     /// The logs that pin a file below this number should be fsynced now, because space is short.
     pub release_below: u64,
+}
+
+/// The status and its notification. tokio's `watch` wakes its receivers in a random order, which a simulation
+/// cannot replay.
+struct SharedStatus {
+    current: Snapshot<JournalStatus>,
+    changed: Notify,
+}
+
+impl SharedStatus {
+    fn publish(&self, status: JournalStatus) {
+        if *self.current.load() != status {
+            self.current.publish(status);
+            self.changed.notify_waiters();
+        }
+    }
 }
 
 enum Request {
@@ -74,12 +94,14 @@ impl Journal {
     /// Starts the task. Its files have numbers from `first_file` on, and about `bytes_max` together.
     pub fn start<R: Runtime>(rt: &R, first_file: u64, bytes_max: u64, health: DiskHealth) -> Journal {
         let (requests, inbox) = mpsc::unbounded_channel();
-        let (publisher, status) = watch::channel(JournalStatus { next_file: first_file, release_below: 0 });
+        let seen = JournalStatus { next_file: first_file, release_below: 0 };
+        let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
         let file_bytes = bytes_max.div_ceil(FILES_MAX);
         let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
-        let task = JournalTask { rt: rt.clone(), writer, health, publisher, declines_until: None };
+        let task =
+            JournalTask { rt: rt.clone(), writer, health, status: status.clone(), declines_until: None };
         rt.spawn_detached("journal", task.run(inbox));
-        Journal { requests, status, file_bytes }
+        Journal { requests, status, seen, file_bytes }
     }
 
     /// The size of one file; 0 if the journal is turned off.
@@ -100,14 +122,16 @@ impl Journal {
 
     /// The current status.
     pub fn status(&self) -> JournalStatus {
-        *self.status.borrow()
+        *self.status.current.load()
     }
 
     /// Waits until the status changes. Cancel-safe.
     pub async fn changed(&mut self) {
-        if self.status.changed().await.is_err() {
-            std::future::pending().await
+        let changed = self.status.changed.notified();
+        if *self.status.current.load() == self.seen {
+            changed.await;
         }
+        self.seen = *self.status.current.load();
     }
 
     /// Removes all files, after every log was closed cleanly. Returns whether that succeeded.
@@ -122,7 +146,7 @@ struct JournalTask<R: Runtime> {
     rt: R,
     writer: JournalWriter<R::Disk>,
     health: DiskHealth,
-    publisher: watch::Sender<JournalStatus>,
+    status: Arc<SharedStatus>,
     /// Set when a write has found no space.
     declines_until: Option<Instant>,
 }
@@ -200,9 +224,7 @@ impl<R: Runtime> JournalTask<R> {
         match &written {
             Ok(Some(_)) => {
                 let next_file = self.writer.next_number();
-                self.publisher.send_if_modified(|status| {
-                    std::mem::replace(&mut status.next_file, next_file) != next_file
-                });
+                self.status.publish(JournalStatus { next_file, ..*self.status.current.load() });
             }
             Ok(None) => self.release_all(self.rt.now()),
             Err(error) => self.fail(error, OfflineReason::SyncFailed),
@@ -214,7 +236,7 @@ impl<R: Runtime> JournalTask<R> {
     fn release_all(&mut self, now: Instant) {
         self.declines_until = Some(now + 2 * CHECK_INTERVAL);
         let next_file = self.writer.next_number();
-        self.publisher.send_replace(JournalStatus { next_file, release_below: next_file });
+        self.status.publish(JournalStatus { next_file, release_below: next_file });
     }
 
     async fn remove_spares(&mut self) {
