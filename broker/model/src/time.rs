@@ -47,3 +47,16 @@ impl fmt::Display for Timestamp {
         self.0.fmt(f)
     }
 }
+
+/// The pause before another request to the controllers, after `waited` without success. It is `initial` for
+/// the two seconds that a failover may take, and then grows to two seconds. At a constant rate, the retries
+/// of hundreds of brokers can overload the controllers so that they never elect a leader.
+pub fn controller_backoff(initial: Duration, waited: Duration) -> Duration {
+    const GROWS_AFTER: Duration = Duration::from_secs(2);
+    const MAX: Duration = Duration::from_secs(2);
+    initial.max((waited.saturating_sub(GROWS_AFTER) / 4).min(MAX))
+}
+
+#[cfg(test)]
+#[path = "time_test.rs"]
+mod tests;

@@ -6,10 +6,10 @@
 //! unattached      election timeout (only voter)         leader       persist epoch + 1, vote; leader change
 //! unattached      Vote from an up-to-date candidate     unattached   persist the vote; grant it
 //! follower        fetch timeout, or the leader is down  prospective  request pre-votes
-//! prospective     majority of pre-votes                 candidate    persist epoch + 1 and vote; request votes
-//! prospective     rejected, or election timeout         follower of the last known leader, else unattached
-//! candidate       majority of votes                     leader       persist the leader; append leader change
-//! candidate       rejected, or election timeout         prospective  after a growing backoff
+//! prospective     majority of pre-votes                 candidate    persist epoch + 1 and vote; request
+//! votes prospective     rejected, or election timeout         follower of the last known leader, else
+//! unattached candidate       majority of votes                     leader       persist the leader; append
+//! leader change candidate       rejected, or election timeout         prospective  after a growing backoff
 //! leader          no majority fetches, or append fails  resigned     send EndQuorumEpoch
 //! resigned        election timeout                      unattached
 //! any but leader  leader of this or a later epoch       follower     persist epoch and leader; fetch
@@ -45,7 +45,7 @@ use crate::quorum::voter_recovery::VoterRecovery;
 use crate::request_tracker::RequestTracker;
 use crate::role::{FetchState, Follower, Progress, Role, RoleName, Unattached};
 use crate::voters::ReplicaKey;
-use model::time::Duration;
+use model::time::{Duration, controller_backoff};
 use model::{BrokerId, Instant, LeaderEpoch, Offset};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -107,6 +107,8 @@ pub struct Quorum {
     now: Instant,
     /// The random number of the last input.
     random: u64,
+    /// The time of the first retry since the last response from a leader.
+    retrying_since: Option<Instant>,
 }
 
 impl Quorum {
@@ -135,6 +137,7 @@ impl Quorum {
             running: false,
             now: Instant::default(),
             random: 0,
+            retrying_since: None,
         }
     }
 
@@ -396,9 +399,18 @@ impl Quorum {
         }
     }
 
+    /// The time of a retry after `backoff`. An observer waits longer during a long outage.
+    fn retry_time(&mut self, backoff: Duration) -> Instant {
+        if self.config.is_voter() {
+            return self.now + backoff;
+        }
+        let since = *self.retrying_since.get_or_insert(self.now);
+        self.now + controller_backoff(backoff, self.now.since(since))
+    }
+
     /// Retries request `id` after the backoff.
     fn retry(&mut self, id: RequestId) {
-        let at = self.now + self.config.timeouts.backoff;
+        let at = self.retry_time(self.config.timeouts.backoff);
         if let Some(tracker) = self.role.requests_mut()
             && let Some(peer) = tracker.peer_of(id)
         {

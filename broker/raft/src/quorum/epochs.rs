@@ -92,7 +92,7 @@ impl Quorum {
     ) {
         let retry_at = match &self.role {
             Role::Leader(_) if body.is_ok() => self.now + self.begin_epoch_interval(),
-            Role::Unattached(_) => self.now + self.config.timeouts.backoff * 5,
+            Role::Unattached(_) => self.retry_time(self.config.timeouts.backoff * 5),
             _ => self.now + self.config.timeouts.backoff,
         };
         let resigned = matches!(self.role, Role::Resigned(_));

@@ -233,7 +233,8 @@ impl Quorum {
             Failure::Lost => backoff / 4,
             Failure::Refused | Failure::TimedOut | Failure::Mute => backoff,
         };
-        if self.retry_fetch(id, self.now + pause) && matches!(failure, Failure::Refused | Failure::Mute) {
+        let at = self.retry_time(pause);
+        if self.retry_fetch(id, at) && matches!(failure, Failure::Refused | Failure::Mute) {
             self.on_leader_down();
         }
     }
@@ -267,6 +268,7 @@ impl Quorum {
 
     /// Restarts the fetch timeout after a valid response from the leader.
     fn on_leader_contact(&mut self) {
+        self.retrying_since = None;
         let deadline = self.now + self.config.timeouts.fetch;
         if let Role::Follower(follower) = &mut self.role {
             follower.deadline = deadline;

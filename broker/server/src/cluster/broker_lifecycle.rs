@@ -27,8 +27,8 @@ use crate::storage::disk_stall::DiskStall;
 use controller::{BrokerRegistration, ClusterImage, Heartbeat, HeartbeatReply, NodeEndpoint, features};
 use log::{MetaProperties, Predecessor};
 use model::config::BrokerSettings;
-use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Offset, Uuid};
+use model::time::{Duration, controller_backoff};
+use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
 use runtime::{Event, OfflineReason, Runtime};
@@ -245,7 +245,8 @@ impl<R: Runtime> Lifecycle<R> {
         &mut self,
         registration: &BrokerRegistration,
     ) -> Result<Option<BrokerEpoch>, LifecycleError> {
-        let mut next_warning = self.rt.now() + REPORT_INTERVAL;
+        let began = self.rt.now();
+        let mut next_warning = began + REPORT_INTERVAL;
         let mut pause = if self.alone { SINGLE_NODE_BACKOFF } else { RETRY_BACKOFF };
         loop {
             let failed = match self.register(registration.clone()).await {
@@ -276,7 +277,7 @@ impl<R: Runtime> Lifecycle<R> {
                             }
                         }
                     }
-                    self.pause(&why, pause).await;
+                    self.pause(&why, self.backoff(pause, began)).await;
                     pause = RETRY_BACKOFF.min(pause * 2);
                 }
             }
@@ -308,6 +309,7 @@ impl<R: Runtime> Lifecycle<R> {
     async fn wait_until_unfenced(&mut self) -> bool {
         // The controller may fence the broker again before it has applied the unfencing, so heartbeats
         // continue until then.
+        let began = self.rt.now();
         while !self.is_available() {
             let pause = match self.heartbeat(self.applied(), HeartbeatPhase::Join).await {
                 Ok(_) => FAST_HEARTBEAT_INTERVAL,
@@ -317,9 +319,10 @@ impl<R: Runtime> Lifecycle<R> {
                     RETRY_BACKOFF
                 }
             };
-            let next = self.rt.now() + pause;
+            let next = self.rt.now() + self.backoff(pause, began);
+            let poll_interval = self.backoff(FAST_HEARTBEAT_INTERVAL, began) / 10;
             while self.rt.now() < next && !self.is_available() {
-                self.rt.sleep_until(self.rt.now() + Duration::from_millis(1)).await;
+                self.rt.sleep_until(self.rt.now() + poll_interval).await;
             }
         }
         true
@@ -327,7 +330,7 @@ impl<R: Runtime> Lifecycle<R> {
 
     /// Sends heartbeats, and registers again if displaced. Returns the reason when that fails permanently.
     async fn heartbeat_loop(&mut self) -> LifecycleError {
-        let mut warned = false;
+        let (mut warned, mut failing_since) = (false, None);
         let mut next = self.rt.now() + self.heartbeat_interval;
         loop {
             let space_changed = tokio::select! { biased;
@@ -340,7 +343,9 @@ impl<R: Runtime> Lifecycle<R> {
                 let jitter = Duration::from_millis(self.rt.draw() % JITTER_MS);
                 self.rt.sleep_until(self.rt.now() + jitter).await;
             }
-            let pause = match self.heartbeat(self.applied(), HeartbeatPhase::Stay).await {
+            let result = self.heartbeat(self.applied(), HeartbeatPhase::Stay).await;
+            failing_since = failing_since.filter(|_| result.is_err());
+            let pause = match result {
                 // Another broker may be fenced at any moment, and then this one is needed again.
                 Ok(_) if self.space.is_short() => DISK_FULL_HEARTBEAT_INTERVAL.min(self.heartbeat_interval),
                 Ok(_) => self.heartbeat_interval,
@@ -369,7 +374,8 @@ impl<R: Runtime> Lifecycle<R> {
                 Err(failed) => {
                     debug!(why = failed.why(), "heartbeat failed");
                     self.channel.request_failed();
-                    RETRY_BACKOFF.min(self.heartbeat_interval)
+                    let since = *failing_since.get_or_insert(self.rt.now());
+                    self.backoff(RETRY_BACKOFF, since).min(self.heartbeat_interval)
                 }
             };
             next = self.rt.now() + pause;
@@ -387,6 +393,12 @@ impl<R: Runtime> Lifecycle<R> {
              registering again"
         );
         Ok(())
+    }
+
+    /// The pause before the next attempt, when the first one was at `began`. A single node burdens no other.
+    fn backoff(&self, initial: Duration, began: Instant) -> Duration {
+        let limit = if self.alone { initial } else { initial.max(self.heartbeat_interval) };
+        controller_backoff(initial, self.rt.now().since(began)).min(limit)
     }
 
     async fn pause(&mut self, why: &str, long: Duration) {
