@@ -107,7 +107,8 @@ impl<R: Runtime> Shard<R> {
         found
     }
 
-    /// Returns a compaction job for the caller to run. `None` if the log was removed or has changed.
+    /// Returns a compaction job for the caller to run. `None` if the log was removed or has changed, or if
+    /// retention has to finish first.
     pub(crate) fn clean(
         &mut self,
         key: PartitionKey,
@@ -116,7 +117,7 @@ impl<R: Runtime> Shard<R> {
         settings: CleanerSettings,
         rate: IoRateLimit,
     ) -> Option<CleaningWork> {
-        if self.dir_failure.has_failed() || self.cleaning.is_running() {
+        if self.dir_failure.has_failed() || self.cleaning.is_running() || self.may_delete_for_size(key) {
             return None;
         }
         let now = self.retention_time();

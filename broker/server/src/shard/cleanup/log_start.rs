@@ -82,6 +82,11 @@ impl<R: Runtime> LogStartAdvancer<R> {
         self.covered.contains(&key)
     }
 
+    /// Whether a new log start offset of `key` is requested or being written.
+    pub(crate) fn is_pending(&self, key: PartitionKey) -> bool {
+        self.requested.contains_key(&key) || self.covers(key)
+    }
+
     /// Whether a job is running.
     pub(crate) fn is_running(&self) -> bool {
         self.job.is_some()

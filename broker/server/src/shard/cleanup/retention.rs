@@ -5,6 +5,9 @@
 //! unless the log was truncated meanwhile. If all records have expired, the active segment is rolled first.
 //! That is done one log at a time, because the shard waits for its fsyncs.
 //!
+//! Compaction shrinks a log, so a log with `retention.bytes` is not checked and compacted at the same time.
+//! Otherwise retention would delete segments for a size that the log no longer has.
+//!
 //! A deletion here spreads to all replicas and cannot be undone after a wrong clock is corrected: see
 //! [`RetentionClock`].
 
@@ -32,6 +35,8 @@ pub(crate) struct RetentionChecker<R: Runtime> {
     /// Logs whose records have expired up to an offset in the active segment. Size limit: the shard's
     /// partitions.
     expired: VecDeque<(PartitionKey, Offset, Weak<()>)>,
+    /// A log whose check waits for the end of its compaction.
+    deferred: Option<PartitionKey>,
     clock: RetentionClock,
 }
 
@@ -46,7 +51,15 @@ pub(crate) struct CheckedLog {
 impl<R: Runtime> RetentionChecker<R> {
     pub(crate) fn new(now: Instant, interval: Duration, clock: RetentionClock) -> RetentionChecker<R> {
         let (remaining, expired) = (VecDeque::new(), VecDeque::new());
-        RetentionChecker { next: now + interval, interval, remaining, task: None, expired, clock }
+        RetentionChecker {
+            next: now + interval,
+            interval,
+            remaining,
+            task: None,
+            expired,
+            deferred: None,
+            clock,
+        }
     }
 
     /// When the shard must next run retention work.
@@ -83,6 +96,17 @@ impl<R: Runtime> Shard<R> {
         time
     }
 
+    /// Whether a retention check or its result may be about to delete segments of `key` for their size.
+    pub(crate) fn may_delete_for_size(&self, key: PartitionKey) -> bool {
+        let has_size_limit =
+            |partition: &Partition<_>| partition.retention().is_some_and(|of| of.bytes.is_some());
+        self.partitions.get(&key).is_some_and(|partition| has_size_limit(partition))
+            && (self.retention.is_running()
+                || self.retention.deferred == Some(key)
+                || self.retention.expired.iter().any(|(expired, _, _)| *expired == key)
+                || self.log_starts.is_pending(key))
+    }
+
     /// Starts retention checks if they are due.
     pub(crate) fn start_retention_checks(&mut self, now: Instant) {
         if now >= self.retention.next {
@@ -92,7 +116,13 @@ impl<R: Runtime> Shard<R> {
                 self.retention.remaining = self.partitions.keys().copied().collect();
             }
         }
-        if self.retention.remaining.is_empty() || self.retention.is_running() {
+        if self.retention.is_running() {
+            return;
+        }
+        if let Some(key) = self.retention.deferred.take_if(|key| !self.cleaning.covers(*key)) {
+            self.retention.remaining.push_front(key);
+        }
+        if self.retention.remaining.is_empty() {
             return;
         }
         let wall = self.retention_time();
@@ -102,6 +132,10 @@ impl<R: Runtime> Shard<R> {
         {
             let Some(partition) = self.partitions.get(&key) else { continue };
             let Some(retention) = partition.retention() else { continue };
+            if retention.bytes.is_some() && self.cleaning.covers(key) {
+                self.retention.deferred = Some(key);
+                continue;
+            }
             if let Some(check) = partition.log.plan_retention(retention, wall, partition.high_watermark()) {
                 checks.push((key, Arc::downgrade(&partition.open), check));
             }
