@@ -63,7 +63,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     match failed_logs.first() {
         None => Ok(()),
-        Some(log) => Err(format!("the hunt failed, so the report covers less time; see {}", log.display())),
+        Some(log) => Err(format!("the hunt failed; see {}", log.display())),
     }
 }
 
@@ -98,7 +98,7 @@ fn hunt(binary: &Path, folder: &Path, options: &Options) -> Result<Vec<PathBuf>,
         let path = folder.join(format!("{shard}.log"));
         let log = File::create(&path)?;
         let child = Command::new(binary)
-            .args(["hunt", "--minutes", &minutes, "--jobs", "1", "--no-shrink"])
+            .args(["hunt", "--minutes", &minutes, "--jobs", "1", "--no-shrink", "--keep-going"])
             .args(["--shard", &format!("{shard}/{jobs}")])
             .args([
                 Path::new("--results"),

@@ -187,8 +187,13 @@ impl Broker {
     }
 
     /// Sends SIGKILL, unless the process has exited.
-    pub(super) fn kill(&mut self) {
+    pub(super) fn send_kill(&mut self) {
         let _ = self.child.kill();
+    }
+
+    /// Sends SIGKILL and waits for the process to exit.
+    pub(super) fn kill(&mut self) {
+        self.send_kill();
         let _ = self.child.wait();
     }
 

@@ -114,6 +114,13 @@ pub(super) struct Cluster {
     nodes: Vec<Broker>,
 }
 
+impl Drop for Cluster {
+    /// Kills all nodes before it waits for any. Beside hundreds of busy brokers, each exit takes seconds.
+    fn drop(&mut self) {
+        self.nodes.iter_mut().for_each(Broker::send_kill);
+    }
+}
+
 impl Cluster {
     fn start(implementation: Implementation, mode: Mode, programs: &Programs) -> Result<Cluster, String> {
         Cluster::start_with(NODES, implementation, mode, programs, |_| {})
