@@ -20,8 +20,10 @@ pub struct Clock {
     drift_ppm: i32,
     /// Wall time, in nanoseconds since the epoch, when this clock shows zero.
     wall_at_zero: i128,
-    /// The latest wall time, in milliseconds, from which a small step has set the clock back.
+    /// The latest plausible wall time, in milliseconds, from which a step has set the clock back.
     stepped_back_from_ms: i64,
+    /// The sum of the steps made by [`Clock::jump_wall_at`].
+    stepped_ms: i64,
 }
 
 impl Clock {
@@ -34,6 +36,7 @@ impl Clock {
             drift_ppm: 0,
             wall_at_zero,
             stepped_back_from_ms: i64::MIN,
+            stepped_ms: 0,
         }
     }
 
@@ -82,13 +85,15 @@ impl Clock {
 
     /// As [`Clock::jump_wall`] at a true time, which [`Clock::latest_wall_ms`] needs.
     pub(crate) fn jump_wall_at(&mut self, true_nanos: u64, by_ms: i64) {
-        if (-SMALL_STEP_MS..0).contains(&by_ms) {
+        if (-SMALL_STEP_MS..0).contains(&by_ms) || (by_ms < 0 && self.stepped_ms <= SMALL_STEP_MS) {
             self.stepped_back_from_ms = self.latest_wall_ms(true_nanos);
         }
+        self.stepped_ms += by_ms;
         self.jump_wall(by_ms);
     }
 
-    /// The latest wall time that a broker may have trusted: small steps back do not lower it.
+    /// The latest wall time that a broker may have trusted. A step back lowers it only if it undoes a large
+    /// step ahead.
     pub(crate) fn latest_wall_ms(&self, true_nanos: u64) -> i64 {
         self.wall_ms(true_nanos).max(self.stepped_back_from_ms)
     }

@@ -52,11 +52,18 @@ proptest! {
 }
 
 #[test]
-fn only_a_small_step_back_keeps_the_latest_wall_time() {
+fn undoing_a_large_step_ahead_lowers_the_latest_wall_time() {
     for (step_ms, latest_ms) in [(14_000, 15_000), (61_000, 1_000)] {
         let mut clock = Clock::new(Instant(0), 1_000);
         clock.jump_wall_at(0, step_ms);
         clock.jump_wall_at(0, -step_ms);
         assert_eq!((clock.wall_ms(0), clock.latest_wall_ms(0)), (1_000, latest_ms));
     }
+}
+
+#[test]
+fn a_large_step_back_from_the_right_time_keeps_the_latest_wall_time() {
+    let mut clock = Clock::new(Instant(0), 500_000);
+    clock.jump_wall_at(0, -120_000);
+    assert_eq!((clock.wall_ms(0), clock.latest_wall_ms(0)), (380_000, 500_000));
 }

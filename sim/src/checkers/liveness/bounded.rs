@@ -2,7 +2,11 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
+use crate::history::Call;
 use serde::{Deserialize, Serialize};
+
+/// The memory that the history, the checkers and the simulated disks keep for each produced record.
+const BYTES_PER_RECORD: u64 = 256;
 
 /// A broker's resource usage, or the limit on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +56,12 @@ impl Checker for Bounded {
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        if let Seen::Invoked(operation) = seen
+            && let Call::Produce { values, .. } = &operation.call
+        {
+            self.budget.memory_bytes =
+                self.budget.memory_bytes.saturating_add(BYTES_PER_RECORD * values.len() as u64);
+        }
         let Seen::Usage { broker, usage } = seen else { return };
         for (what, used, budget) in [
             ("bytes of memory", usage.memory_bytes, self.budget.memory_bytes),

@@ -17,3 +17,14 @@ fn exceeding_any_limit_is_reported() {
     assert_violations(Usage { tasks: 11, ..fine }, &["bounded"]);
     assert_violations(Usage { disk_bytes: 11, ..fine }, &["bounded"]);
 }
+
+#[test]
+fn each_produced_record_adds_to_the_memory_budget() {
+    for (memory_bytes, expected) in [(10 + 512, &[][..]), (10 + 513, &["bounded"])] {
+        let usage = Usage { memory_bytes, ..Usage::default() };
+        HistoryBuilder::topic(true)
+            .rejected(1, &[0, 1])
+            .seen(&Seen::Usage { broker: 1, usage: &usage })
+            .assert_violations(expected);
+    }
+}

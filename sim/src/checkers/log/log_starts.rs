@@ -7,16 +7,19 @@
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Seen};
-use crate::history::Note;
+use crate::history::{Call, Note};
 use ::runtime::Event;
 use model::{Offset, PartitionKey};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of the `log_starts` checker.
 #[derive(Default)]
 pub struct LogStarts {
     /// The log start offset that each broker has reported.
     reported: BTreeMap<(i32, PartitionKey), Offset>,
+    /// Replicas that a reassignment may be removing. A broker drops a log's checkpoints before it renames the
+    /// directory, so a crash in between leaves the log without its start offset.
+    leaving: BTreeSet<(i32, PartitionKey)>,
     /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
 }
@@ -35,6 +38,15 @@ impl Checker for LogStarts {
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
                 self.reported.retain(|(id, _), _| id != broker);
             }
+            Seen::Invoked(operation) => {
+                if let Call::MovePartition { topic, partition, brokers } = &operation.call {
+                    let is_removed = |(broker, key): &&(i32, PartitionKey)| {
+                        (context.topic(*key), key.index.0) == (Some(topic.as_str()), *partition)
+                            && brokers.as_ref().is_none_or(|brokers| !brokers.contains(broker))
+                    };
+                    self.leaving.extend(self.reported.keys().filter(is_removed));
+                }
+            }
             Seen::Event { event: Event::HighWatermark { partition, to }, .. } => {
                 let committed = self.committed.entry(*partition).or_default();
                 *committed = (*committed).max(*to);
@@ -46,9 +58,12 @@ impl Checker for LogStarts {
             }
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.reported.remove(&(*broker, *partition));
+                self.leaving.remove(&(*broker, *partition));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, .. } } => {
-                let reported = self.reported.insert((*broker, *partition), *start);
+                let replica = (*broker, *partition);
+                let reported =
+                    self.reported.insert(replica, *start).filter(|_| !self.leaving.contains(&replica));
                 // A crash can keep a follower from reporting that it has replaced its log with an empty one
                 // at the base of the batch that contains the start offset.
                 let may_be_replaced = end.0 == *start

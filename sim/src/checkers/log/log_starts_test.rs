@@ -35,3 +35,14 @@ fn log_start_offset_moving_back_is_reported() {
         .event(recovered(0, 0))
         .assert_violations(&[]);
 }
+
+#[test]
+fn only_a_replica_that_is_being_removed_may_lose_its_log_start_offset() {
+    for (brokers, expected) in [(vec![2, 3], &[][..]), (vec![1, 2], &["log_starts"])] {
+        let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers: Some(brokers) };
+        advance_log_start(deleted(5), 5)
+            .done("m1", call, Step::Ok { reply: Reply::Done })
+            .event(recovered(4, 9))
+            .assert_violations(expected);
+    }
+}

@@ -186,3 +186,19 @@ fn wiped_broker_has_empty_log() {
     let quorum = Quorum(quorum.0.note(Note::Wiped { broker: 2 })).recovered(2, 0, &[1, 1]);
     quorum.appended(3, 0, 1).appended(3, 1, 1).committed(3, 2).assert_violations(&["committed"]);
 }
+
+#[test]
+fn only_a_deposed_leader_may_truncate_what_a_later_epoch_committed() {
+    for (epoch, expected) in [(2, &[][..]), (3, &["committed"])] {
+        let follows = Event::BecameFollower {
+            partition: METADATA,
+            epoch: LeaderEpoch(epoch),
+            leader: model::BrokerId(1),
+        };
+        let mut quorum = Quorum::new().agreed(&[1]).appended(3, 0, 1).appended(3, 1, 1).synced(3, 2);
+        for broker in [1, 2] {
+            quorum = quorum.appended(broker, 1, 1).appended(broker, 2, 3).synced(broker, 3);
+        }
+        quorum.committed(1, 3).seen(3, follows).truncate(3, 1).0.assert_violations(expected);
+    }
+}

@@ -75,3 +75,12 @@ fn power_loss_may_discard_last_page_cache_copy() {
         Fixture(fixture.0.power_lost()).recovers(2, 4).leads(2, 1).0.assert_violations(expected);
     }
 }
+
+#[test]
+fn installed_snapshot_counts_up_to_its_end() {
+    for (end, expected) in [(5, &[][..]), (4, &["complete_leader"])] {
+        let installed = Event::SnapshotInstalled { partition: T0, end: Offset(end), epoch: LeaderEpoch(0) };
+        let committed = Fixture::new(true).recovers(1, 5).leads(1, 0).commits(1, 5);
+        committed.recovers(2, 0).event(2, installed).leads(2, 1).0.assert_violations(expected);
+    }
+}

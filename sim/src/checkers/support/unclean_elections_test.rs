@@ -33,3 +33,13 @@ fn only_an_election_outside_the_isr_and_its_replaced_leader_may_lose_records() {
     assert_eq!([losses_after(1, leads(4)), losses_after(1, commits())], [1, 1]);
     assert_eq!(losses_after(2, commits()), 2);
 }
+
+#[test]
+fn an_unreported_election_loses_records_only_if_the_leader_is_outside_the_isr() {
+    for (leader, epoch, losses) in [(3, 1, 1), (2, 1, 0), (3, 0, 0)] {
+        let mut elections = UncleanElections::default();
+        elections.observe(1, &isr(0, &[1, 2]));
+        elections.observe(leader, &Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) });
+        assert_eq!(elections.losses().values().sum::<u32>(), losses, "broker {leader} in epoch {epoch}");
+    }
+}

@@ -17,6 +17,8 @@ const PRODUCER_RATE: &str = "producer_byte_rate";
 const CONSUMER_RATE: &str = "consumer_byte_rate";
 /// The requests of one round. Each moves one second's worth of the quota, and the default window is 11 s.
 const REQUESTS: usize = 15;
+/// The longest time for which a broker stops reading the connection.
+const THROTTLE_MAX_MS: u64 = 3_000;
 /// A fetch returns one batch.
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 
@@ -34,6 +36,8 @@ struct Round<'a> {
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let mut value = Value { client: number, counter: 0 };
+    // An earlier process with this client ID may have left a quota change in a throttled connection.
+    client.rest_ms(2 * THROTTLE_MAX_MS).await;
     while let Some((name, partition)) = client.any_partition().filter(|_| !client.over()) {
         client.next_operation().await;
         let Some((session, topic)) = leader_session(&mut client, &name, partition).await else { continue };
