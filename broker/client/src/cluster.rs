@@ -257,6 +257,14 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         self.ready_peer(Peer::Node(node))
     }
 
+    /// The finalized level of a feature, as a connected broker reported it when the connection was opened.
+    pub fn feature_level(&self, node: i32, feature: &str) -> Option<i16> {
+        match self.connections.get(&Peer::Node(node)) {
+            Some(ConnectionState::Open { link, .. }) => Some(link.feature_level(feature)),
+            _ => None,
+        }
+    }
+
     /// The time at which to call [`Cluster::ready`] again for a broker in backoff. No event signals it.
     pub fn retry_at(&self, node: i32) -> Option<Instant> {
         match self.connections.get(&Peer::Node(node)) {

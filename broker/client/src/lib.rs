@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! Producer      batches, sequences, retries      producer/core is pure: builds requests, handles responses
+//!  └─ TransactionalProducer                      producer/transaction/manager is pure
 //! Consumer      positions, validation, resets    consumer/position is pure
 //! Member        a consumer in a group            group/membership is pure: joins and revokes partitions
 //! admin         topics: list, describe, create, delete
@@ -21,6 +22,7 @@ mod broker_rotation;
 mod cluster;
 mod connection;
 pub mod consumer;
+mod coordinator;
 mod deprecated;
 mod endpoint;
 mod error;

@@ -19,6 +19,8 @@ pub struct Link<R: Runtime> {
     connection: Connection<R>,
     /// The broker's minimum and maximum version, by API key.
     supported_versions: BTreeMap<i16, (i16, i16)>,
+    /// The cluster's finalized feature levels when the connection was opened, by name (KIP-584).
+    features: BTreeMap<String, i16>,
 }
 
 /// The reason a [`Link`] could not be opened.
@@ -81,7 +83,10 @@ impl<R: Runtime> Link<R> {
         for version in [newest, 0] {
             match connection.call(version, &api_versions_request(), deadline).await {
                 Ok(response) if response.error_code == 0 => {
-                    return Ok(Link { connection, supported_versions: supported_versions(&response) });
+                    let supported_versions = supported_versions(&response);
+                    let features = response.finalized_features.into_iter();
+                    let features = features.map(|level| (level.name, level.max_version_level)).collect();
+                    return Ok(Link { connection, supported_versions, features });
                 }
                 Ok(response) if version == 0 => {
                     return Err(LinkError::Refused(ErrorCode::from_code(response.error_code)));
@@ -105,6 +110,11 @@ impl<R: Runtime> Link<R> {
         let (min, max) = self.supported_versions.get(&(Q::KEY as i16)).copied()?;
         let version = max.min(Q::SCHEMA.versions.max).min(newest);
         (version >= min.max(Q::SCHEMA.versions.min)).then_some(version)
+    }
+
+    /// The finalized level of a feature when the connection was opened, or 0 if the broker reported none.
+    pub fn feature_level(&self, feature: &str) -> i16 {
+        self.features.get(feature).copied().unwrap_or(0)
     }
 
     /// Sends a request at a version returned by [`Link::version`].

@@ -53,14 +53,18 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             MetadataRecord::BeginTransaction(begin),
             level("metadata.version", 30),
             level("eligible.leader.replicas.version", 1),
+            level("transaction.version", 2),
             MetadataRecord::Config(config),
             MetadataRecord::EndTransaction(EndTransactionRecord {}),
         ]
     );
     let image = fixture.controller.committed();
     let finalized: Vec<_> = image.finalized_features().collect();
-    assert_eq!(finalized, [("eligible.leader.replicas.version", 1), ("metadata.version", 30)]);
-    assert_eq!(image.finalized_features_epoch(), 5);
+    assert_eq!(
+        finalized,
+        [("eligible.leader.replicas.version", 1), ("metadata.version", 30), ("transaction.version", 2)]
+    );
+    assert_eq!(image.finalized_features_epoch(), 6);
     for (name, level) in image.finalized_features() {
         assert!(features::supported()[name].contains(level));
     }
@@ -224,7 +228,7 @@ fn unsupported_client_feature_is_replayed_but_blocks_registration() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let level = |name: &str, feature_level| FeatureLevelRecord { name: name.to_owned(), feature_level };
     for name in features::CLIENT_FEATURES {
-        fixture.append(Decision::atomic(vec![level(name, 1).into()], ()));
+        fixture.append(Decision::atomic(vec![level(name, 3).into()], ()));
         let request = fixture.registration(2);
         let rejected = fixture.controller.register_broker(&request, fixture.end, false);
         assert_eq!(rejected.unwrap_err().reason, Reason::UnsupportedVersion);

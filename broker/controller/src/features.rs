@@ -20,6 +20,13 @@ pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 /// The level at which eligible leader replicas are enabled.
 const ELIGIBLE_LEADER_REPLICAS_ENABLED: i16 = 1;
 
+/// The feature that selects the transaction protocol (KIP-890). Level 1 stores transaction state with tagged
+/// fields. At level 2, clients bump their epoch with each transaction.
+pub const TRANSACTION_VERSION: &str = "transaction.version";
+
+/// The highest level of [`TRANSACTION_VERSION`].
+const TRANSACTION_VERSION_MAX: i16 = 2;
+
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -33,10 +40,18 @@ pub const CLIENT_FEATURES: [&str; 4] =
 pub fn supported() -> BTreeMap<String, FeatureRange> {
     let metadata = FeatureRange { min: METADATA_VERSION_4_3, max: METADATA_VERSION_4_3 };
     let eligible = FeatureRange { min: 0, max: ELIGIBLE_LEADER_REPLICAS_ENABLED };
-    BTreeMap::from([(METADATA_VERSION.to_owned(), metadata), (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible)])
+    BTreeMap::from([
+        (METADATA_VERSION.to_owned(), metadata),
+        (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible),
+        (TRANSACTION_VERSION.to_owned(), FeatureRange { min: 0, max: TRANSACTION_VERSION_MAX }),
+    ])
 }
 
 /// The features that a new cluster's first leader finalizes, in write order.
 pub fn bootstrap() -> &'static [(&'static str, i16)] {
-    &[(METADATA_VERSION, METADATA_VERSION_4_3), (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_ENABLED)]
+    &[
+        (METADATA_VERSION, METADATA_VERSION_4_3),
+        (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_ENABLED),
+        (TRANSACTION_VERSION, TRANSACTION_VERSION_MAX),
+    ]
 }

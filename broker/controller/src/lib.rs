@@ -21,11 +21,12 @@
 //!
 //! **Finalized features** ([`features`]). `metadata.version` is 4.3-IV0, because records are written in Kafka
 //! 4.3's format. `eligible.leader.replicas.version` is 1, because elections use the ELR (KIP-966). A log that
-//! started without that feature keeps it off until an operator enables it.
+//! started without that feature keeps it off until an operator enables it. The same holds for
+//! `transaction.version`, which is 2 in a new cluster (KIP-890).
 //!
-//! No other feature is finalized, because clients would rely on it. `transaction.version` is absent because
-//! there are no transactions. `group.version`, `share.version` and `streams.version` are absent because
-//! groups use the classic protocol. `kraft.version` is stored by the quorum, not in metadata records.
+//! No other feature is finalized, because clients would rely on it. `group.version`, `share.version` and
+//! `streams.version` are absent because groups use the classic protocol. `kraft.version` is stored by the
+//! quorum, not in metadata records.
 
 mod activation;
 mod alter_configs;

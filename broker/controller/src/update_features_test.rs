@@ -75,7 +75,8 @@ fn invalid_update_fails_whole_request() {
         (update(ELR, 2, up), "Local controller 1 only supports versions 0-1"),
         (update("metadata.version", 29, down), "Local controller 1 only supports versions 30"),
         (update("no.such.feature", 0, down), "Feature no.such.feature not found."),
-        (update("transaction.version", 2, up), "Local controller 1 does not support this feature."),
+        (update("group.version", 1, up), "Local controller 1 does not support this feature."),
+        (update("transaction.version", 3, up), "Local controller 1 only supports versions 0-2"),
         (
             update(ELR, 0, up),
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or \
@@ -93,6 +94,16 @@ fn invalid_update_fails_whole_request() {
     let many = vec![update(ELR, 0, down); UPDATES_MAX + 1];
     assert_eq!(send(&mut fixture, &many), "PolicyViolation: Too many features in one request");
     assert_eq!(fixture.image(), &before);
+}
+
+#[test]
+fn transaction_version_can_be_lowered_and_raised() {
+    let mut fixture = fixture();
+    assert_eq!(fixture.image().transaction_version(), 2);
+    for (level, direction) in [(0, Direction::Down), (1, Direction::Up), (2, Direction::Up)] {
+        assert_eq!(send(&mut fixture, &[update(features::TRANSACTION_VERSION, level, direction)]), "");
+        assert_eq!(fixture.image().transaction_version(), level);
+    }
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! An offset is kept for `offsets.retention.minutes` after its group became empty. If the group never had
 //! members, or no member subscribes to the topic any more, the period starts at the commit. A retention time
-//! set by an old client (OffsetCommit versions 2 to 4) takes precedence.
+//! set by an old client (OffsetCommit versions 2 to 4) takes precedence. An offset does not expire while a
+//! transaction has a pending offset for its partition.
 //!
 //! All groups are scanned every `offsets.retention.check.interval.ms`, in chunks so that requests are not
 //! delayed. A forward jump of the wall clock expires no offsets until the clock has stayed there
@@ -76,9 +77,8 @@ impl Group {
         for key in expired {
             self.append(GroupRecord::Offset(key, None), context);
         }
-        let is_unused = matches!(self.state, State::Empty)
-            && self.pending.is_empty()
-            && self.persisted.offsets().is_empty();
+        let is_unused =
+            matches!(self.state, State::Empty) && self.pending.is_empty() && !self.persisted.has_offsets();
         if is_unused {
             self.tombstone(context);
         }
@@ -104,7 +104,9 @@ impl Group {
         };
         let mut expired = Vec::new();
         for (topic, partitions) in self.persisted.offsets() {
-            let expired_partitions = partitions.iter().filter(|(_, value)| is_expired(value));
+            let expired_partitions = partitions.iter().filter(|(partition, value)| {
+                is_expired(value) && !self.persisted.pending_offsets().contains(topic, **partition)
+            });
             expired.extend(expired_partitions.map(|(partition, _)| self.offset_key(topic, *partition)));
         }
         // Usually nothing has expired, so the subscriptions need not be parsed.

@@ -307,7 +307,7 @@ impl Fixture {
         }
     }
 
-    fn wall(&self) -> Timestamp {
+    pub(crate) fn wall(&self) -> Timestamp {
         Timestamp(EPOCH_MS + self.ahead_ms + (self.now.0 / 1_000_000) as i64)
     }
 }

@@ -7,23 +7,26 @@ use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
 use crate::step_context::StepContext;
 use crate::timers::Timers;
+use crate::txn_offsets::OpenTransaction;
 use crate::uncommitted::Uncommitted;
 use crate::{
     Commit, Effects, FetchOffsets, GroupError, GroupRequest, GroupResponse, Join, Leave, Token, Topics,
 };
-use model::{Instant, Timestamp, TopicId, Uuid};
+use model::{Instant, ProducerId, Timestamp, TopicId, Uuid};
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The group coordinator for one partition of `__consumer_offsets`. See the [crate] documentation.
 #[derive(Clone, Debug)]
 pub struct Groups {
-    settings: Settings,
-    by_id: GroupMap,
+    pub(crate) settings: Settings,
+    pub(crate) by_id: GroupMap,
     timers: Timers,
     expiry_scan: ExpiryScan,
-    uncommitted: Uncommitted,
-    memory: Memory,
+    pub(crate) uncommitted: Uncommitted,
+    pub(crate) memory: Memory,
+    /// The transactions that have offsets and no marker yet. Size limit: [`Memory`].
+    pub(crate) transactions: BTreeMap<ProducerId, OpenTransaction>,
 }
 
 /// Groups by group ID.
@@ -39,6 +42,7 @@ impl Groups {
             expiry_scan: ExpiryScan::default(),
             uncommitted: Uncommitted::default(),
             memory: Memory::default(),
+            transactions: BTreeMap::new(),
         }
     }
 
@@ -65,7 +69,7 @@ impl Groups {
 
     /// Finishes loading after the whole log was replayed, and starts a session for each persisted member.
     pub fn loaded(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
         let mut context =
             StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         expiry_scan.begin(&context);
@@ -87,7 +91,7 @@ impl Groups {
         wall: Timestamp,
         random_uuid: Uuid,
     ) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
         assert!(expiry_scan.next.is_some(), "requests arrive only after the groups are loaded");
         let mut context =
             StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
@@ -107,7 +111,7 @@ impl Groups {
     /// Runs expired timers and the expiry scan. Call it at [`Groups::next_deadline`], after handling the
     /// requests that have arrived.
     pub fn tick(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory } = self;
+        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
         let mut context =
             StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
         while let Some(key) = context.timers.pop_due(now) {
@@ -126,7 +130,7 @@ impl Groups {
         self.uncommitted.commit(records);
     }
 
-    /// Estimated bytes of members, their metadata and their assignments.
+    /// Estimated bytes of members, their metadata and their assignments, and of pending offsets.
     pub fn metadata_bytes(&self) -> usize {
         self.memory.used()
     }
@@ -137,16 +141,25 @@ impl Groups {
         (self.memory.limit, self.memory.elsewhere) = (limit, elsewhere);
     }
 
-    /// The topics with committed offsets. The caller must report those that no longer exist, however long ago
-    /// they were deleted.
+    /// The topics with committed or pending offsets. The caller must report those that no longer exist,
+    /// however long ago they were deleted.
     pub fn topics(&self) -> Topics {
         let mut topics: BTreeSet<(&str, TopicId)> = BTreeSet::new();
         for group in self.by_id.values() {
             for (topic, partitions) in group.persisted.offsets() {
                 topics.extend(partitions.values().map(|value| (topic.as_str(), TopicId(value.topic_id))));
             }
+            let pending = group.persisted.pending_offsets();
+            for (topic, partition) in pending.partitions() {
+                topics.extend(pending.of(topic, partition).map(|value| (topic, TopicId(value.topic_id))));
+            }
         }
         topics.into_iter().map(|(topic, id)| (topic.to_owned(), id)).collect()
+    }
+
+    /// Whether [`Groups::loaded`] has been called.
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.expiry_scan.next.is_some()
     }
 
     /// When to call [`Groups::tick`] next. None before the groups are loaded.
@@ -321,7 +334,13 @@ fn fetch_offsets(by_id: &GroupMap, token: Token, fetch: &FetchOffsets, context: 
     let persisted = by_id.get(&fetch.group).map_or(&empty, |group| &group.persisted);
     let before = context.uncommitted.before(&fetch.group).filter(|_| !fetch.stable);
     let respond_now = before.is_some();
-    let offsets = GroupResponse::Offsets(Ok(persisted.fetch(fetch, &before.unwrap_or_default())));
+    let offsets = persisted.fetch(fetch, &before.unwrap_or_default());
+    let unstable = if fetch.stable { persisted.unstable(&offsets) } else { BTreeSet::new() };
+    let offsets = if unstable.is_empty() {
+        GroupResponse::Offsets(Ok(offsets))
+    } else {
+        GroupResponse::UnstableOffsets { offsets, unstable }
+    };
     if respond_now { context.respond(token, offsets) } else { context.respond_after_commit(token, offsets) }
 }
 

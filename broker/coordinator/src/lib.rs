@@ -1,5 +1,5 @@
 //! The group coordinator as a state machine without I/O: it takes client requests and returns records and
-//! responses.
+//! responses. [`transaction`] is the transaction coordinator.
 //!
 //! [`Groups`] is one partition of `__consumer_offsets`: every group whose ID hashes to it, with its committed
 //! offsets. The state has two parts. The *persisted* part changes only by replaying a record that is in the
@@ -10,7 +10,8 @@
 //! generated, and sends each response as its [`When`] allows. If an append fails, the state no longer matches
 //! the log, so the caller must drop the [`Groups`] and load it again. The caller reports commits through
 //! [`Groups::committed`] before it sends the responses that waited for them. This applies equally to records
-//! of this coordinator and of the previous one.
+//! of this coordinator and of the previous one. Offsets in transactions are applied only after their append:
+//! see [`Groups::decide_txn_commit`].
 //!
 //! ```text
 //! requests ──▶ groups ──▶ group: join, sync, leave, offsets, describe, expiry ──▶ records, responses
@@ -26,15 +27,19 @@ mod groups;
 mod memory;
 mod messages;
 mod offsets;
+mod pending_offsets;
 mod persisted_group;
 mod settings;
 mod step_context;
 mod timers;
+pub mod transaction;
+mod txn_offsets;
 mod uncommitted;
 
 pub use groups::Groups;
 pub use messages::*;
 pub use settings::Settings;
+pub use txn_offsets::TxnCommitDecision;
 
 #[doc(hidden)]
 pub use deprecated::*;

@@ -1,5 +1,5 @@
 //! The limit on group metadata: members with their subscriptions, assignments, and ids that wait for their
-//! members.
+//! members. The pending offsets of open transactions count too.
 //!
 //! ```text
 //! in use, over the broker   a request that adds bytes is accepted if
@@ -10,7 +10,8 @@
 //!
 //! So large members are rejected long before ordinary ones, and a client with very many small members is
 //! rejected before other clients. A request that adds nothing is always accepted: existing groups can always
-//! rebalance.
+//! rebalance. For pending offsets, a request takes the place of a member, and its transaction that of the
+//! client's groups.
 
 use crate::Client;
 use crate::classic::group::Group;
@@ -35,29 +36,39 @@ pub(crate) struct Memory {
     used: usize,
     /// Bytes in use by the host and client ID of each group's creator. Invariant: no entry is zero.
     by_creator: BTreeMap<(String, String), usize>,
+    /// Bytes of pending offsets, which are in use besides `used`.
+    pub(crate) pending: usize,
 }
 
 impl Default for Memory {
     fn default() -> Memory {
-        Memory { limit: usize::MAX, elsewhere: 0, used: 0, by_creator: BTreeMap::new() }
+        Memory { limit: usize::MAX, elsewhere: 0, used: 0, by_creator: BTreeMap::new(), pending: 0 }
     }
 }
 
 impl Memory {
     pub(crate) fn used(&self) -> usize {
-        self.used
+        self.used + self.pending
     }
 
     /// Whether `client` may add `bytes` for this number of `members` together.
     pub(crate) fn admits(&self, client: &Client, bytes: usize, members: usize) -> bool {
-        let Some(free) = self.limit.checked_sub(self.used + self.elsewhere + bytes) else {
+        self.admits_beside(|| self.by_creator.get(&key(client)).copied().unwrap_or(0), bytes, members)
+    }
+
+    /// Whether a transaction whose pending offsets take `held` bytes may add `bytes`.
+    pub(crate) fn admits_pending(&self, held: usize, bytes: usize) -> bool {
+        self.admits_beside(|| held, bytes, 1)
+    }
+
+    fn admits_beside(&self, held: impl FnOnce() -> usize, bytes: usize, members: usize) -> bool {
+        let Some(free) = self.limit.checked_sub(self.used() + self.elsewhere + bytes) else {
             return bytes == 0;
         };
         if bytes == 0 || free >= self.limit / 2 {
             return true;
         }
-        let created = self.by_creator.get(&key(client)).copied().unwrap_or(0);
-        bytes / members.max(1) <= free / SHARES && (free >= self.limit / 8 || created <= self.limit / SHARES)
+        bytes / members.max(1) <= free / SHARES && (free >= self.limit / 8 || held() <= self.limit / SHARES)
     }
 
     /// Updates the bytes charged for a group.
@@ -97,7 +108,7 @@ impl Group {
         // Each member and each pending id has a timer, which repeats the group's id.
         let timers = (self.members.len() + self.pending.len()) * self.id.len();
         let members = self.members.bytes() + 2 * pending + self.pending.len() * MEMBER_BYTES + timers;
-        if members == 0 && !self.persisted.offsets().is_empty() {
+        if members == 0 && self.persisted.has_offsets() {
             return 0;
         }
         let strings = 2 * (self.id.len() + self.creator.id.len()) + self.protocol_type.len();

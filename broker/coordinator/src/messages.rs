@@ -101,6 +101,14 @@ pub enum GroupResponse {
     Surveyed(Vec<GroupSummary>),
     /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), GroupError>),
+    /// Response to a `Fetch` that requires stable offsets, if open transactions have offsets for some of its
+    /// partitions (KIP-447).
+    UnstableOffsets {
+        /// The committed offsets, as in `Offsets`.
+        offsets: Offsets,
+        /// The partitions of `offsets` that get UNSTABLE_OFFSET_COMMIT instead of their offset.
+        unstable: BTreeSet<(String, PartitionIndex)>,
+    },
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.
@@ -254,7 +262,7 @@ pub struct Leave {
     pub members: Vec<(String, Option<String>)>,
 }
 
-/// An OffsetCommit request.
+/// An OffsetCommit or TxnOffsetCommit request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Commit {
     /// The group ID.

@@ -3,19 +3,20 @@
 use crate::classic::group::{Group, State};
 use crate::classic::subscription;
 use crate::persisted_group::PersistedGroup;
+use crate::settings::Settings;
 use crate::step_context::StepContext;
 use crate::uncommitted::PreviousOffsets;
 use crate::{
     Commit, CommitOffset, CommittedOffset, DeleteOffsets, FetchOffsets, GroupError, Member, Offsets, Topics,
 };
-use model::{LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
+use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum total bytes of names and metadata in the records of one commit. Each record repeats the group ID,
 /// which the request holds only once. Kafka writes a commit as one batch, which has about this limit by
 /// default.
-const COMMIT_BYTES_MAX: usize = 1024 * 1024;
+pub(crate) const COMMIT_BYTES_MAX: usize = 1024 * 1024;
 
 impl Group {
     /// Handles OffsetCommit from a member, or from a client that assigns partitions itself.
@@ -30,19 +31,13 @@ impl Group {
         if self.members.get(&commit.member).is_some() {
             self.renew_session(&commit.member, context);
         }
-        if self.commit_bytes(commit, context) > COMMIT_BYTES_MAX {
+        if commit_bytes(commit, context.settings) > COMMIT_BYTES_MAX {
             return vec![Err(GroupError::InvalidCommitOffsetSize); commit.offsets.len()];
         }
         let expire_timestamp = commit
             .retention_ms
             .map_or(-1, |expire_timestamp| context.wall.0.saturating_add(expire_timestamp));
         commit.offsets.iter().map(|offset| self.commit_one(offset, expire_timestamp, context)).collect()
-    }
-
-    /// Total bytes of the strings in a commit's records.
-    fn commit_bytes(&self, commit: &Commit, context: &StepContext) -> usize {
-        let written = commit.offsets.iter().filter(|offset| !is_metadata_too_large(offset, context));
-        written.map(|offset| self.id.len() + offset.topic.len() + offset.metadata.len()).sum()
     }
 
     fn check_commit(&self, commit: &Commit) -> Result<(), GroupError> {
@@ -74,29 +69,16 @@ impl Group {
         expire_timestamp: i64,
         context: &mut StepContext,
     ) -> Result<(), GroupError> {
-        if is_metadata_too_large(offset, context) {
+        if is_metadata_too_large(offset, context.settings) {
             return Err(GroupError::OffsetMetadataTooLarge);
         }
-        // The record version with an expiry timestamp has no leader epoch or topic ID.
-        let (epoch, topic) = if expire_timestamp == -1 {
-            (offset.epoch.0, offset.topic_id.0)
-        } else {
-            (LeaderEpoch::UNKNOWN.0, Uuid::ZERO)
-        };
-        let value = OffsetCommitValue {
-            offset: offset.offset.0,
-            leader_epoch: epoch,
-            metadata: offset.metadata.clone(),
-            commit_timestamp: context.wall.0,
-            expire_timestamp,
-            topic_id: topic,
-        };
+        let value = offset_value(offset, context.wall, expire_timestamp);
         let key = self.offset_key(&offset.topic, offset.partition.0);
         self.append(GroupRecord::Offset(key, Some(value)), context);
         Ok(())
     }
 
-    /// Deletes offsets, except those of subscribed topics.
+    /// Deletes committed and pending offsets, except those of subscribed topics.
     pub(crate) fn delete_offsets(
         &mut self,
         delete: &DeleteOffsets,
@@ -110,7 +92,7 @@ impl Group {
             if subscribed.contains(topic) {
                 return Err(GroupError::GroupSubscribedToTopic);
             }
-            if self.persisted.offset(topic, partition.0).is_some() {
+            if self.persisted.values(topic, partition.0).next().is_some() {
                 self.append(GroupRecord::Offset(self.offset_key(topic, partition.0), None), context);
             }
             Ok(())
@@ -118,15 +100,22 @@ impl Group {
         Ok(deleted.collect())
     }
 
-    /// Deletes the offsets of deleted topics. Offsets of a later topic with the same name remain.
+    /// Deletes the offsets of deleted topics, including pending ones. Offsets of a later topic with the same
+    /// name remain. A tombstone deletes all offsets of a partition, so a partition that has both kinds keeps
+    /// both until its transactions have ended.
     pub(crate) fn delete_topic_offsets(&mut self, deleted: &Topics, context: &mut StepContext) {
+        let mut ids: BTreeMap<&str, Vec<Uuid>> = BTreeMap::new();
         let mut keys = Vec::new();
-        for (topic, partitions) in self.persisted.offsets() {
-            let same_name =
-                deleted.range((topic.clone(), TopicId(Uuid::ZERO))..).take_while(|(name, _)| name == topic);
-            let ids: Vec<Uuid> = same_name.map(|(_, id)| id.0).collect();
-            let matching = partitions.iter().filter(|(_, value)| ids.contains(&value.topic_id));
-            keys.extend(matching.map(|(partition, _)| self.offset_key(topic, *partition)));
+        for (topic, partition) in self.persisted.partitions() {
+            let ids = ids.entry(topic).or_insert_with(|| {
+                let from = deleted.range((topic.to_owned(), TopicId(Uuid::ZERO))..);
+                from.take_while(|(name, _)| name == topic).map(|(_, id)| id.0).collect()
+            });
+            if !ids.is_empty()
+                && self.persisted.values(topic, partition).all(|value| ids.contains(&value.topic_id))
+            {
+                keys.push(self.offset_key(topic, partition));
+            }
         }
         for key in keys {
             self.append(GroupRecord::Offset(key, None), context);
@@ -160,8 +149,36 @@ impl Group {
 }
 
 /// Whether the offset's metadata is too long. Kafka counts UTF-16 code units, as Java does.
-fn is_metadata_too_large(offset: &CommitOffset, context: &StepContext) -> bool {
-    offset.metadata.encode_utf16().count() > context.settings.offset_metadata_bytes_max
+pub(crate) fn is_metadata_too_large(offset: &CommitOffset, settings: &Settings) -> bool {
+    offset.metadata.encode_utf16().count() > settings.offset_metadata_bytes_max
+}
+
+/// Total bytes of the strings in a commit's records.
+pub(crate) fn commit_bytes(commit: &Commit, settings: &Settings) -> usize {
+    let written = commit.offsets.iter().filter(|offset| !is_metadata_too_large(offset, settings));
+    written.map(|offset| commit.group.len() + offset.topic.len() + offset.metadata.len()).sum()
+}
+
+/// The record value for an offset that is committed at `wall`. An `expire_timestamp` of -1 means none.
+pub(crate) fn offset_value(
+    offset: &CommitOffset,
+    wall: Timestamp,
+    expire_timestamp: i64,
+) -> OffsetCommitValue {
+    // The record version with an expiry timestamp has no leader epoch or topic ID.
+    let (epoch, topic) = if expire_timestamp == -1 {
+        (offset.epoch.0, offset.topic_id.0)
+    } else {
+        (LeaderEpoch::UNKNOWN.0, Uuid::ZERO)
+    };
+    OffsetCommitValue {
+        offset: offset.offset.0,
+        leader_epoch: epoch,
+        metadata: offset.metadata.clone(),
+        commit_timestamp: wall.0,
+        expire_timestamp,
+        topic_id: topic,
+    }
 }
 
 /// The topics that a group subscribes to.
@@ -208,6 +225,17 @@ impl PersistedGroup {
             (topic.clone(), partitions.iter().map(|partition| (*partition, offset(partition))).collect())
         });
         requested.collect()
+    }
+
+    /// The partitions of `offsets` for which an open transaction has a pending offset.
+    pub(crate) fn unstable(&self, offsets: &Offsets) -> BTreeSet<(String, PartitionIndex)> {
+        let mut unstable = BTreeSet::new();
+        for (topic, partitions) in offsets {
+            let pending =
+                partitions.iter().filter(|(index, _)| self.pending_offsets().contains(topic, index.0));
+            unstable.extend(pending.map(|(index, _)| (topic.clone(), *index)));
+        }
+        unstable
     }
 
     /// The partitions with a current offset or an entry in `before`, by topic.

@@ -1,12 +1,13 @@
-//! The persisted state of a group: its last generation and its committed offsets.
+//! The persisted state of a group: its last generation, and its committed and pending offsets.
 //!
-//! Only [`PersistedGroup::replay`] changes it, with records that are in the log or about to be. All other
-//! group state is lost when the coordinator changes.
+//! Only the `replay` methods change it, with records that are in the log or about to be. All other group
+//! state is lost when the coordinator changes.
 
 use crate::classic::group::record_size;
-use model::Uuid;
-use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
-use std::collections::BTreeMap;
+use crate::pending_offsets::PendingOffsets;
+use model::{ProducerId, Uuid};
+use records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitKey, OffsetCommitValue};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A group's committed offsets for one topic, by partition.
 pub(crate) type Partitions = BTreeMap<i32, OffsetCommitValue>;
@@ -21,6 +22,8 @@ pub(crate) struct PersistedGroup {
     generation_bytes: usize,
     /// Committed offsets by topic. Invariant: no topic is empty.
     offsets: BTreeMap<String, Partitions>,
+    /// The offsets of open transactions.
+    pending_offsets: PendingOffsets,
 }
 
 impl PersistedGroup {
@@ -52,14 +55,45 @@ impl PersistedGroup {
         }
     }
 
+    /// Applies an offset record of an open transaction.
+    pub(crate) fn replay_pending(
+        &mut self,
+        producer: ProducerId,
+        key: &OffsetCommitKey,
+        value: OffsetCommitValue,
+    ) {
+        self.pending_offsets.add(producer, &key.topic, key.partition, value);
+    }
+
+    /// Applies a marker to one of its transaction's offsets. Returns true if the offset takes effect.
+    pub(crate) fn replay_marker(
+        &mut self,
+        producer: ProducerId,
+        key: &OffsetCommitKey,
+        commits: bool,
+    ) -> bool {
+        let Some(value) = self.pending_offsets.end(producer, &key.topic, key.partition, commits) else {
+            return false;
+        };
+        self.set_offset(&key.topic, key.partition, value);
+        true
+    }
+
     fn commit(&mut self, topic: &str, partition: i32, value: OffsetCommitValue) {
+        self.pending_offsets.supersede(topic, partition);
+        self.set_offset(topic, partition, value);
+    }
+
+    fn set_offset(&mut self, topic: &str, partition: i32, value: OffsetCommitValue) {
         match self.offsets.get_mut(topic) {
             Some(partitions) => partitions.insert(partition, value),
             None => self.offsets.entry(topic.to_owned()).or_default().insert(partition, value),
         };
     }
 
+    /// Applies a tombstone. It removes pending offsets too, because compaction removes their records.
     fn remove_offset(&mut self, topic: &str, partition: i32) {
+        self.pending_offsets.remove(topic, partition);
         let Some(partitions) = self.offsets.get_mut(topic) else { return };
         partitions.remove(&partition);
         if partitions.is_empty() {
@@ -69,7 +103,31 @@ impl PersistedGroup {
 
     /// Whether the log holds nothing for this group.
     pub(crate) fn is_empty(&self) -> bool {
-        self.generation.is_none() && self.offsets.is_empty()
+        self.generation.is_none() && !self.has_offsets()
+    }
+
+    /// Whether the group has a committed or a pending offset.
+    pub(crate) fn has_offsets(&self) -> bool {
+        !self.offsets.is_empty() || !self.pending_offsets.is_empty()
+    }
+
+    /// The offsets of open transactions.
+    pub(crate) fn pending_offsets(&self) -> &PendingOffsets {
+        &self.pending_offsets
+    }
+
+    /// The partitions that have a committed or a pending offset.
+    pub(crate) fn partitions(&self) -> BTreeSet<(&str, i32)> {
+        let mut all: BTreeSet<(&str, i32)> = self.pending_offsets.partitions().collect();
+        for (topic, partitions) in &self.offsets {
+            all.extend(partitions.keys().map(|partition| (topic.as_str(), *partition)));
+        }
+        all
+    }
+
+    /// The committed and the pending offsets of a partition.
+    pub(crate) fn values(&self, topic: &str, partition: i32) -> impl Iterator<Item = &OffsetCommitValue> {
+        self.offset(topic, partition).into_iter().chain(self.pending_offsets.of(topic, partition))
     }
 
     /// The last generation that was written.

@@ -55,11 +55,30 @@ impl Uncommitted {
             }
             GroupRecord::Group(..) | GroupRecord::Other { .. } => return,
         };
+        let before = persisted.offset(&key.topic, key.partition).cloned();
+        self.push(key, before);
+    }
+
+    /// Tracks a record of a transaction: a pending offset, which changes nothing yet, or a marker, which
+    /// changes each of these offsets from the given value. An `inherited` record was found during loading.
+    pub(crate) fn track_changes(
+        &mut self,
+        changes: Vec<(OffsetCommitKey, Option<OffsetCommitValue>)>,
+        inherited: bool,
+    ) {
+        self.appended += 1;
+        for (key, before) in changes {
+            self.push(key, before);
+        }
+        self.inherited = if inherited { self.appended } else { self.inherited };
+    }
+
+    /// Remembers a change that the last record made.
+    fn push(&mut self, key: OffsetCommitKey, before: Option<OffsetCommitValue>) {
         if self.changes.len() == CHANGES_MAX {
             self.untracked_until = self.appended;
             return;
         }
-        let before = persisted.offset(&key.topic, key.partition).cloned();
         self.changes.push_back(OffsetChange { appended: self.appended, key, before });
     }
 

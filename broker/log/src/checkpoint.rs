@@ -46,7 +46,9 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
     let temporary = dir.join(format!("{name}{}", crate::names::TEMPORARY));
     let written = async {
         let file = create(disk, &temporary).await?;
-        file.write_at(0, vec![content]).await?;
+        if !content.is_empty() {
+            file.write_at(0, vec![content]).await?;
+        }
         Ok::<_, DiskError>(file)
     };
     let file = match written.await {

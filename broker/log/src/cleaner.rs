@@ -9,7 +9,7 @@
 //! Log::end_cleaning
 //! ```
 //!
-//! Compaction never changes an offset, the active segment, or records at or above the high watermark.
+//! Compaction never changes an offset, the active segment, or records at or above the last stable offset.
 //! Replicas compact independently and at different times, and the records that two replicas both retain are
 //! identical. `filter` has the rules.
 
@@ -19,10 +19,12 @@ mod filter;
 mod groups;
 mod offset_map;
 mod target;
+mod transactions;
 
 pub use cleaning::{Cleaned, CleanerParams, Cleaning, Host};
 pub use dirty::{CleanerThresholds, Dirty, Due};
 pub use filter::Skipped;
+pub(crate) use transactions::TransactionChanges;
 
 #[doc(hidden)]
 pub use crate::deprecated::cleaner::*;

@@ -35,11 +35,13 @@ mod scan;
 mod search;
 mod segment;
 pub mod snapshot;
+mod stable;
 mod staged_files;
 mod swap;
 mod sync;
 mod temp_segment;
 mod time_index;
+mod transaction_index;
 mod truncate;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
@@ -87,3 +89,6 @@ mod recovery_tests;
 #[cfg(test)]
 #[path = "kafka_compat_test.rs"]
 mod kafka_compat_tests;
+#[cfg(test)]
+#[path = "transactions_fixture_test.rs"]
+mod transactions_fixture;

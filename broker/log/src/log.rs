@@ -142,6 +142,16 @@ impl<D: Disk> Log<D> {
         self.active.base
     }
 
+    /// The base offsets of all segments, in order.
+    pub(crate) fn segment_bases(&self) -> impl Iterator<Item = Offset> {
+        self.sealed.iter().map(|segment| segment.base).chain([self.active.base])
+    }
+
+    /// The base offset of the first segment, which may be below the log start offset.
+    pub(crate) fn first_base(&self) -> Offset {
+        self.sealed.first().map_or(self.active.base, |first| first.base)
+    }
+
     /// The directory, relative to the data directory.
     pub fn dir(&self) -> &Path {
         &self.dir

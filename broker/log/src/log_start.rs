@@ -137,6 +137,7 @@ impl<D: Disk> Log<D> {
         for at in removed.snapshots {
             self.producer_state.snapshots.remove(&at);
         }
+        self.drop_deleted_aborted();
         self.move_start(removed.first);
     }
 

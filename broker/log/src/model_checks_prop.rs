@@ -1,4 +1,4 @@
-//! Compares a log's epochs, producers, reads and searches with the model.
+//! Compares a log's epochs, producers, transactions, reads and searches with the model.
 
 use super::*;
 
@@ -22,7 +22,10 @@ impl Model {
             self.deleted.iter().chain(&self.stored).map(|stored| stored.header).collect();
         let first = self.stored.first().map_or(self.end(), |first| first.header.base_offset);
         let mut replayed = Producers::default();
-        all.iter().for_each(|header| replayed.apply(header, None));
+        for Stored { header, bytes } in self.deleted.iter().chain(&self.stored) {
+            replayed.apply(header, Marker::is_in(header).then(|| Marker::read(bytes)).flatten());
+        }
+        self.check_transactions();
         let found = self.log.as_ref().expect("open").producers();
         for (id, replayed) in replayed.iter() {
             let within = |kept: &&crate::producers::BatchMetadata| kept.last_offset >= first;
@@ -52,6 +55,27 @@ impl Model {
             };
             assert_eq!(list(found), list(&replayed));
         }
+    }
+
+    fn check_transactions(&self) {
+        let log = self.log.as_ref().expect("open");
+        let all = transactions(self.deleted.iter().chain(&self.stored).map(|stored| &stored.bytes));
+        let visible = transactions(self.stored.iter().map(|stored| &stored.bytes));
+        for high_watermark in (self.high_watermark.max(self.start).0..=self.end().0).map(Offset) {
+            // The log may forget the deleted batches of a transaction.
+            let [lowest, highest] =
+                [&all, &visible].map(|of| last_stable(of, high_watermark).max(self.start));
+            let found = log.last_stable_offset(high_watermark);
+            assert!(
+                (lowest..=highest).contains(&found),
+                "{found} at {high_watermark}, not {lowest}..={highest}"
+            );
+        }
+        let aborted = aborted_batches(&all);
+        let data = self.stored.iter().filter(|stored| !stored.header.is_control());
+        let expected: Vec<_> =
+            data.map(|stored| stored.header.base_offset).map(|at| (at, aborted.contains(&at))).collect();
+        assert_eq!(consume(log, 2000), expected);
     }
 
     pub(super) fn check_read(&mut self, from: Offset, below: Offset, max_bytes: usize, at_least_one: bool) {

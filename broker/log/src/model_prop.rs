@@ -3,7 +3,8 @@
 //!
 //! The properties: no record between the log start and the durable end is lost. Reads return what was
 //! appended, in order and without gaps. A search agrees with a scan. Opening twice gives the same log. The
-//! producer state matches the batches, and is correct for deleted batches too.
+//! producer state matches the batches, and is correct for deleted batches too. The last stable offset matches
+//! the transactions, and a `read_committed` consumer skips exactly the aborted batches.
 
 #[path = "model_checks_prop.rs"]
 mod checks;
@@ -14,7 +15,8 @@ mod generated;
 mod retention;
 
 use crate::memory_disk::{MemoryDisk, finish, run};
-use crate::producers::Producers;
+use crate::producers::{Marker, Producers};
+use crate::transactions_fixture::{aborted_batches, consume, last_stable, marker, transactions};
 use crate::{AppendBatch, AppendError, Log, LogConfig, Recovery, Retention};
 use bytes::Bytes;
 use generated::{Step, configs, steps};
@@ -54,6 +56,8 @@ struct Model {
     /// The offset of an interrupted `reset_to`. The reopened log either starts there or is unchanged.
     pending_reset: Option<Offset>,
     epoch: LeaderEpoch,
+    /// The lowest high watermark for which the log must know the last stable offset.
+    high_watermark: Offset,
     /// Whether everything is made durable before the log is opened.
     settles: bool,
     /// Whether there was a power loss since the log was last opened.
@@ -82,6 +86,7 @@ impl Model {
             log_start: Offset::ZERO,
             pending_reset: None,
             epoch: LeaderEpoch(0),
+            high_watermark: Offset::ZERO,
             settles: false,
             lost_power: false,
         };
@@ -145,15 +150,23 @@ impl Model {
         self.written.clear();
         assert_eq!(self.end(), found.end.0);
         self.durable = found.durable_end.0;
+        self.restore_high_watermark();
         self.check_epochs();
         self.check_producers();
+    }
+
+    /// Restarts from a checkpointed high watermark, which lags.
+    fn restore_high_watermark(&mut self) {
+        let checkpointed = self.high_watermark.plus(-3);
+        finish(self.log().restore_unstable(checkpointed)).expect("readable");
+        self.high_watermark = checkpointed.clamp(self.start, self.end());
     }
 
     fn apply_reset(&mut self, at: Offset) {
         self.stored.clear();
         self.deleted.clear();
         self.written.clear();
-        (self.start, self.log_start, self.durable) = (at, at, at);
+        (self.start, self.log_start, self.durable, self.high_watermark) = (at, at, at, at);
     }
 
     /// A valid new log start offset, selected by `share`.
@@ -204,20 +217,29 @@ impl Model {
         all
     }
 
+    /// Producer -1 is none, and 0 to 3 are idempotent. The others select one of the transactional producers 4
+    /// and 5, and what it writes: 4 to 7 are records, 8 and 9 commit markers, 10 and 11 abort markers.
     fn build(&self, batches: &[(u8, u16, i16, i8)]) -> Vec<Stored> {
         let mut end = self.end();
         let mut built = Vec::new();
         for (records, len, timestamp, producer) in batches {
             let mut builder = BatchBuilder::new(end, self.epoch);
+            let (id, epoch) = (i64::from(*producer).min(4 + i64::from(*producer) % 2), (end.0 / 40) as i16);
             if *producer >= 0 {
-                let epoch = (end.0 / 40) as i16;
-                builder = builder.producer(ProducerId((*producer).into()), epoch, end.0 as i32);
+                builder = builder.producer(ProducerId(id), epoch, end.0 as i32);
+            }
+            if *producer >= 4 {
+                builder = builder.transactional();
             }
             for index in 0..*records {
                 let value = vec![b'a' + index; usize::from(*len)];
                 builder.push(Timestamp(i64::from(*timestamp)), None, Some(&value));
             }
-            let bytes = builder.build();
+            let bytes = if *producer >= 8 {
+                marker(end, self.epoch, (id, epoch), *producer < 10)
+            } else {
+                builder.build()
+            };
             let header = BatchHeader::parse(&bytes).expect("just built");
             end = header.next_offset();
             built.push(Stored { header, bytes });
@@ -319,7 +341,12 @@ impl Model {
                 self.restart(cut);
             }
             Step::Roll => finish(self.log().roll()).expect("rolls"),
-            Step::Checkpoint => self.recovery_point = self.log().recovery_point(),
+            Step::Checkpoint => {
+                self.recovery_point = self.log().recovery_point();
+                let high_watermark = self.high_watermark.max(self.durable);
+                self.log().forget_unstable(high_watermark);
+                self.high_watermark = high_watermark;
+            }
             Step::Truncate { back, free_bytes: room } => {
                 let to = Offset((self.end().0 - i64::from(back)).max(self.start.0));
                 let first = self.stored.first().map_or(self.start, |first| first.header.base_offset);
@@ -341,6 +368,7 @@ impl Model {
                 assert_eq!(end, self.end());
                 assert_eq!(self.log().start(), self.start);
                 self.durable = self.durable.min(end);
+                self.high_watermark = self.high_watermark.min(end);
                 self.epoch = self.stored.last().map_or(self.epoch, |last| last.header.leader_epoch);
                 self.check_epochs();
                 self.check_producers();
@@ -426,6 +454,7 @@ impl Model {
                 // A clean start reads only the epochs, two index entries and the end of one segment.
                 assert!(self.disk.bytes_read() - read < 12_000);
                 self.log = Some(log);
+                self.restore_high_watermark();
                 assert_eq!(self.read_all().len(), self.stored.len());
                 self.check_epochs();
                 self.check_producers();

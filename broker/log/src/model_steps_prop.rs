@@ -93,8 +93,8 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
     let power_loss = || prop::option::of(0u64..1000);
     // Free bytes on a nearly full disk.
     let free_bytes = || prop::option::weighted(0.3, prop_oneof![Just(0u16), 0u16..200]);
-    // Record count, bytes per record, timestamp and producer.
-    let batch = (1u8..4, 0u16..900, -1i16..500, -1i8..4);
+    // Record count, bytes per record, timestamp and producer. See `Model::build` for the producers.
+    let batch = (1u8..4, 0u16..900, -1i16..500, -1i8..12);
     let append = || {
         (prop::collection::vec(batch.clone(), 1..4), prop::bool::weighted(0.1))
             .prop_map(|(batches, epoch_up)| Step::Append { batches, epoch_up })

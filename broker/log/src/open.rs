@@ -13,6 +13,7 @@ use crate::index::IndexEntry;
 use crate::names::{self, FileName, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::producers::files::{self, ProducerState};
+use crate::producers::replay::ProducerFiles;
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
@@ -180,11 +181,15 @@ impl<D: Disk> Log<D> {
                 segments.iter().any(|segment| segment.size > 0 && segment.base >= recovery.log_start);
             epochs = epochs.filter(|known| !known.entries().is_empty() || !has_any);
         }
+        let sealed = &segments[..segments.len() - 1];
+        let unindexed =
+            sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
         if recovery.clean
             && let Some(epochs) = epochs.clone()
             && let Some(mut log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
-            log.load_producers(snapshots, &transaction_indexes).await?;
+            log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery)
+                .await?;
             log.durability.journal.tokens = journal_tokens;
             let found = log.open_result(true, 0, 0);
             return Ok((log, found));
@@ -206,7 +211,7 @@ impl<D: Disk> Log<D> {
         }
         let (mut log, found) = recovered?;
         log.durability.journal.tokens = journal_tokens;
-        log.load_producers(snapshots, &transaction_indexes).await?;
+        log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
         Ok((log, found))
     }
 

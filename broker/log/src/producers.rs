@@ -16,25 +16,42 @@ mod encoding;
 pub(crate) mod files;
 mod marker;
 mod producer;
+pub(crate) mod replay;
 
 pub(crate) use marker::Marker;
+pub use marker::MarkerError;
 pub use producer::{Admission, BATCHES_MAX, BatchMetadata, Producer, ProducerStateError};
 
 #[doc(hidden)]
 pub use crate::deprecated::producers::*;
 use model::{Offset, ProducerId, Timestamp};
 use records::batch::BatchHeader;
-use std::collections::BTreeMap;
+use records::control::TransactionMarker;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of producers per partition. When it is exceeded, a tenth of them are evicted: those without
-/// an open transaction first, in the order of their last offsets. (Kafka has no limit, and can run out of
-/// memory.)
+/// Maximum number of producers per partition. When it is exceeded, a tenth of them are evicted, in the order
+/// of their last offsets. A producer with an open transaction is never evicted. (Kafka has no limit, and can
+/// run out of memory.)
 pub const PRODUCERS_MAX: usize = 100_000;
+
+/// Maximum number of open transactions per partition. The leader must not begin more.
+pub const OPEN_TRANSACTIONS_MAX: usize = PRODUCERS_MAX / 2;
+
+/// The writer of a batch, which selects the rules that the leader applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AppendOrigin {
+    /// A producer.
+    Client,
+    /// A coordinator that writes in a producer's transaction. Its batches have no sequence numbers.
+    Coordinator,
+}
 
 /// The producers of one partition.
 #[derive(Clone, Debug, Default)]
 pub struct Producers {
     known: BTreeMap<ProducerId, ProducerEntry>,
+    /// The first offset and the producer of each open transaction.
+    open: BTreeSet<(Offset, ProducerId)>,
     /// The offset after the last batch that may have changed the table.
     changed: Offset,
 }
@@ -67,6 +84,33 @@ impl Producers {
         self.known.is_empty()
     }
 
+    /// The number of open transactions.
+    pub fn open_transactions(&self) -> usize {
+        self.open.len()
+    }
+
+    /// The first offset of the oldest open transaction.
+    pub fn first_open_offset(&self) -> Option<Offset> {
+        self.open.first().map(|(first, _)| *first)
+    }
+
+    /// Whether a coordinator has written a marker for any of the producers.
+    pub(crate) fn has_markers(&self) -> bool {
+        self.iter().any(|(_, producer)| producer.coordinator_epoch >= 0)
+    }
+
+    /// Whether any of the producers uses transactions.
+    fn has_transactions(&self) -> bool {
+        !self.open.is_empty() || self.has_markers()
+    }
+
+    /// Closes all open transactions, without a marker.
+    fn forget_transactions(&mut self) {
+        for (_, id) in std::mem::take(&mut self.open) {
+            self.known.get_mut(&id).expect("an open transaction has a producer").producer.transaction = None;
+        }
+    }
+
     /// Starts a view of the table that includes admitted batches before they are appended.
     pub fn draft(&self) -> Draft<'_> {
         Draft { table: self, changed: BTreeMap::new() }
@@ -80,9 +124,15 @@ impl Producers {
         let unknown = || ProducerEntry { producer: Producer::default(), recently_active: true };
         let known = self.known.entry(header.producer_id).or_insert_with(unknown);
         known.recently_active = true;
+        let before = known.producer.transaction;
         match marker {
             None => known.producer.append(header),
             Some(marker) => known.producer.end_transaction(header.producer_epoch, marker),
+        }
+        match (before, known.producer.transaction) {
+            (None, Some(first)) => drop(self.open.insert((first, header.producer_id))),
+            (Some(first), None) => drop(self.open.remove(&(first, header.producer_id))),
+            _ => {}
         }
         self.changed = header.next_offset();
         self.evict_if_over(PRODUCERS_MAX);
@@ -110,27 +160,28 @@ impl Producers {
 
     /// Builds the table from a snapshot at offset `end`.
     fn from_snapshot(producers: BTreeMap<ProducerId, Producer>, end: Offset) -> Producers {
+        let open = producers.iter().filter_map(|(id, producer)| Some((producer.transaction?, *id))).collect();
         let known = producers
             .into_iter()
             .map(|(id, producer)| (id, ProducerEntry { producer, recently_active: true }));
-        let mut table = Producers { known: known.collect(), changed: end };
+        let mut table = Producers { known: known.collect(), open, changed: end };
         table.evict_if_over(PRODUCERS_MAX);
         table
     }
 
     fn evict_if_over(&mut self, max: usize) {
-        if self.known.len() <= max {
+        // A Kafka leader has no limit on open transactions, and its follower must keep them all.
+        if self.known.len() <= max.max(2 * self.open.len()) {
             return;
         }
         let mut oldest: Vec<_> = self
             .known
             .iter()
-            .map(|(id, ProducerEntry { producer, .. })| {
-                (producer.transaction.is_some(), producer.last_offset(), *id)
-            })
+            .filter(|(_, known)| known.producer.transaction.is_none())
+            .map(|(id, known)| (known.producer.last_offset(), *id))
             .collect();
         oldest.sort_unstable();
-        for (_, _, id) in oldest.into_iter().take(max.div_ceil(10)) {
+        for (_, id) in oldest.into_iter().take(max.div_ceil(10)) {
             self.known.remove(&id);
         }
     }
@@ -149,23 +200,52 @@ impl Draft<'_> {
     }
 
     /// Validates a client's batch, whose offset is already assigned. Adds it to the draft if it is to be
-    /// appended.
+    /// appended. The batch cannot begin a transaction.
     pub fn admit(&mut self, header: &BatchHeader) -> Result<Admission, ProducerStateError> {
+        self.admit_from(AppendOrigin::Client, header, false)
+    }
+
+    /// As [`Draft::admit`], for any writer. With `may_begin`, a transactional batch may begin a transaction:
+    /// the caller knows that the transaction coordinator will write a marker to this partition.
+    pub fn admit_from(
+        &mut self,
+        origin: AppendOrigin,
+        header: &BatchHeader,
+        may_begin: bool,
+    ) -> Result<Admission, ProducerStateError> {
         if !header.has_producer_id() {
             return Ok(Admission::Append);
         }
-        let id = header.producer_id;
-        let known = self.get(id);
-        let admission = match known {
-            Some(producer) => producer.validate(header)?,
-            None => Producer::default().validate(header)?,
+        let (id, unknown) = (header.producer_id, Producer::default());
+        let known = self.get(id).unwrap_or(&unknown);
+        let admission = match origin {
+            AppendOrigin::Client => known.validate(header, may_begin)?,
+            AppendOrigin::Coordinator => {
+                known.validate_epoch(header, may_begin).map(|()| Admission::Append)?
+            }
         };
         if admission == Admission::Append {
-            let mut producer = known.cloned().unwrap_or_default();
+            let mut producer = known.clone();
             producer.append(header);
             self.changed.insert(id, producer);
         }
         Ok(admission)
+    }
+
+    /// Validates a transaction marker, and adds it to the draft. `transaction_version` is that of the
+    /// marker's transaction.
+    pub fn admit_marker(
+        &mut self,
+        marker: &TransactionMarker,
+        transaction_version: i8,
+    ) -> Result<(), MarkerError> {
+        let mut producer = self.get(marker.producer_id).cloned().unwrap_or_default();
+        producer.validate_marker(marker, transaction_version)?;
+        let (coordinator_epoch, aborts) = (marker.coordinator_epoch, !marker.committed);
+        let timestamp = producer.timestamp;
+        producer.end_transaction(marker.producer_epoch, Marker { coordinator_epoch, timestamp, aborts });
+        self.changed.insert(marker.producer_id, producer);
+        Ok(())
     }
 }
 

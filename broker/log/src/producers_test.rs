@@ -58,7 +58,7 @@ impl Partition {
         let mut header = self.assign_offset(batch(epoch, -1, 1));
         header.attributes = Attributes::default().with_control(true).with_transactional(true);
         let timestamp = header.max_timestamp;
-        self.table.apply(&header, Some(Marker { coordinator_epoch, timestamp }));
+        self.table.apply(&header, Some(Marker { coordinator_epoch, timestamp, aborts: false }));
     }
 
     fn producer(&self) -> &Producer {
@@ -250,7 +250,7 @@ fn markers_are_read_from_their_batch() {
     let header = BatchHeader::parse(&bytes).expect("just built");
     assert!(Marker::is_in(&header));
     let read = Marker::read(&bytes).expect("a marker");
-    assert_eq!(read, Marker { coordinator_epoch: 31, timestamp: Timestamp(55) });
+    assert_eq!(read, Marker { coordinator_epoch: 31, timestamp: Timestamp(55), aborts: true });
     let mut table = Producers::default();
     table.apply(&header, Some(read));
     assert_eq!(table.get(PRODUCER).map(Producer::epoch), Some(2));
@@ -302,4 +302,69 @@ fn eviction_removes_least_recent_producers_first() {
     let mut others: Vec<i64> = left.into_iter().filter(|offset| *offset > 0).collect();
     others.sort_unstable();
     assert_eq!(others.first(), Some(&(30 - others.len() as i64)), "the latest are left, without a gap");
+}
+
+fn commit(producer_epoch: i16, coordinator_epoch: i32) -> TransactionMarker {
+    TransactionMarker { producer_id: PRODUCER, producer_epoch, coordinator_epoch, committed: true }
+}
+
+#[test]
+fn marker_of_version_2_needs_a_higher_epoch_than_the_open_transaction() {
+    let mut log = Partition::default();
+    log.copy(transactional(batch(5, 0, 1)));
+    let admit = |log: &Partition, epoch, version| log.table.draft().admit_marker(&commit(epoch, 0), version);
+    let stale = |found, known| Err(MarkerError::ProducerEpoch { found, known });
+    assert_eq!([4, 5, 6].map(|epoch| admit(&log, epoch, 1)), [stale(4, 5), Ok(()), Ok(())]);
+    assert_eq!([4, 5, 6].map(|epoch| admit(&log, epoch, 2)), [stale(4, 5), stale(5, 5), Ok(())]);
+    log.mark(6, 0);
+    assert_eq!([5, 6].map(|epoch| admit(&log, epoch, 2)), [stale(5, 6), Ok(())], "a retry succeeds");
+    log.copy(transactional(batch(i16::MAX, 0, 1)));
+    assert_eq!(admit(&log, i16::MAX, 2), Ok(()), "there is no higher epoch");
+}
+
+#[test]
+fn marker_of_an_earlier_coordinator_is_rejected() {
+    let log = Partition::default();
+    let mut draft = log.table.draft();
+    assert_eq!(draft.admit_marker(&commit(0, 3), 1), Ok(()));
+    assert_eq!(
+        draft.admit_marker(&commit(1, 2), 1),
+        Err(MarkerError::CoordinatorEpoch { found: 2, known: 3 })
+    );
+    assert_eq!(draft.admit_marker(&commit(0, 3), 1), Ok(()), "the rejected marker has not raised the epoch");
+}
+
+#[test]
+fn marker_in_a_draft_ends_the_transaction_for_the_next_batch() {
+    let log = Partition::default();
+    let mut draft = log.table.draft();
+    assert_eq!(
+        draft.admit_from(AppendOrigin::Client, &transactional(batch(0, 0, 1)), true),
+        Ok(Admission::Append)
+    );
+    assert_eq!(draft.admit(&transactional(batch(0, 1, 1))), Ok(Admission::Append));
+    draft.admit_marker(&commit(0, 0), 1).unwrap();
+    assert_eq!(draft.admit(&transactional(batch(0, 2, 1))), Err(ProducerStateError::NoTransaction));
+}
+
+#[test]
+fn batches_of_a_coordinator_are_checked_by_epoch_and_not_by_sequence() {
+    let log = Partition::default();
+    let mut draft = log.table.draft();
+    let mut admit = |epoch, may_begin| {
+        draft.admit_from(AppendOrigin::Coordinator, &transactional(batch(epoch, 0, 1)), may_begin)
+    };
+    assert_eq!(admit(1, false), Err(ProducerStateError::NoTransaction));
+    assert_eq!([admit(1, true), admit(1, false)], [Ok(Admission::Append); 2]);
+    assert_eq!(admit(0, true), Err(ProducerStateError::StaleEpoch { found: 0, known: 1 }));
+}
+
+#[test]
+fn no_open_transaction_is_evicted_even_above_the_limit() {
+    let mut log = Partition::default();
+    for id in 0..30 {
+        log.copy(BatchHeader { producer_id: ProducerId(id), ..transactional(batch(0, 0, 1)) });
+        log.table.evict_if_over(20);
+    }
+    assert_eq!((log.table.len(), log.table.open_transactions()), (30, 30));
 }

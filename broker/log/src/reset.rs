@@ -56,7 +56,8 @@ impl<D: Disk> Log<D> {
             }
         }
         self.sealed = Arc::default();
-        let transactions = std::mem::take(&mut self.producer_state.transactions);
+        let mut transactions = std::mem::take(&mut self.producer_state.transactions);
+        transactions.aborted = Default::default();
         self.producer_state = ProducerState { transactions, ..ProducerState::default() };
         self.oldest = None;
         self.start = at;

@@ -14,6 +14,7 @@
 
 use crate::Log;
 use crate::batch_scanner::{BatchScanner, ScanStep};
+use crate::cleaner::TransactionChanges;
 use crate::index::IndexEntry;
 use crate::names::{self, segment_file};
 use crate::open::OpenError;
@@ -32,6 +33,7 @@ pub struct Replacement<D: Disk> {
     /// The new segments, which cover the same offset range. Their content is fsynced, but their directory
     /// entries are not.
     pub(crate) new: Vec<NewSegment<D::File>>,
+    pub(crate) transactions: TransactionChanges,
     /// The token of the cleaning that wrote them.
     pub(crate) alive: Weak<()>,
 }
@@ -59,6 +61,9 @@ pub struct Swap<D: Disk> {
     /// The base offsets of the old segments. `new` holds those of the new ones.
     old: Vec<Offset>,
     new: Vec<Offset>,
+    /// The producer snapshots in which a transaction may be open whose marker the swap removes. A replay from
+    /// such a snapshot would never end that transaction.
+    stale_snapshots: Vec<Offset>,
     done: Swapped,
 }
 
@@ -67,14 +72,17 @@ pub struct Swap<D: Disk> {
 #[derive(Debug)]
 pub struct Swapped {
     dir: Arc<Path>,
-    /// The producer snapshots at base offsets that no longer exist.
+    /// The producer snapshots that are stale, or at base offsets that no longer exist.
     snapshots: Vec<Offset>,
 }
 
 impl<D: Disk> Swap<D> {
     /// Renames and removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Swapped, DiskError> {
-        let Swap { disk, old, new, done } = self;
+        let Swap { disk, old, new, stale_snapshots, done } = self;
+        for at in stale_snapshots {
+            files::remove(&disk, &done.dir, at).await?;
+        }
         // Make the `.cleaned` entries durable first. Otherwise a later `.swap` file could appear committed
         // without the first one.
         disk.sync_dir(&done.dir).await?;
@@ -98,7 +106,7 @@ impl<D: Disk> Log<D> {
     /// wrote them was cancelled. Until [`Log::finish_swap`], only appends, rolls and syncs may modify the
     /// log.
     pub fn begin_swap(&mut self, replacement: Replacement<D>) -> Option<Swap<D>> {
-        let Replacement { old, new, alive } = replacement;
+        let Replacement { old, new, transactions, alive } = replacement;
         assert!(self.compaction.swapping.is_none(), "two swaps at once");
         if self.is_failed() || !self.is_cleaned_by(&alive) {
             return None;
@@ -115,12 +123,15 @@ impl<D: Disk> Log<D> {
         self.sealed = Arc::new(sealed);
         let bases: Vec<Offset> = new.iter().map(|new| new.segment.base).collect();
         (self.compaction.swapping, self.compaction.names_token) = (Some(Arc::new(new)), Arc::new(()));
-        let is_obsolete = |at: &&Offset| old.contains(at) && !bases.contains(at);
+        self.producer_state.transactions.remove_compacted(transactions.emptied);
+        let is_stale = |at: &&Offset| transactions.last_removed_marker.is_some_and(|marker| **at <= marker);
+        let stale_snapshots = self.producer_state.snapshots.iter().filter(is_stale).copied().collect();
+        let is_obsolete = |at: &&Offset| is_stale(at) || (old.contains(at) && !bases.contains(at));
         let snapshots = self.producer_state.snapshots.iter().filter(is_obsolete).copied().collect();
         let done = Swapped { dir: self.dir.clone(), snapshots };
         self.oldest = None;
         self.assert_invariants();
-        Some(Swap { disk: self.disk.clone(), old, new: bases, done })
+        Some(Swap { disk: self.disk.clone(), old, new: bases, stale_snapshots, done })
     }
 
     /// Completes a swap that has run.

@@ -9,6 +9,7 @@ use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::index::{self};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, SearchStart};
+use crate::producers::replay::ReplayError;
 use crate::segment::{ActiveSegment, SealedSegment, remove_files, remove_segment};
 use crate::time_index::TimeEntry;
 use model::{LogEnd, Offset};
@@ -102,8 +103,8 @@ impl<D: Disk> Log<D> {
             self.oldest = None;
             self.compaction.truncated(self.end.0);
             self.durability.truncated(self.end);
-            let reloaded = self.reload_producers().await;
-            reloaded.inspect_err(|error| self.durability.set_failed(error))?;
+            let reloaded = self.reload_producers().await.map_err(replay_failed);
+            reloaded.inspect_err(|error| self.durability.set_failed(&as_disk_error(error)))?;
         }
         if self.epochs.truncate_from_end(self.end.0.min(to)) {
             self.durability.epochs_changed();
@@ -178,6 +179,15 @@ impl<D: Disk> Log<D> {
         self.active = ActiveSegment { sync_unreliable, ..active };
         self.sealed = Arc::new(sealed);
         Ok(end)
+    }
+}
+
+fn replay_failed(error: ReplayError) -> TruncateError {
+    match error {
+        ReplayError::Disk(error) => TruncateError::Disk(error),
+        ReplayError::Corrupt { path, position, flaw } => {
+            TruncateError::Corrupt { path, position, flaw: Some(flaw) }
+        }
     }
 }
 

@@ -33,6 +33,7 @@ mod security;
 mod throttled;
 mod topic;
 mod topic_table;
+mod transactions;
 mod value;
 
 pub use broker::{
@@ -51,6 +52,7 @@ pub use notice::Notice;
 pub use requests::RequestSettings;
 pub use throttled::ThrottledReplicas;
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
+pub use transactions::TransactionSettings;
 pub use value::{ConfigError, Value};
 
 #[cfg(test)]

@@ -228,6 +228,21 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::OffsetForLeaderEpoch,
             offset_for_leader_epoch::OffsetForLeaderEpochRequest::SCHEMA.versions,
         ),
+        Supported::of(
+            ApiKey::AddPartitionsToTxn,
+            add_partitions_to_txn::AddPartitionsToTxnRequest::SCHEMA.versions,
+        ),
+        Supported::of(ApiKey::AddOffsetsToTxn, add_offsets_to_txn::AddOffsetsToTxnRequest::SCHEMA.versions),
+        Supported::of(ApiKey::EndTxn, end_txn::EndTxnRequest::SCHEMA.versions),
+        Supported::of(ApiKey::WriteTxnMarkers, write_txn_markers::WriteTxnMarkersRequest::SCHEMA.versions),
+        // Version 6 was added in Kafka 4.4.
+        Supported {
+            max: 5,
+            ..Supported::of(
+                ApiKey::TxnOffsetCommit,
+                txn_offset_commit::TxnOffsetCommitRequest::SCHEMA.versions,
+            )
+        },
         Supported::of(ApiKey::DescribeAcls, describe_acls::DescribeAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateAcls, create_acls::CreateAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteAcls, delete_acls::DeleteAclsRequest::SCHEMA.versions),
@@ -278,6 +293,11 @@ pub fn supported() -> &'static [Supported] {
             describe_producers::DescribeProducersRequest::SCHEMA.versions,
         ),
         Supported::of(ApiKey::UnregisterBroker, unregister_broker::UnregisterBrokerRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::DescribeTransactions,
+            describe_transactions::DescribeTransactionsRequest::SCHEMA.versions,
+        ),
+        Supported::of(ApiKey::ListTransactions, list_transactions::ListTransactionsRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::ListConfigResources,
             list_config_resources::ListConfigResourcesRequest::SCHEMA.versions,

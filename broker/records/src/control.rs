@@ -7,11 +7,11 @@
 //!
 //! The schemas are Kafka's `clients/src/main/resources/common/message/*.json`.
 
-use crate::batch::{BatchBuilder, Record};
+use crate::batch::{BatchBuilder, BatchHeader, Record, records};
 use crate::codec::{DecodeError, EncodeError, Reader, Writer};
 use crate::message::Message;
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset, Timestamp};
+use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 crate::message! {
     /// The first record of every epoch of the metadata quorum, which names the leader and its voters.
@@ -217,6 +217,54 @@ impl ControlRecord {
             builder.push(timestamp, Some(&record.key()), Some(&record.value()?));
         }
         Ok(builder.build())
+    }
+}
+
+/// A transaction marker: the control batch that commits or aborts a producer's transaction in one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TransactionMarker {
+    /// The producer.
+    pub producer_id: ProducerId,
+    /// The producer's epoch. From transaction version 2 on, it is higher than that of the records.
+    pub producer_epoch: i16,
+    /// Epoch of the transaction coordinator that wrote the marker.
+    pub coordinator_epoch: i32,
+    /// True for a commit, false for an abort.
+    pub committed: bool,
+}
+
+impl TransactionMarker {
+    /// Builds the marker's batch, with base offset 0 and no leader epoch.
+    pub fn batch(&self, timestamp: Timestamp) -> Bytes {
+        let value = EndTxnMarker { coordinator_epoch: self.coordinator_epoch };
+        let record = if self.committed { ControlRecord::Commit(value) } else { ControlRecord::Abort(value) };
+        let builder = BatchBuilder::produced().control().transactional();
+        let mut builder = builder.producer(self.producer_id, self.producer_epoch, -1);
+        builder.push(
+            timestamp,
+            Some(&record.key()),
+            Some(&record.value().expect("a marker has a fixed size")),
+        );
+        builder.build()
+    }
+
+    /// Reads the marker of a batch. Returns `None` for any other batch, and if the cleaner has removed the
+    /// marker's record.
+    pub fn read(header: &BatchHeader, batch: &Bytes) -> Option<TransactionMarker> {
+        if !header.is_control() {
+            return None;
+        }
+        let (committed, value) = match ControlRecord::decode(&records(batch).next()?.ok()?).ok()? {
+            ControlRecord::Commit(value) => (true, value),
+            ControlRecord::Abort(value) => (false, value),
+            _ => return None,
+        };
+        Some(TransactionMarker {
+            producer_id: header.producer_id,
+            producer_epoch: header.producer_epoch,
+            coordinator_epoch: value.coordinator_epoch,
+            committed,
+        })
     }
 }
 

@@ -108,3 +108,25 @@ proptest! {
         let _ = ControlRecord::decode(&decoded(&key, Some(&value)));
     }
 }
+
+#[test]
+fn transaction_marker_has_the_layout_of_kafka_and_is_read_back() {
+    for committed in [false, true] {
+        let marker = TransactionMarker {
+            producer_id: ProducerId(9),
+            producer_epoch: 3,
+            coordinator_epoch: 7,
+            committed,
+        };
+        let batch = marker.batch(Timestamp(5));
+        let header = BatchHeader::parse(&batch).unwrap();
+        assert!(header.is_control() && header.is_transactional());
+        assert_eq!((batch.len(), header.base_sequence, header.max_timestamp), (78, -1, Timestamp(5)));
+        let record = records(&batch).next().unwrap().unwrap();
+        assert_eq!(record.key.as_deref(), Some(&[0, 0, 0, u8::from(committed)][..]));
+        assert_eq!(record.value.as_deref(), Some(&[0, 0, 0, 0, 0, 7][..]));
+        assert_eq!(TransactionMarker::read(&header, &batch), Some(marker));
+        let emptied = header.emptied();
+        assert_eq!(TransactionMarker::read(&emptied, &Bytes::copy_from_slice(&emptied.to_bytes())), None);
+    }
+}

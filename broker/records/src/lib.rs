@@ -9,6 +9,7 @@
 //! - [`control`]: control records.
 //! - [`metadata`]: the records of the metadata log.
 //! - [`group`]: the records of `__consumer_offsets`.
+//! - [`transaction`]: the records of `__transaction_state`.
 //! - [`consumer_protocol`]: the subscriptions and assignments of group members.
 //! - [`snapshot`]: the content of metadata snapshots.
 
@@ -22,6 +23,7 @@ pub mod group;
 pub mod message;
 pub mod metadata;
 pub mod snapshot;
+pub mod transaction;
 pub mod varint;
 
 pub use message::RecordBytes;

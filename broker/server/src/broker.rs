@@ -12,6 +12,7 @@ use crate::cluster::remote_offsets::EndOffsetLookup;
 use crate::context::{Context, RuntimeAdapter, TaskHandles};
 use crate::error::StartError;
 use crate::handlers::ListenerType;
+use crate::handlers::write_markers;
 use crate::kraft::committed_image;
 use crate::network::acceptor::Acceptors;
 use crate::network::listeners;
@@ -34,6 +35,7 @@ use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
 use crate::support::fd_budget::FdBudget;
 use crate::support::file_records::FileRangeLimit;
+use crate::transactions::{LocalMarkerWriter, TransactionManager};
 use controller::ClusterImage;
 use log::Directory;
 use model::config::{BrokerSettings, Endpoint};
@@ -137,9 +139,9 @@ impl<R: Runtime> Broker<R> {
         let replicas = recovered.replicas.clone();
         let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
         let local_replicas = LocalReplicas::start(&rt, &settings, &shards, &checkpoints, &dir_failure);
-        let publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
+        let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
         let (published, request_settings) = (publisher.published(), publisher.request_settings());
-        let news = publisher.image_changed();
+        let (news, transaction_news) = (publisher.image_changed(), publisher.image_changed());
         let (handle, controller_tasks) =
             recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure);
         rt.spawn_detached("applier", publisher.run());
@@ -152,6 +154,7 @@ impl<R: Runtime> Broker<R> {
         let (ids, id_requests) = ProducerIds::new();
         let (calendar, image) = (checkpoints.retention_clock(), published.clone());
         let coordinators = crate::groups::start(&rt, &settings, calendar, shards.clone(), image, news);
+        let transactions = TransactionManager::new(published.clone(), transaction_news, ids.clone());
         let windows = Windows {
             clients: Duration::from_secs(settings.quota_window_seconds),
             replicas: Duration::from_secs(settings.throttle_window_seconds),
@@ -159,6 +162,8 @@ impl<R: Runtime> Broker<R> {
         let ways = TaskHandles {
             shards,
             coordinators,
+            transactions: transactions.coordinators(),
+            add_partitions: transactions.start_client(&rt, &settings),
             metadata: handle.clone(),
             forwarder: Forwarder::start(&rt, &replicas, &handle),
             producer_ids: ids,
@@ -174,6 +179,7 @@ impl<R: Runtime> Broker<R> {
             request_settings.clone(),
             RuntimeAdapter(rt.clone()),
         ));
+        transactions.start(&rt, &settings, calendar, context.shards.clone(), local_marker_writer(&context));
         let membership =
             ControllerRegistrar::of(rt.clone(), &settings, handle.clone(), published.clone(), &replicas);
         if let Some(membership) = membership {
@@ -434,6 +440,15 @@ async fn bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<(R::Listener, S
         }
     }
     Err(failed)
+}
+
+/// Lets the transaction coordinators call this broker's WriteTxnMarkers handler.
+fn local_marker_writer(context: &Arc<Context>) -> LocalMarkerWriter {
+    let context = context.clone();
+    Box::new(move |request| {
+        let context = context.clone();
+        Box::pin(async move { write_markers(&context, request).await })
+    })
 }
 
 fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBudget {

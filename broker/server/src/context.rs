@@ -17,6 +17,7 @@ use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
 use crate::support::incidents::Incidents;
 use crate::support::request_memory::{REQUEST_BYTES_MAX, RequestMemory};
+use crate::transactions::{AddPartitionsClient, TransactionCoordinators};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
@@ -59,6 +60,10 @@ pub struct Context {
     pub producer_ids: ProducerIds,
     /// The group coordinators on this broker.
     pub coordinators: Coordinators,
+    /// The transaction coordinators on this broker.
+    pub transactions: TransactionCoordinators,
+    /// Asks the transaction coordinator on any broker to verify or add partitions.
+    pub add_partitions: AddPartitionsClient,
     /// Leaders that are suspected to have failed.
     pub suspect_leaders: SuspectLeaders,
     /// The clients' quota balances.
@@ -102,6 +107,10 @@ pub struct TaskHandles {
     pub producer_ids: ProducerIds,
     /// The group coordinators.
     pub coordinators: Coordinators,
+    /// The transaction coordinators on this broker.
+    pub transactions: TransactionCoordinators,
+    /// Asks the transaction coordinator on any broker to verify or add partitions.
+    pub add_partitions: AddPartitionsClient,
     /// Leaders that the replica fetchers suspect to have failed.
     pub suspect_leaders: SuspectLeaders,
     /// The clients' quota balances.
@@ -126,6 +135,8 @@ impl Context {
             forwarder,
             producer_ids,
             coordinators,
+            transactions,
+            add_partitions,
             suspect_leaders,
             quotas,
             remote_offsets,
@@ -144,6 +155,8 @@ impl Context {
             forwarder,
             producer_ids,
             coordinators,
+            transactions,
+            add_partitions,
             suspect_leaders,
             quotas,
             remote_offsets,

@@ -10,6 +10,7 @@
 //! handlers/             the API table, the dispatcher, one file per API
 //! metrics/              Prometheus metrics
 //! context.rs            the handles that a request handler may use
+//! transactions/         the transaction coordinator, and the requests between it and partition leaders
 //! groups/               the group coordinator
 //! coordinator_runtime/  runs a coordinator on each led partition of an internal topic
 //! replication/          replica fetchers, AlterPartition, repair of corrupt replicas
@@ -40,6 +41,7 @@ mod shard;
 mod startup_checks;
 mod storage;
 mod support;
+mod transactions;
 
 pub use broker::{Broker, Stopped};
 pub use error::StartError;

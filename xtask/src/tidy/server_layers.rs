@@ -16,6 +16,7 @@ const LAYERS: &[&str] = &[
     "replication",
     "coordinator_runtime",
     "groups",
+    "transactions",
     "context",
     "metrics",
     "handlers",

@@ -8,8 +8,10 @@ use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::separator::Separator;
 use crate::signals::Signals;
-use clap::Args;
-use client::consumer::{ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
+use clap::{Args, ValueEnum};
+use client::consumer::{
+    ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
+};
 use client::group::MemberError;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
@@ -47,6 +49,10 @@ pub struct Consume {
     #[arg(short, long, value_name = "N")]
     pub partition: Vec<i32>,
 
+    /// Whether to print the records of open and aborted transactions (isolation.level).
+    #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
+    pub isolation_level: Isolation,
+
     /// Exit after this many records.
     #[arg(long, value_name = "N")]
     pub max_messages: Option<u64>,
@@ -75,6 +81,25 @@ pub struct Consume {
     /// \uHHHH.
     #[arg(short = 'K', long, value_name = "TEXT", default_value = "\\t", value_parser = Separator::parse)]
     pub key_separator: Separator,
+}
+
+/// The values of Kafka's `isolation.level` setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[value(rename_all = "snake_case")]
+pub enum Isolation {
+    /// Print all records.
+    ReadUncommitted,
+    /// Skip aborted records. A partition ends at the first record of its oldest open transaction.
+    ReadCommitted,
+}
+
+impl From<Isolation> for IsolationLevel {
+    fn from(isolation: Isolation) -> IsolationLevel {
+        match isolation {
+            Isolation::ReadUncommitted => IsolationLevel::ReadUncommitted,
+            Isolation::ReadCommitted => IsolationLevel::ReadCommitted,
+        }
+    }
 }
 
 /// Consumes until an exit condition is met or a signal arrives.
@@ -106,7 +131,7 @@ async fn consume(rt: TokioRuntime, options: &Consume) -> Result<(), Exit> {
     }
     let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
     let brokers = bootstrap::brokers(&cluster);
-    let consumer = Consumer::new(rt.clone(), cluster, config);
+    let consumer = Consumer::with_isolation(rt.clone(), cluster, config, options.isolation_level.into());
     let start = match (options.from_beginning, options.offset) {
         (true, _) => Start::Earliest,
         (false, start) => start.unwrap_or(Start::Latest),

@@ -63,8 +63,8 @@ pub async fn read(
     let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
     let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
     let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![options.topic.clone()]) };
-    let member =
-        Member::start(&rt, cluster, consumer, config).expect("the group and topic names are not empty");
+    let member = Member::start_with_isolation(&rt, cluster, consumer, config, options.isolation_level.into())
+        .expect("the group and topic names are not empty");
     let now = rt.now();
     let (written, committed_starts, waits) = (Offsets::new(), Offsets::new(), Waits::new());
     let mut consume_loop = GroupConsumeLoop {

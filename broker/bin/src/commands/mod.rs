@@ -8,6 +8,7 @@ pub(crate) mod format;
 pub(crate) mod local;
 pub(crate) mod local_node;
 pub(crate) mod produce;
+pub(crate) mod produce_transactions;
 pub(crate) mod progress;
 pub(crate) mod status;
 pub(crate) mod stdin_lines;

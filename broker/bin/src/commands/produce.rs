@@ -3,7 +3,7 @@
 use super::ack_gaps::{Gap, Gaps};
 use super::bootstrap::Bootstrap;
 use super::stdin_lines::{Line, Reservation, unsent_lines_message};
-use super::{bootstrap, stdin_lines};
+use super::{bootstrap, produce_transactions, stdin_lines};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -12,7 +12,9 @@ use crate::signals::Signals;
 use bytes::Bytes;
 use clap::{Args, ValueEnum};
 use client::admin::Admin;
-use client::producer::{self, Acks, Compression, Delivered, Producer, ProducerConfig, Record, Undelivered};
+use client::producer::{
+    self, Acks, Compression, Delivered, Producer, ProducerConfig, Record, TransactionConfig, Undelivered,
+};
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -96,6 +98,19 @@ pub struct Produce {
     /// failover.
     #[arg(long)]
     pub report_gaps: bool,
+
+    /// Write all input in one transaction, which commits at the end of the input (transactional.id). An
+    /// invalid line, an undelivered record or a signal aborts it. Fences other producers with this id.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["no_idempotence", "report_gaps"])]
+    pub transactional_id: Option<String>,
+
+    /// Commit a transaction after every N records, instead of only at the end of the input.
+    #[arg(long, value_name = "N", requires = "transactional_id", value_parser = clap::value_parser!(u64).range(1..))]
+    pub transaction_records: Option<u64>,
+
+    /// Time after which the coordinator aborts an open transaction (transaction.timeout.ms).
+    #[arg(long, value_name = "MS", default_value_t = 60_000, requires = "transactional_id")]
+    pub transaction_timeout_ms: u64,
 }
 
 /// The values of Kafka's `acks` setting.
@@ -134,6 +149,11 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
             return Err(Exit::Usage("--key-separator must not contain a line ending".to_owned()));
         }
     }
+    if let Some(transactions) = options.transactions() {
+        transactions
+            .check(&options.config(LINE_BYTES_MIN))
+            .map_err(|error| Exit::Usage(error.to_string()))?;
+    }
     bootstrap::run(arguments, |rt| produce(rt, options))
 }
 
@@ -163,8 +183,11 @@ async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
             options.topic
         );
     }
-    let producer = Producer::start(&rt, cluster, options.config(format.bytes_max))
-        .map_err(|error| Exit::Usage(error.to_string()))?;
+    let config = options.config(format.bytes_max);
+    if let Some(transactions) = options.transactions() {
+        return produce_transactions::write(rt, options, cluster, (config, transactions), format).await;
+    }
+    let producer = Producer::start(&rt, cluster, config).map_err(|error| Exit::Usage(error.to_string()))?;
     let (result_sender, results) = mpsc::channel(RESULTS_MAX);
     let mut produce_loop = ProduceLoop {
         rt,
@@ -223,12 +246,7 @@ impl ProduceLoop<'_> {
             };
             number += 1;
             let parsed = match line {
-                // An empty line holds neither a key nor a value, and editors leave one at the end of a file.
-                Ok(Line { bytes: Ok(bytes), .. })
-                    if bytes.is_empty() && self.options.key_separator.is_some() =>
-                {
-                    continue;
-                }
+                Ok(Line { bytes: Ok(bytes), .. }) if self.options.skips(&bytes) => continue,
                 Ok(Line { bytes: Ok(bytes), reservation }) => {
                     record(self.options, bytes.into()).map(|record| (record, reservation))
                 }
@@ -297,7 +315,7 @@ impl ProduceLoop<'_> {
 }
 
 /// Parses a line into a record.
-fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
+pub fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
     let (key, value) = match &options.key_separator {
         None => (None, line),
         Some(Separator(separator)) => {
@@ -315,7 +333,23 @@ fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
     })
 }
 
+/// The reason why a line of this length is not sent.
+pub fn too_long_message(length: usize, bytes_max: usize) -> String {
+    format!("it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes")
+}
+
 impl Produce {
+    /// Whether a line is ignored. An empty line holds neither a key nor a value, and editors leave one at the
+    /// end of a file.
+    pub fn skips(&self, line: &[u8]) -> bool {
+        line.is_empty() && self.key_separator.is_some()
+    }
+
+    fn transactions(&self) -> Option<TransactionConfig> {
+        let timeout = Duration::from_millis(self.transaction_timeout_ms);
+        Some(TransactionConfig { timeout, ..TransactionConfig::new(self.transactional_id.as_ref()?) })
+    }
+
     fn config(&self, line_bytes_max: usize) -> ProducerConfig {
         let acks = match self.acks {
             Acknowledgements::None => Acks::None,
@@ -379,10 +413,7 @@ impl Report {
     /// Counts a line that was not sent because of its length.
     fn too_long(&mut self, line: u64, length: usize, bytes_max: usize) {
         self.sent += 1;
-        let why = format!(
-            "it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes"
-        );
-        self.print_error(line, &why);
+        self.print_error(line, &too_long_message(length, bytes_max));
         self.undelivered += 1;
     }
 

@@ -13,8 +13,17 @@ const CONTROLLER_PREFIXES: &[&str] = &[
 ];
 
 /// Prefixes of the settings that only a broker reads. A controller reads the defaults of topics too.
-const BROKER_PREFIXES: &[&str] =
-    &["auto.create.topics.enable", "broker.rack", "group.", "offset.metadata.", "offsets.", "replica."];
+const BROKER_PREFIXES: &[&str] = &[
+    "add.partitions.to.txn.",
+    "auto.create.topics.enable",
+    "broker.rack",
+    "group.",
+    "offset.metadata.",
+    "offsets.",
+    "replica.",
+    "transaction.",
+    "transactional.",
+];
 
 /// One warning for each kind of notice, because Kafka's own file has ten settings of one kind.
 pub fn grouped(notices: &[Notice]) -> Vec<String> {

@@ -16,6 +16,26 @@ pub enum Reset {
     Error,
 }
 
+/// The transactional records that a consumer returns (`isolation.level`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum IsolationLevel {
+    /// All records below the high watermark, including those of open and aborted transactions.
+    #[default]
+    ReadUncommitted,
+    /// The records below the last stable offset, except those of aborted transactions.
+    ReadCommitted,
+}
+
+impl IsolationLevel {
+    /// The value of a request's `isolation_level` field.
+    pub fn wire(self) -> i8 {
+        match self {
+            IsolationLevel::ReadUncommitted => 0,
+            IsolationLevel::ReadCommitted => 1,
+        }
+    }
+}
+
 /// A position in a partition, as a group commits it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
@@ -30,7 +50,8 @@ pub struct Progress {
 pub enum Start {
     /// The log start offset.
     Earliest,
-    /// The latest offset, so that only new records are read.
+    /// The latest offset, so that only new records are read. With [`IsolationLevel::ReadCommitted`] it is the
+    /// last stable offset.
     Latest,
     /// An explicit offset.
     At(i64),

@@ -1,6 +1,7 @@
 //! The consumer's core, a state machine without I/O: decides which requests to send to each broker and
 //! applies the responses to positions.
 
+use super::aborted::AbortedTransactions;
 use super::config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Start};
 use super::position::{Position, Task};
 use super::reading::{Consumed, FetchBuffer, Next};
@@ -47,9 +48,17 @@ impl Query {
 /// The result for one partition in a response.
 #[derive(Debug)]
 pub(super) enum PartitionResult {
-    Offset { offset: Option<i64>, epoch: LeaderEpoch },
+    Offset {
+        offset: Option<i64>,
+        epoch: LeaderEpoch,
+    },
     EpochEnd(Option<(LeaderEpoch, i64)>),
-    Records { records: Bytes, high_watermark: i64 },
+    /// `stable` is the last stable offset and the aborted transactions, if the fetch was `read_committed`.
+    Records {
+        records: Bytes,
+        high_watermark: i64,
+        stable: Option<(i64, AbortedTransactions)>,
+    },
     Error(ErrorCode),
 }
 
@@ -112,7 +121,7 @@ impl Core {
         self.positions.get(key)
     }
 
-    /// Whether every partition was at its high watermark as of its last fetch.
+    /// Whether every partition was at its end as of its last fetch.
     pub(super) fn is_at_end(&self) -> bool {
         self.positions.values().all(Position::is_at_end)
     }
@@ -242,8 +251,10 @@ impl Core {
                     Ok(())
                 }
                 Some(PartitionResult::EpochEnd(end)) => position.on_epoch_end(end, &self.config),
-                Some(PartitionResult::Records { records, high_watermark }) => {
-                    position.on_fetched(FetchBuffer::new(records), high_watermark);
+                Some(PartitionResult::Records { records, high_watermark, stable }) => {
+                    let (last_stable_offset, aborted) = stable.unzip();
+                    let fetched = FetchBuffer::new(records).without(aborted.unwrap_or_default());
+                    position.on_fetched(fetched, high_watermark, last_stable_offset);
                     Ok(())
                 }
                 Some(PartitionResult::Error(ErrorCode::OffsetOutOfRange)) => {

@@ -222,7 +222,7 @@ impl World {
             }
             bytes.extend_from_slice(&builder.build());
         }
-        PartitionResult::Records { records: bytes.into(), high_watermark: self.end() }
+        PartitionResult::Records { records: bytes.into(), high_watermark: self.end(), stable: None }
     }
 
     fn poll(&mut self) {

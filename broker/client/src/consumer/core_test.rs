@@ -64,7 +64,7 @@ fn next_requests(core: &mut Core, metadata: &Metadata) -> Vec<(i32, u64, Vec<i32
 fn batch(values: i64) -> PartitionResult {
     let mut builder = BatchBuilder::new(Offset(0), LeaderEpoch(0));
     (0..values).for_each(|_| builder.push(Timestamp(1), Some(b"k"), None));
-    PartitionResult::Records { records: builder.build(), high_watermark: values }
+    PartitionResult::Records { records: builder.build(), high_watermark: values, stable: None }
 }
 
 #[test]
@@ -99,7 +99,8 @@ fn poll_stops_at_limit_and_resumes_with_next_partition() {
 fn error_stops_its_partition_and_is_reported_once() {
     let (mut core, metadata) = (core(3, 10), metadata(&[1, 1, 1]));
     let request = next_requests(&mut core, &metadata)[0].1;
-    let corrupt = PartitionResult::Records { records: Bytes::from(vec![0; 70]), high_watermark: 1 };
+    let corrupt =
+        PartitionResult::Records { records: Bytes::from(vec![0; 70]), high_watermark: 1, stable: None };
     let results = BTreeMap::from([
         (key(0), PartitionResult::Error(ErrorCode::TopicAuthorizationFailed)),
         (key(1), corrupt),

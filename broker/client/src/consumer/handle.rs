@@ -1,6 +1,6 @@
 //! The consumer's public handle. It performs I/O when the application polls it.
 
-use super::config::{ConsumeError, ConsumerConfig, Progress, Start};
+use super::config::{ConsumeError, ConsumerConfig, IsolationLevel, Progress, Start};
 use super::core::{Core, PartitionResult, TopicPartition};
 use super::reading::Consumed;
 use super::requests::{self, WireRequest};
@@ -28,6 +28,7 @@ pub struct Consumer<R: Runtime> {
     runtime: R,
     cluster: Cluster<R, ConsumerResponse>,
     core: Core,
+    isolation: IsolationLevel,
     /// The time of the last metadata refresh caused by an unresponsive broker.
     last_suspected: Instant,
 }
@@ -35,8 +36,18 @@ pub struct Consumer<R: Runtime> {
 impl<R: Runtime> Consumer<R> {
     /// Creates a consumer with no assigned partitions.
     pub fn new(runtime: R, cluster: ClusterConfig, config: ConsumerConfig) -> Consumer<R> {
+        Consumer::with_isolation(runtime, cluster, config, IsolationLevel::default())
+    }
+
+    /// Like [`Consumer::new`], with an isolation level.
+    pub fn with_isolation(
+        runtime: R,
+        cluster: ClusterConfig,
+        config: ConsumerConfig,
+        isolation: IsolationLevel,
+    ) -> Consumer<R> {
         let cluster = Cluster::new(runtime.clone(), cluster);
-        Consumer { runtime, cluster, core: Core::new(config), last_suspected: Instant(0) }
+        Consumer { runtime, cluster, core: Core::new(config), isolation, last_suspected: Instant(0) }
     }
 
     /// Starts reading a partition at `start`, replacing any existing position. Returns false if too many
@@ -111,7 +122,13 @@ impl<R: Runtime> Consumer<R> {
         self.core.position(&(topic.to_string(), partition))?.high_watermark()
     }
 
-    /// Whether every partition was at its high watermark as of its last fetch.
+    /// The last stable offset in the partition's last Fetch response, with [`IsolationLevel::ReadCommitted`].
+    pub fn last_stable_offset(&self, topic: &str, partition: i32) -> Option<i64> {
+        self.core.position(&(topic.to_string(), partition))?.last_stable_offset()
+    }
+
+    /// Whether every partition was at its end as of its last fetch. The end is the high watermark or, with
+    /// [`IsolationLevel::ReadCommitted`], the last stable offset.
     pub fn is_at_end(&self) -> bool {
         self.core.is_at_end()
     }
@@ -182,7 +199,7 @@ impl<R: Runtime> Consumer<R> {
         let (request, results) = match response {
             ConsumerResponse::Fetch(request, result) => {
                 let metadata = self.cluster.metadata_mut();
-                (request, result.map(|response| requests::fetch_results(response, metadata)))
+                (request, result.map(|response| requests::fetch_results(response, self.isolation, metadata)))
             }
             ConsumerResponse::ListOffsets(request, result) => (request, result.map(requests::listed)),
             ConsumerResponse::EpochEnds(request, result) => {
@@ -215,16 +232,17 @@ impl<R: Runtime> Consumer<R> {
         for (node, outgoing) in core.next_requests(cluster.metadata(), now, &ready) {
             let (request, peer) = (outgoing.id, Peer::Node(node));
             let partitions = outgoing.query.partitions();
-            let sent = match requests::build(outgoing.query, core.config(), cluster.metadata()) {
-                WireRequest::Fetch(body, newest) => {
-                    cluster.send(peer, newest, &body, move |result| ConsumerResponse::Fetch(request, result))
-                }
-                WireRequest::ListOffsets(body) => cluster.send(peer, i16::MAX, &body, move |result| {
-                    ConsumerResponse::ListOffsets(request, result)
-                }),
-                WireRequest::EpochEnds(body) => cluster
-                    .send(peer, i16::MAX, &body, move |result| ConsumerResponse::EpochEnds(request, result)),
-            };
+            let sent =
+                match requests::build(outgoing.query, core.config(), self.isolation, cluster.metadata()) {
+                    WireRequest::Fetch(body, newest) => cluster
+                        .send(peer, newest, &body, move |result| ConsumerResponse::Fetch(request, result)),
+                    WireRequest::ListOffsets(body) => cluster.send(peer, i16::MAX, &body, move |result| {
+                        ConsumerResponse::ListOffsets(request, result)
+                    }),
+                    WireRequest::EpochEnds(body) => cluster.send(peer, i16::MAX, &body, move |result| {
+                        ConsumerResponse::EpochEnds(request, result)
+                    }),
+                };
             let results: BTreeMap<TopicPartition, PartitionResult> = match sent {
                 Ok(()) => continue,
                 Err(CallError::Unspoken) => {

@@ -4,6 +4,7 @@
 //! ```text
 //! poll ── handle ── core ┬ position   one per partition: the offset, and whether it is still in the log
 //!                        ├ reading    decodes and checks batches, skips control batches and gaps
+//!                        ├ aborted    finds the batches of aborted transactions
 //!                        └ requests   one fetch in flight per broker
 //! ```
 //!
@@ -14,6 +15,7 @@
 #[doc(hidden)]
 pub use crate::deprecated::consumer::*;
 
+mod aborted;
 mod config;
 mod core;
 mod handle;
@@ -21,6 +23,6 @@ mod position;
 mod reading;
 mod requests;
 
-pub use config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Progress, Reset, Start};
+pub use config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, IsolationLevel, Progress, Reset, Start};
 pub use handle::Consumer;
 pub use reading::Consumed;

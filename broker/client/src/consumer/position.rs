@@ -75,6 +75,8 @@ pub(super) struct Position {
     failures: u32,
     fetched: FetchBuffer,
     high_watermark: Option<i64>,
+    /// The last stable offset, if the last fetch was `read_committed`.
+    last_stable_offset: Option<i64>,
 }
 
 impl Position {
@@ -101,6 +103,7 @@ impl Position {
             failures: 0,
             fetched: FetchBuffer::default(),
             high_watermark: None,
+            last_stable_offset: None,
         }
     }
 
@@ -129,16 +132,21 @@ impl Position {
         self.epoch
     }
 
-    /// Whether the position has reached the high watermark of the last fetch.
+    /// Whether the position has reached the end that the last fetch could read.
     pub(super) fn is_at_end(&self) -> bool {
         self.state == State::Fetching
             && self.fetched.is_empty()
-            && self.high_watermark.is_some_and(|end| self.offset >= end)
+            && self.last_stable_offset.or(self.high_watermark).is_some_and(|end| self.offset >= end)
     }
 
     /// The high watermark in the last Fetch response.
     pub(super) fn high_watermark(&self) -> Option<i64> {
         self.high_watermark
+    }
+
+    /// The last stable offset in the last Fetch response, if that fetch was `read_committed`.
+    pub(super) fn last_stable_offset(&self) -> Option<i64> {
+        self.last_stable_offset
     }
 
     pub(super) fn fetched(&mut self) -> &mut FetchBuffer {
@@ -307,11 +315,16 @@ impl Position {
     }
 
     /// Applies a Fetch result, which may be empty.
-    pub(super) fn on_fetched(&mut self, fetched: FetchBuffer, high_watermark: i64) {
+    pub(super) fn on_fetched(
+        &mut self,
+        fetched: FetchBuffer,
+        high_watermark: i64,
+        last_stable_offset: Option<i64>,
+    ) {
         assert!(self.fetched.is_empty(), "buffered records would be overwritten");
         self.failures = 0;
         self.fetched = fetched;
-        self.high_watermark = Some(high_watermark);
+        (self.high_watermark, self.last_stable_offset) = (Some(high_watermark), last_stable_offset);
     }
 
     /// Handles OFFSET_OUT_OF_RANGE.
@@ -349,7 +362,7 @@ impl Position {
             Reset::Error => unreachable!("callers handle Reset::Error"),
         };
         self.state = State::Resetting(start.timestamp().expect("earliest and latest have a timestamp"));
-        (self.last_epoch, self.high_watermark) = (LeaderEpoch::UNKNOWN, None);
+        (self.last_epoch, self.high_watermark, self.last_stable_offset) = (LeaderEpoch::UNKNOWN, None, None);
     }
 }
 

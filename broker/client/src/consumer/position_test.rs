@@ -96,7 +96,7 @@ fn new_leader_epoch_is_validated_before_fetching() {
 fn buffered_records_from_old_leader_are_validated_after_draining() {
     let mut position = Position::new(Start::At(0));
     assert_eq!(position.task(leader(1, 3), NOW), Some(Task::Fetch(0)));
-    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 9);
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 9, None);
     assert_eq!(position.task(leader(2, 4), NOW), None);
     *position.fetched() = FetchBuffer::default();
     position.advance(5, LeaderEpoch(3));
@@ -167,7 +167,7 @@ fn recreated_topic_resets_or_stops() {
 #[test]
 fn recreated_topic_is_handled_after_buffer_is_drained() {
     let mut position = fetching();
-    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12, None);
     let (mut position, checked) = replaced(position, Reset::Error);
     assert_eq!((checked, position.has_fetched()), (Ok(()), true));
     *position.fetched() = FetchBuffer::default();
@@ -181,7 +181,7 @@ fn recreated_topic_is_handled_after_buffer_is_drained() {
 #[test]
 fn no_request_is_sent_while_buffered_or_backing_off() {
     let mut position = fetching();
-    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12);
+    position.on_fetched(FetchBuffer::new(Bytes::from_static(b"left")), 12, None);
     assert_eq!((position.task(leader(1, 3), NOW), position.is_at_end()), (None, false));
     // The backoff applies unless the leader changes.
     let mut failed = fetching();
@@ -197,9 +197,9 @@ fn no_request_is_sent_while_buffered_or_backing_off() {
 fn position_is_at_end_when_it_reaches_high_watermark() {
     let mut position = fetching();
     assert!(!position.is_at_end());
-    position.on_fetched(FetchBuffer::new(Bytes::new()), 10);
+    position.on_fetched(FetchBuffer::new(Bytes::new()), 10, None);
     assert!(position.is_at_end());
-    position.on_fetched(FetchBuffer::new(Bytes::new()), 11);
+    position.on_fetched(FetchBuffer::new(Bytes::new()), 11, None);
     assert!(!position.is_at_end());
 }
 
@@ -223,4 +223,14 @@ fn locate_only_position_never_fetches() {
     position.on_offset_listed(Some(8), LeaderEpoch(0));
     assert_eq!((position.offset(), position.task(leader(1, 0), later)), (Some(8), None));
     assert_eq!((position.task(leader(2, 1), later), position.wake()), (None, None));
+}
+
+#[test]
+fn read_committed_position_is_at_end_at_last_stable_offset() {
+    let mut position = fetching();
+    position.on_fetched(FetchBuffer::default(), 20, Some(10));
+    assert!(position.is_at_end());
+    assert_eq!((position.high_watermark(), position.last_stable_offset()), (Some(20), Some(10)));
+    position.on_fetched(FetchBuffer::default(), 20, Some(11));
+    assert!(!position.is_at_end());
 }

@@ -1,8 +1,9 @@
-//! Decodes fetched batches into records. It checks CRCs and skips partial batches, control batches and
-//! compaction gaps.
+//! Decodes fetched batches into records. It checks CRCs and skips partial batches, control batches,
+//! aborted transactions and compaction gaps.
 //!
 //! Batches are decoded one at a time on demand, so buffered data stays compressed until it is polled.
 
+use super::aborted::AbortedTransactions;
 use super::config::Progress;
 use bytes::Bytes;
 use model::LeaderEpoch;
@@ -46,6 +47,7 @@ pub(super) struct FetchBuffer {
     epoch: LeaderEpoch,
     /// The offset after the current batch.
     next: i64,
+    aborted: AbortedTransactions,
 }
 
 /// The next item in the fetched data.
@@ -62,6 +64,11 @@ pub(super) enum Next {
 impl FetchBuffer {
     pub(super) fn new(rest: Bytes) -> FetchBuffer {
         FetchBuffer { rest, ..FetchBuffer::default() }
+    }
+
+    /// Skips the records of these transactions.
+    pub(super) fn without(self, aborted: AbortedTransactions) -> FetchBuffer {
+        FetchBuffer { aborted, ..self }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -99,7 +106,8 @@ impl FetchBuffer {
         let header = BatchHeader::parse(batch)?;
         (self.epoch, self.next) = (header.leader_epoch, header.next_offset().0);
         batch::check_crc(batch)?;
-        if header.is_control() || self.next <= from {
+        let is_aborted = self.aborted.check(&header, batch, batch_bytes_max)?;
+        if is_aborted || header.is_control() || self.next <= from {
             return Ok(());
         }
         let mut records = VecDeque::new();

@@ -1,9 +1,10 @@
 //! Converts between the consumer core's types and the protocol's requests and responses.
 
-use super::config::ConsumerConfig;
+use super::aborted::AbortedTransactions;
+use super::config::{ConsumerConfig, IsolationLevel};
 use super::core::{PartitionResult, Query, TopicPartition};
 use crate::metadata::Metadata;
-use model::{LeaderEpoch, TopicId};
+use model::{LeaderEpoch, ProducerId, TopicId};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use protocol::messages::list_offsets::{
@@ -27,9 +28,14 @@ pub(super) enum WireRequest {
     EpochEnds(OffsetForLeaderEpochRequest),
 }
 
-pub(super) fn build(query: Query, config: &ConsumerConfig, metadata: &Metadata) -> WireRequest {
+pub(super) fn build(
+    query: Query,
+    config: &ConsumerConfig,
+    isolation: IsolationLevel,
+    metadata: &Metadata,
+) -> WireRequest {
     match query {
-        Query::Records(query) => fetch(query, config, metadata),
+        Query::Records(query) => fetch(query, config, isolation, metadata),
         Query::Offsets(query) => {
             let partition = |(index, epoch, timestamp): (i32, LeaderEpoch, i64)| ListOffsetsPartition {
                 partition_index: index,
@@ -41,6 +47,7 @@ pub(super) fn build(query: Query, config: &ConsumerConfig, metadata: &Metadata) 
             let topics = topics.collect();
             WireRequest::ListOffsets(ListOffsetsRequest {
                 replica_id: CONSUMER_REPLICA_ID,
+                isolation_level: isolation.wire(),
                 topics,
                 ..ListOffsetsRequest::default()
             })
@@ -62,6 +69,7 @@ pub(super) fn build(query: Query, config: &ConsumerConfig, metadata: &Metadata) 
 fn fetch(
     entries: Vec<(TopicPartition, LeaderEpoch, i64)>,
     config: &ConsumerConfig,
+    isolation: IsolationLevel,
     metadata: &Metadata,
 ) -> WireRequest {
     let mut newest = i16::MAX;
@@ -84,6 +92,7 @@ fn fetch(
         max_wait_ms: i32::try_from(config.max_wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: config.min_bytes,
         max_bytes: config.max_bytes,
+        isolation_level: isolation.wire(),
         session_id: 0,
         session_epoch: -1,
         topics,
@@ -95,6 +104,7 @@ fn fetch(
 /// Extracts the partition results of a Fetch response, and applies its leader hints to `metadata`.
 pub(super) fn fetch_results(
     response: FetchResponse,
+    isolation: IsolationLevel,
     metadata: &mut Metadata,
 ) -> BTreeMap<TopicPartition, PartitionResult> {
     for node in &response.node_endpoints {
@@ -114,17 +124,23 @@ pub(super) fn fetch_results(
         for data in topic.partitions {
             let leader = &data.current_leader;
             metadata.hint(&name, data.partition_index, leader.leader_id, LeaderEpoch(leader.leader_epoch));
-            results.insert((name.clone(), data.partition_index), records(data));
+            results.insert((name.clone(), data.partition_index), records(data, isolation));
         }
     }
     results
 }
 
-fn records(data: PartitionData) -> PartitionResult {
+fn records(data: PartitionData, isolation: IsolationLevel) -> PartitionResult {
+    let stable = (isolation == IsolationLevel::ReadCommitted).then(|| {
+        let aborted = data.aborted_transactions.iter().flatten();
+        let aborted = aborted.map(|aborted| (aborted.first_offset, ProducerId(aborted.producer_id)));
+        (data.last_stable_offset, AbortedTransactions::new(aborted))
+    });
     match ErrorCode::from_code(data.error_code) {
         ErrorCode::None => PartitionResult::Records {
             high_watermark: data.high_watermark,
             records: data.records.into_bytes(),
+            stable,
         },
         code => PartitionResult::Error(code),
     }

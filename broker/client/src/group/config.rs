@@ -98,6 +98,27 @@ impl GroupConfig {
     }
 }
 
+/// A member's identity in its group. A transaction sends it with its offsets, so that the group coordinator
+/// can reject the offsets of a former member (KIP-447).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupMetadata {
+    /// The group ID.
+    pub group: String,
+    /// The generation, or -1 for none.
+    pub generation: i32,
+    /// The member ID, or empty for none.
+    pub member: String,
+    /// The ID of a static member.
+    pub instance: Option<String>,
+}
+
+impl GroupMetadata {
+    /// The identity of a consumer that assigns its partitions manually and only stores offsets in the group.
+    pub fn without_member(group: &str) -> GroupMetadata {
+        GroupMetadata { group: group.to_string(), generation: -1, member: String::new(), instance: None }
+    }
+}
+
 /// The result of a poll.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Polled {

@@ -1,9 +1,11 @@
 //! The application's handle to a group member.
 
-use super::config::{CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled};
+use super::config::{
+    CommitError, GroupConfig, GroupConfigError, GroupMetadata, MemberError, Offsets, Polled,
+};
 use super::task;
 use crate::cluster::ClusterConfig;
-use crate::consumer::ConsumerConfig;
+use crate::consumer::{ConsumerConfig, IsolationLevel};
 use model::time::Instant;
 use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
@@ -13,6 +15,7 @@ pub(super) enum Command {
     Poll { deadline: Instant, polled: oneshot::Sender<Result<Polled, MemberError>> },
     Commit { offsets: Offsets, deadline: Instant, committed: oneshot::Sender<Result<(), CommitError>> },
     Starts { reply: oneshot::Sender<Offsets> },
+    GroupMetadata { reply: oneshot::Sender<Option<GroupMetadata>> },
     Leave { deadline: Instant, left: oneshot::Sender<()> },
 }
 
@@ -34,9 +37,21 @@ impl Member {
         consumer: ConsumerConfig,
         group: GroupConfig,
     ) -> Result<Member, GroupConfigError> {
+        Member::start_with_isolation(runtime, cluster, consumer, group, IsolationLevel::default())
+    }
+
+    /// Like [`Member::start`], with an isolation level.
+    pub fn start_with_isolation<R: Runtime>(
+        runtime: &R,
+        cluster: ClusterConfig,
+        consumer: ConsumerConfig,
+        group: GroupConfig,
+        isolation: IsolationLevel,
+    ) -> Result<Member, GroupConfigError> {
         group.check()?;
         let (commands, command_rx) = mpsc::channel(1);
-        runtime.spawn_detached("member", task::run(runtime.clone(), cluster, consumer, group, command_rx));
+        let task = task::run(runtime.clone(), cluster, consumer, group, isolation, command_rx);
+        runtime.spawn_detached("member", task);
         Ok(Member { commands, polling: None })
     }
 
@@ -64,6 +79,19 @@ impl Member {
         let (reply, starts) = oneshot::channel();
         let _ = self.commands.send(Command::Starts { reply }).await;
         starts.await.unwrap_or_default()
+    }
+
+    /// The identity to send with a transaction's offsets. It is `None` before the member has joined and after
+    /// it has lost its partitions, and an open transaction must then be aborted.
+    ///
+    /// The application must end its transaction before it polls again after [`Change::Revoked`], and disable
+    /// auto-commit.
+    ///
+    /// [`Change::Revoked`]: super::Change::Revoked
+    pub async fn group_metadata(&mut self) -> Option<GroupMetadata> {
+        let (reply, metadata) = oneshot::channel();
+        let _ = self.commands.send(Command::GroupMetadata { reply }).await;
+        metadata.await.ok().flatten()
     }
 
     /// Commits offsets, retrying retriable errors until `deadline`. If an attempt got no response, the

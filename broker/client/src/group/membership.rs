@@ -23,9 +23,9 @@ mod next_request;
 mod responses;
 
 use super::assignor::{Assignor, Subscriber};
-use super::config::{Assignment, Change, CommitError, GroupConfig, Offsets, TopicPartition};
-use super::coordinator::Coordinator;
+use super::config::{Assignment, Change, CommitError, GroupConfig, GroupMetadata, Offsets, TopicPartition};
 use crate::consumer::Progress;
+use crate::coordinator::Coordinator;
 use crate::metadata::Metadata;
 use bytes::Bytes;
 use model::time::{Duration, Instant};
@@ -237,6 +237,16 @@ impl Membership {
     /// The partitions that the application may read.
     pub(super) fn held(&self) -> &BTreeSet<TopicPartition> {
         &self.held
+    }
+
+    /// The member's identity in its current generation, if it has one.
+    pub(super) fn group_metadata(&self) -> Option<GroupMetadata> {
+        (self.identity.generation >= 0 && self.fatal_error().is_none()).then(|| GroupMetadata {
+            group: self.config.group.clone(),
+            generation: self.identity.generation,
+            member: self.identity.member.clone(),
+            instance: self.config.instance.clone(),
+        })
     }
 
     /// Whether more records may be returned. False from the final commit of a revocation until the rejoin.

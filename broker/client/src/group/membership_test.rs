@@ -317,3 +317,29 @@ fn late_join_response_does_not_clear_fatal_error() {
     member.handle_response(join.id, GroupResponse::Joined(joined(1)), NOW, 0);
     assert_eq!(member.fatal_error(), Some(ErrorCode::GroupAuthorizationFailed));
 }
+
+#[test]
+fn partitions_are_assigned_only_with_stable_offsets() {
+    let config = config(&[Assignor::CooperativeSticky]);
+    assert!(crate::group::requests::fetch(&config, vec![key(0)]).require_stable);
+    let mut member = Membership::new(config, NOW);
+    member.coordinator_found(1, NOW);
+    assert_eq!(member.next_change(NOW), None);
+    respond(&mut member, NOW, |_| GroupResponse::Joined(joined(5)));
+    respond(&mut member, NOW, |_| GroupResponse::Synced(assignment(&[0])));
+    respond(&mut member, NOW, |_| GroupResponse::Error(ErrorCode::UnstableOffsetCommit));
+    assert_eq!((member.next_change(NOW), member.fatal_error()), (None, None));
+    let (later, committed) = (member.not_before, Some(Progress { offset: 7, leader_epoch: 0 }));
+    respond(&mut member, later, |_| GroupResponse::Offsets(BTreeMap::from([(key(0), committed)])));
+    let Some(Change::Assigned(assigned)) = member.next_change(later) else { panic!("not assigned") };
+    assert_eq!(assigned.added, [(key(0), committed)]);
+}
+
+#[test]
+fn evicted_member_has_no_group_metadata() {
+    let mut member = cooperative(&[0]);
+    let metadata = member.group_metadata().unwrap();
+    assert_eq!((metadata.group.as_str(), metadata.generation, metadata.member.as_str()), ("g", 5, "m"));
+    heartbeat(&mut member, GroupResponse::Error(ErrorCode::UnknownMemberId));
+    assert_eq!(member.group_metadata(), None);
+}

@@ -23,7 +23,6 @@ pub use crate::deprecated::group::*;
 
 mod assignor;
 mod config;
-mod coordinator;
 mod handle;
 mod membership;
 #[cfg(test)]
@@ -34,7 +33,7 @@ mod task;
 
 pub use assignor::Assignor;
 pub use config::{
-    Assignment, Change, CommitError, GroupConfig, GroupConfigError, MemberError, Offsets, Polled,
-    TopicPartition,
+    Assignment, Change, CommitError, GroupConfig, GroupConfigError, GroupMetadata, MemberError, Offsets,
+    Polled, TopicPartition,
 };
 pub use handle::Member;

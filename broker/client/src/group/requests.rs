@@ -10,7 +10,7 @@ use crate::consumer::Progress;
 use bytes::Bytes;
 use model::time::Duration;
 use protocol::ErrorCode;
-use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse};
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberIdentity};
@@ -33,17 +33,6 @@ pub(super) fn find(config: &GroupConfig) -> FindCoordinatorRequest {
         key_type: KEY_TYPE_GROUP,
         coordinator_keys: vec![config.group.clone()],
         ..FindCoordinatorRequest::default()
-    }
-}
-
-/// Returns the coordinator's node ID, host and port.
-pub(super) fn parse_find_coordinator(
-    response: FindCoordinatorResponse,
-) -> Result<(i32, String, i32), ErrorCode> {
-    let coordinator = response.coordinators.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
-    match ErrorCode::from_code(coordinator.error_code) {
-        ErrorCode::None => Ok((coordinator.node_id, coordinator.host, coordinator.port)),
-        code => Err(code),
     }
 }
 
@@ -179,6 +168,8 @@ pub(super) fn parse_commit(response: OffsetCommitResponse) -> GroupResponse {
     done(errors.min_by_key(|code| *code == ErrorCode::UnknownTopicOrPartition as i16).unwrap_or(0))
 }
 
+/// Requires stable offsets: while a transaction has pending offsets for a partition, the coordinator returns
+/// UNSTABLE_OFFSET_COMMIT and the member retries (KIP-447).
 pub(super) fn fetch(config: &GroupConfig, keys: Vec<TopicPartition>) -> OffsetFetchRequest {
     let mut topics: Vec<OffsetFetchRequestTopics> = Vec::new();
     for (name, partition) in keys {

@@ -13,7 +13,10 @@ use super::membership::{CommitReason, GroupRequest, GroupResponse, Membership, N
 use super::requests;
 use crate::broker_rotation::BrokerRotation;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
-use crate::consumer::{ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
+use crate::consumer::{
+    ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
+};
+use crate::coordinator::parse_find_coordinator;
 use crate::error::CallError;
 use model::time::{Duration, Instant};
 use protocol::{ErrorCode, Request};
@@ -75,12 +78,13 @@ pub(super) async fn run<R: Runtime>(
     cluster: ClusterConfig,
     consumer: ConsumerConfig,
     group: GroupConfig,
+    isolation: IsolationLevel,
     mut commands: mpsc::Receiver<Command>,
 ) {
     let mut task = Task {
         cluster: Cluster::new(runtime.clone(), cluster.clone()),
         reset: consumer.reset,
-        reader: Consumer::new(runtime.clone(), cluster, consumer),
+        reader: Consumer::with_isolation(runtime.clone(), cluster, consumer, isolation),
         core: Membership::new(group, runtime.now()),
         runtime,
         reading: BTreeSet::new(),
@@ -218,9 +222,7 @@ impl<R: Runtime> Task<R> {
         let body = requests::find(self.core.config());
         let sent = self.cluster.send(peer, i16::MAX, &body, |result| {
             TaskResponse::FindCoordinator(
-                result
-                    .map_err(|_| None)
-                    .and_then(|response| requests::parse_find_coordinator(response).map_err(Some)),
+                result.map_err(|_| None).and_then(|response| parse_find_coordinator(response).map_err(Some)),
             )
         });
         if let Err(error) = sent {
@@ -340,6 +342,7 @@ impl<R: Runtime> Task<R> {
                 // A dropped handle is detected when the command channel closes.
                 let _ = reply.send(self.core.held().iter().filter_map(found).collect());
             }
+            Command::GroupMetadata { reply } => _ = reply.send(self.core.group_metadata()),
             Command::Leave { deadline, left } => {
                 (self.poll, self.leave) = (None, Some((deadline, left)));
             }

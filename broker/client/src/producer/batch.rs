@@ -59,7 +59,8 @@ enum Body {
 }
 
 impl Batch {
-    pub(super) fn new(id: u64, compression: Compression, now: Instant) -> Batch {
+    pub(super) fn new(id: u64, compression: Compression, transactional: bool, now: Instant) -> Batch {
+        let builder = BatchBuilder::produced().compression(compression);
         Batch {
             id,
             state: BatchState::Waiting,
@@ -70,7 +71,7 @@ impl Batch {
             created: now,
             charge: 0,
             tickets: Vec::new(),
-            body: Body::Open(Box::new(BatchBuilder::produced().compression(compression))),
+            body: Body::Open(Box::new(if transactional { builder.transactional() } else { builder })),
         }
     }
 

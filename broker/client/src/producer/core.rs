@@ -63,6 +63,8 @@ enum ProducerIdState {
     Assigned(ProducerIdAndEpoch),
     /// InitProducerId failed with a non-retriable error.
     Failed(ErrorCode),
+    /// The transaction manager has not provided a producer ID yet.
+    Awaited,
 }
 
 impl ProducerIdState {
@@ -71,7 +73,7 @@ impl ProducerIdState {
         match self {
             ProducerIdState::Needed(not_before) => Some(not_before),
             ProducerIdState::Requested(since) => Some(since + timeout),
-            ProducerIdState::Assigned(_) | ProducerIdState::Failed(_) => None,
+            ProducerIdState::Assigned(_) | ProducerIdState::Failed(_) | ProducerIdState::Awaited => None,
         }
     }
 }
@@ -93,6 +95,8 @@ pub(super) struct Core {
     flushing: bool,
     waiting_charge: usize,
     take_outcomes: Vec<RecordOutcome>,
+    /// For a transactional producer, the partitions in the open transaction. The others get no batches.
+    transaction: Option<BTreeSet<TopicPartition>>,
 }
 
 impl Core {
@@ -111,7 +115,44 @@ impl Core {
             flushing: false,
             waiting_charge: 0,
             take_outcomes: Vec::new(),
+            transaction: None,
         }
+    }
+
+    /// Creates the core of a transactional producer. The transaction manager provides its producer ID.
+    pub(super) fn transactional(config: ProducerConfig) -> Core {
+        Core {
+            producer_id: ProducerIdState::Awaited,
+            transaction: Some(BTreeSet::new()),
+            ..Core::new(config)
+        }
+    }
+
+    /// Uses the producer ID and epoch that the transaction coordinator assigned, from sequence 0.
+    pub(super) fn start_epoch(&mut self, identity: ProducerIdAndEpoch) {
+        self.producer_id = ProducerIdState::Assigned(identity);
+        self.queues.values_mut().for_each(PartitionQueue::restart_sequence);
+    }
+
+    /// The partitions that have records but are not in the transaction yet.
+    pub(super) fn partitions_to_add(&self) -> Vec<TopicPartition> {
+        let waiting = self.queues.iter().filter(|(key, queue)| !queue.is_empty() && !self.may_send(key));
+        waiting.map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Allows batches for these partitions until the transaction ends.
+    pub(super) fn add_partitions(&mut self, partitions: Vec<TopicPartition>) {
+        self.transaction.as_mut().expect("the producer is transactional").extend(partitions);
+    }
+
+    /// Removes all partitions from the transaction.
+    pub(super) fn end_transaction(&mut self) {
+        self.transaction.as_mut().expect("the producer is transactional").clear();
+    }
+
+    /// Whether a Produce request is in flight to a broker that does not count as unresponsive.
+    pub(super) fn expects_response(&self, now: Instant) -> bool {
+        self.in_flight.values().any(|in_flight| in_flight.since + self.config.patience > now)
     }
 
     pub(super) fn config(&self) -> &ProducerConfig {
@@ -234,6 +275,7 @@ impl Core {
         for (key, partition_queue) in &self.queues {
             let Some((node, leader)) = leader(metadata, key) else { continue };
             if !nodes.contains(&node)
+                && self.may_send(key)
                 && partition_queue
                     .ready(leader, self.identity(partition_queue), self.context(moment))
                     .is_some()
@@ -265,7 +307,9 @@ impl Core {
         let mut bytes_left = self.config.request_bytes_max;
         let (mut batches, mut ids) = (Vec::new(), BTreeMap::new());
         for key in self.round_robin() {
-            let Some((_, leader)) = leader(metadata, &key).filter(|(leads, _)| *leads == node) else {
+            let Some((_, leader)) =
+                leader(metadata, &key).filter(|(leads, _)| *leads == node && self.may_send(&key))
+            else {
                 continue;
             };
             let partition_queue = &self.queues[&key];
@@ -348,6 +392,10 @@ impl Core {
         queues.chain(waiting).chain(suspected).chain(producer_id).filter(|at| *at > now).min()
     }
 
+    fn may_send(&self, key: &TopicPartition) -> bool {
+        self.transaction.as_ref().is_none_or(|partitions| partitions.contains(key))
+    }
+
     fn context(&self, moment: Moment) -> QueueContext<'_> {
         QueueContext { now: moment.now, config: &self.config, flushing: self.flushing, random: moment.random }
     }
@@ -424,7 +472,7 @@ impl Core {
         let partition_queue = self
             .queues
             .entry((record.topic.clone(), partition))
-            .or_insert_with(|| PartitionQueue::new(partition));
+            .or_insert_with(|| PartitionQueue::new(partition, self.transaction.is_some()));
         partition_queue.push(ticket, &record, wall_ms, context);
     }
 }

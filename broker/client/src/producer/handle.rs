@@ -11,7 +11,7 @@ use std::task::{Context, Poll, ready};
 use tokio::sync::{mpsc, oneshot};
 
 /// Maximum number of commands queued for the task. Callers wait at the limit.
-const COMMANDS_MAX: usize = 1_024;
+pub(super) const COMMANDS_MAX: usize = 1_024;
 
 /// A command from the handle to the producer's task.
 pub(super) enum Command {
@@ -22,7 +22,7 @@ pub(super) enum Command {
 /// A producer. Dropping it stops all sends and reports the pending records as undelivered.
 #[derive(Clone)]
 pub struct Producer {
-    commands: mpsc::Sender<Command>,
+    pub(super) commands: mpsc::Sender<Command>,
 }
 
 /// A future that resolves to the outcome of one record.

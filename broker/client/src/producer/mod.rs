@@ -14,7 +14,8 @@
 //! * A record reported as definitely undelivered is not in the log and never will be.
 //! * Any other record is in the log at most once.
 //!
-//! Without idempotence, retries can break the first guarantee, as in Kafka.
+//! Without idempotence, retries can break the first guarantee, as in Kafka. [`TransactionalProducer`] writes
+//! records and consumed offsets atomically.
 
 #[doc(hidden)]
 pub use crate::deprecated::producer::*;
@@ -29,9 +30,13 @@ mod record;
 mod requests;
 mod retry_policy;
 mod task;
+mod transaction;
 
 pub use self::record::{Cause, Delivered, Record, Undelivered};
 pub use config::{Acks, ProducerConfig, ProducerConfigError};
 pub use handle::{Delivery, Producer};
 pub use partitioner::murmur2;
 pub use records::batch::Compression;
+pub use transaction::{
+    TransactionConfig, TransactionConfigError, TransactionError, TransactionFailure, TransactionalProducer,
+};

@@ -28,6 +28,9 @@
 //! Each queue has its own epoch, because brokers keep producer state per partition. Like Kafka's client
 //! without a transactional ID, it bumps the epoch locally: InitProducerId would return a new ID, which fences
 //! nothing.
+//!
+//! In a transaction only the coordinator bumps the epoch. The queue fails the batch at a gap instead, and the
+//! transaction manager then fails the others.
 
 use super::batch::{Batch, BatchState, ProducerIdAndEpoch};
 use super::config::ProducerConfig;
@@ -56,6 +59,7 @@ enum Gap {
 #[derive(Debug)]
 pub(super) struct PartitionQueue {
     partition: i32,
+    transactional: bool,
     /// The batches with a sequence number, oldest first.
     sent: VecDeque<Batch>,
     /// The batches without a sequence number, oldest first. Only the last one is open.
@@ -87,9 +91,10 @@ pub(super) struct QueueContext<'a> {
 }
 
 impl PartitionQueue {
-    pub(super) fn new(partition: i32) -> PartitionQueue {
+    pub(super) fn new(partition: i32, transactional: bool) -> PartitionQueue {
         PartitionQueue {
             partition,
+            transactional,
             sent: VecDeque::new(),
             waiting: VecDeque::new(),
             next_batch: 0,
@@ -112,7 +117,7 @@ impl PartitionQueue {
         {
             return;
         }
-        let mut batch = Batch::new(self.next_batch, config.compression, context.now);
+        let mut batch = Batch::new(self.next_batch, config.compression, self.transactional, context.now);
         self.next_batch += 1;
         assert!(batch.push(ticket, record, wall_ms, config.batch_bytes), "a new batch accepts any record");
         self.waiting.push_back(batch);
@@ -269,7 +274,7 @@ impl PartitionQueue {
             Some(Gap::After(_)) => self.sent.is_empty(),
             Some(Gap::Certain) => !self.sent.iter().any(Batch::is_in_flight),
         };
-        if should_bump {
+        if should_bump && !self.transactional {
             self.bump_epoch(outcomes);
         }
         self.assert_invariants(context.config);
@@ -282,6 +287,12 @@ impl PartitionQueue {
             report_failure(&mut batch.tickets, &Undelivered { cause: cause.clone(), definite }, outcomes);
         }
         (self.gap, self.charge) = (None, 0);
+    }
+
+    /// Restarts the sequence at 0, because the transaction coordinator has assigned a new epoch.
+    pub(super) fn restart_sequence(&mut self) {
+        assert!(self.sent.is_empty(), "the batches of the old epoch have ended");
+        (self.identity, self.next_sequence, self.gap, self.established) = (None, 0, None, false);
     }
 
     /// The times at which [`PartitionQueue::tick`] or [`PartitionQueue::ready`] may have new work.
@@ -327,6 +338,11 @@ impl PartitionQueue {
             }
             // An earlier batch may still be accepted and fill the gap.
             ErrorClass::OutOfOrder if at > 0 => self.schedule_retry(at, false, Some(code), context),
+            ErrorClass::OutOfOrder | ErrorClass::UnknownProducer | ErrorClass::Fenced
+                if self.transactional =>
+            {
+                self.fail(at, false, Cause::Refused { code, words: message }, context, outcomes)
+            }
             ErrorClass::OutOfOrder | ErrorClass::UnknownProducer => {
                 self.open_gap(Gap::Certain, context.config);
                 self.schedule_retry(at, false, Some(code), context);
@@ -337,19 +353,26 @@ impl PartitionQueue {
                 self.schedule_retry(at, false, Some(code), context);
             }
             ErrorClass::Fatal { maybe_written } => {
-                let mut batch = self.sent.remove(at).expect("the index is valid");
-                self.charge -= batch.charge;
-                let maybe_written = maybe_written || batch.maybe_written;
-                let gap = if maybe_written { Gap::After(batch.id) } else { Gap::Certain };
-                self.open_gap(gap, context.config);
-                let cause = Cause::Refused { code, words: message };
-                report_failure(
-                    &mut batch.tickets,
-                    &Undelivered { cause, definite: !maybe_written },
-                    outcomes,
-                );
+                self.fail(at, maybe_written, Cause::Refused { code, words: message }, context, outcomes)
             }
         }
+    }
+
+    /// Fails a batch that no retry can deliver.
+    fn fail(
+        &mut self,
+        at: usize,
+        maybe_written: bool,
+        cause: Cause,
+        context: QueueContext<'_>,
+        outcomes: &mut Vec<RecordOutcome>,
+    ) {
+        let mut batch = self.sent.remove(at).expect("the index is valid");
+        self.charge -= batch.charge;
+        let maybe_written = maybe_written || batch.maybe_written;
+        let gap = if maybe_written { Gap::After(batch.id) } else { Gap::Certain };
+        self.open_gap(gap, context.config);
+        report_failure(&mut batch.tickets, &Undelivered { cause, definite: !maybe_written }, outcomes);
     }
 
     /// Schedules a retry, or drops the batch if its outcome has already been reported.

@@ -56,7 +56,8 @@ pub struct Undelivered {
 /// The reason a record was not delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// A broker rejected the record.
+    /// A broker rejected the record. The code is TRANSACTION_ABORTABLE if the producer dropped the record
+    /// because its transaction had failed or was aborted.
     Refused {
         /// The error code in the response.
         code: ErrorCode,
@@ -86,6 +87,23 @@ pub enum Cause {
     NoProducerId(ErrorCode),
     /// The producer was closed before the record was delivered.
     Closed,
+}
+
+impl Cause {
+    /// Whether the record failed because its transaction did, and not for a reason of its own.
+    pub fn is_aborted_transaction(&self) -> bool {
+        matches!(self, Cause::Refused { code: ErrorCode::TransactionAbortable, .. })
+    }
+
+    /// Whether a newer producer or the transaction's timeout has ended the record's producer epoch.
+    pub fn is_fenced(&self) -> bool {
+        matches!(self, Cause::Refused { code, .. } if is_fenced(*code))
+    }
+}
+
+/// Whether an error is one of those that a request gets after the coordinator has ended its producer epoch.
+pub(super) fn is_fenced(code: ErrorCode) -> bool {
+    matches!(code, ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch | ErrorCode::InvalidTxnState)
 }
 
 impl fmt::Display for Cause {

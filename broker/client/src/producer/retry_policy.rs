@@ -105,5 +105,9 @@ fn is_definite(code: ErrorCode) -> bool {
             | E::ProducerFenced
             | E::UnknownTopicId
             | E::InconsistentTopicId
+            | E::ConcurrentTransactions
+            | E::InvalidTxnState
+            | E::InvalidProducerIdMapping
+            | E::TransactionalIdAuthorizationFailed
     )
 }

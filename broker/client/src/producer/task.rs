@@ -1,12 +1,15 @@
 //! The producer's background task: sends the core's requests to the brokers and passes the responses back.
+//! A transactional producer has its own loop around the same [`Task`].
 
 use super::batch::ProducerIdAndEpoch;
 use super::config::{Acks, ProducerConfig};
 use super::core::{Core, Moment};
 use super::handle::Command;
+use super::partition_queue::RecordOutcome;
 use super::record::{Cause, Delivered, Undelivered};
 use super::requests;
 use super::retry_policy::Attempt;
+use super::transaction::CoordinatorResponse;
 use crate::broker_rotation::BrokerRotation;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
 use crate::error::CallError;
@@ -23,22 +26,29 @@ use tokio::sync::{mpsc, oneshot};
 const COMMANDS_PER_STEP_MAX: usize = 256;
 
 /// A response to one of the task's requests.
-enum TaskResponse {
-    Produce { request: u64, result: Result<ProduceResponse, CallError> },
+pub(super) enum TaskResponse {
+    Produce {
+        request: u64,
+        result: Result<ProduceResponse, CallError>,
+    },
     InitProducerId(Result<InitProducerIdResponse, CallError>),
+    /// A response for the transaction manager.
+    Coordinator(CoordinatorResponse),
 }
 
 /// The input that woke the task.
-enum Step<R: Runtime> {
+pub(super) enum Step<R: Runtime> {
     Event(crate::cluster::Event<R, TaskResponse>),
     Command(Option<Command>),
     Time,
 }
 
-struct Task<R: Runtime> {
+pub(super) struct Task<R: Runtime> {
     runtime: R,
-    cluster: Cluster<R, TaskResponse>,
-    core: Core,
+    pub(super) cluster: Cluster<R, TaskResponse>,
+    pub(super) core: Core,
+    /// For a transactional producer, its ID and the highest Produce version of its transaction protocol.
+    pub(super) transaction: Option<(String, i16)>,
     /// The senders for pending outcomes, by ticket.
     pending: BTreeMap<u64, oneshot::Sender<Result<Delivered, Undelivered>>>,
     /// The pending flushes. Each completes once all records before its ticket have an outcome.
@@ -56,50 +66,63 @@ pub(super) async fn run<R: Runtime>(
     config: ProducerConfig,
     mut commands: mpsc::Receiver<Command>,
 ) {
-    let mut task = Task {
-        cluster: Cluster::new(runtime.clone(), cluster),
-        runtime,
-        core: Core::new(config),
-        pending: BTreeMap::new(),
-        flushes: Vec::new(),
-        next_ticket: 0,
-        producer_id_rotation: BrokerRotation::default(),
-        last_suspected: Instant(0),
-    };
+    let mut task = Task::new(runtime, cluster, Core::new(config));
     loop {
-        task.run_once();
-        match task.step(&mut commands).await {
+        let moment = task.moment();
+        task.tick(moment);
+        task.send_requests(moment);
+        let outcomes = task.core.take_outcomes();
+        task.report(outcomes);
+        match task.step(&mut commands, None).await {
             Step::Time => {}
             Step::Event(event) => {
                 if let Some(response) = task.cluster.handle(event) {
                     task.handle_response(response);
                 }
             }
-            Step::Command(None) => {
-                task.core.abort(&Cause::Closed);
-                return task.report_outcomes();
-            }
-            Step::Command(Some(command)) => {
-                task.command(command);
-                for _ in 1..COMMANDS_PER_STEP_MAX {
-                    match commands.try_recv() {
-                        Ok(command) if task.has_buffer_space() => task.command(command),
-                        Ok(command) => {
-                            task.command(command);
-                            break;
-                        }
-                        Err(_) => break,
-                    }
-                }
-            }
+            Step::Command(None) => return task.close(),
+            Step::Command(Some(command)) => task.accept(command, &mut commands),
         }
     }
 }
 
 impl<R: Runtime> Task<R> {
-    /// Does all work that is possible now.
-    fn run_once(&mut self) {
-        let moment = self.moment();
+    pub(super) fn new(runtime: R, cluster: ClusterConfig, core: Core) -> Task<R> {
+        Task {
+            cluster: Cluster::new(runtime.clone(), cluster),
+            runtime,
+            core,
+            transaction: None,
+            pending: BTreeMap::new(),
+            flushes: Vec::new(),
+            next_ticket: 0,
+            producer_id_rotation: BrokerRotation::default(),
+            last_suspected: Instant(0),
+        }
+    }
+
+    /// Applies a command, and further queued ones while the buffer has space.
+    pub(super) fn accept(&mut self, command: Command, commands: &mut mpsc::Receiver<Command>) {
+        self.command(command);
+        for _ in 1..COMMANDS_PER_STEP_MAX {
+            let Ok(command) = commands.try_recv() else { break };
+            let had_space = self.has_buffer_space();
+            self.command(command);
+            if !had_space {
+                break;
+            }
+        }
+    }
+
+    /// Fails the records that have no outcome yet.
+    pub(super) fn close(&mut self) {
+        self.core.abort(&Cause::Closed);
+        let outcomes = self.core.take_outcomes();
+        self.report(outcomes);
+    }
+
+    /// Processes the core's timers, and refreshes the metadata if that is due.
+    pub(super) fn tick(&mut self, moment: Moment) {
         self.core.tick(self.cluster.metadata(), moment);
         let unresponsive = self.core.unresponsive_brokers(moment.now);
         if !unresponsive.is_empty() && self.last_suspected + self.core.config().patience <= moment.now {
@@ -110,6 +133,10 @@ impl<R: Runtime> Task<R> {
         if self.next_ticket > 0 {
             self.cluster.refresh_metadata();
         }
+    }
+
+    /// Sends all requests that are ready.
+    pub(super) fn send_requests(&mut self, moment: Moment) {
         if self.core.needs_producer_id(moment.now) {
             self.request_producer_id(moment);
         }
@@ -118,11 +145,16 @@ impl<R: Runtime> Task<R> {
                 self.produce(node, moment);
             }
         }
-        self.report_outcomes();
     }
 
-    async fn step(&mut self, commands: &mut mpsc::Receiver<Command>) -> Step<R> {
-        let (has_buffer_space, wake) = (self.has_buffer_space(), self.wake());
+    /// Waits for the next input, but no longer than `deadline`. This method is cancel-safe.
+    pub(super) async fn step(
+        &mut self,
+        commands: &mut mpsc::Receiver<Command>,
+        deadline: Option<Instant>,
+    ) -> Step<R> {
+        let (has_buffer_space, wake) =
+            (self.has_buffer_space(), self.wake().into_iter().chain(deadline).min());
         let sleep = self.runtime.clone();
         tokio::select! {
             biased;
@@ -156,7 +188,7 @@ impl<R: Runtime> Task<R> {
         self.core.charge() < self.core.config().buffer_bytes_max
     }
 
-    fn command(&mut self, command: Command) {
+    pub(super) fn command(&mut self, command: Command) {
         match command {
             Command::Send { record, outcome } => {
                 let (wall_ms, moment) = (self.runtime.wall_ms(), self.moment());
@@ -189,7 +221,11 @@ impl<R: Runtime> Task<R> {
         let no_acks = self.core.config().acks == Acks::None;
         while let Some(outgoing) = self.core.request(node, self.cluster.metadata(), moment) {
             let request = outgoing.request;
-            let (body, newest) = requests::build(outgoing, self.core.config(), self.cluster.metadata());
+            let (mut body, mut newest) =
+                requests::build(outgoing, self.core.config(), self.cluster.metadata());
+            if let Some((transactional_id, version_max)) = &self.transaction {
+                (body.transactional_id, newest) = (Some(transactional_id.clone()), newest.min(*version_max));
+            }
             let peer = Peer::Node(node);
             let sent = match no_acks {
                 true => self.cluster.send_without_response(peer, newest, &body),
@@ -213,7 +249,7 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    fn handle_response(&mut self, response: TaskResponse) {
+    pub(super) fn handle_response(&mut self, response: TaskResponse) {
         let moment = self.moment();
         match response {
             TaskResponse::Produce { request, result } => {
@@ -234,12 +270,13 @@ impl<R: Runtime> Task<R> {
                 self.core.on_producer_id(response, moment);
             }
             TaskResponse::InitProducerId(Err(_)) => self.core.on_producer_id(Err(None), moment),
+            TaskResponse::Coordinator(_) => unreachable!("the transaction task handles its own responses"),
         }
     }
 
     /// Reports outcomes to the callers and completes finished flushes.
-    fn report_outcomes(&mut self) {
-        for (ticket, outcome) in self.core.take_outcomes() {
+    pub(super) fn report(&mut self, outcomes: Vec<RecordOutcome>) {
+        for (ticket, outcome) in outcomes {
             let waiting = self.pending.remove(&ticket).expect("a record has exactly one outcome");
             // The caller may have dropped its `Delivery`.
             let _ = waiting.send(outcome);
@@ -257,13 +294,13 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    fn moment(&self) -> Moment {
+    pub(super) fn moment(&self) -> Moment {
         Moment { now: self.runtime.now(), random: self.runtime.draw() }
     }
 }
 
 /// Maps a permanent failure to send a request to an error code. Returns `None` for a transient failure.
-fn permanent_send_error(error: &CallError) -> Option<ErrorCode> {
+pub(super) fn permanent_send_error(error: &CallError) -> Option<ErrorCode> {
     match error {
         CallError::Unspoken => Some(ErrorCode::UnsupportedVersion),
         CallError::Encode(_) => Some(ErrorCode::InvalidRequest),

@@ -208,6 +208,11 @@ impl ClusterImage {
         self.features.get(name).copied().unwrap_or(0)
     }
 
+    /// The finalized level of `transaction.version`.
+    pub fn transaction_version(&self) -> i16 {
+        self.feature_level(features::TRANSACTION_VERSION)
+    }
+
     /// The finalized features and their levels, sorted by name, for ApiVersions. `kraft.version` belongs to
     /// the quorum and is at level 0, which Kafka also omits.
     pub fn finalized_features(&self) -> impl Iterator<Item = (&str, i16)> {

@@ -42,16 +42,13 @@ impl Group {
         Ok(())
     }
 
-    /// Deletes the group and its offsets. Fails unless the group is empty.
+    /// Deletes the group and its offsets, including pending ones. Fails unless the group is empty.
     pub(crate) fn delete(&mut self, context: &mut StepContext) -> Result<(), GroupError> {
         let State::Empty = self.state else { return Err(GroupError::NonEmptyGroup) };
-        let offsets = self.persisted.offsets().iter();
-        let committed: Vec<OffsetCommitKey> = offsets
-            .flat_map(|(topic, partitions)| {
-                partitions.keys().map(|partition| self.offset_key(topic, *partition))
-            })
-            .collect();
-        for key in committed {
+        let partitions = self.persisted.partitions().into_iter();
+        let keys: Vec<OffsetCommitKey> =
+            partitions.map(|(topic, partition)| self.offset_key(topic, partition)).collect();
+        for key in keys {
             self.append(GroupRecord::Offset(key, None), context);
         }
         self.tombstone(context);

@@ -3,20 +3,22 @@
 //!
 //! The properties: remaining records keep their content and offsets. Replaying the log gives the same final
 //! values. A tombstone stays until its delete horizon. Below the first dirty offset each key has one record.
-//! Producer state and epochs can be rebuilt from the batches alone.
+//! Producer state and epochs can be rebuilt from the batches alone. Only committed records supersede others, a
+//! `read_committed` consumer skips exactly the aborted batches, and the same transactions stay open.
 
 #[path = "cleaner_steps_prop.rs"]
 mod generated;
 
 use super::{Cleaned, CleanerError, CleanerParams, DedupeBuffer, Host};
 use crate::memory_disk::{MemoryDisk, finish, run};
+use crate::transactions_fixture::{aborted_batches, consume, last_stable, marker, transactions};
 use crate::{AppendBatch, Log, LogConfig, Recovery, Replacement};
 use bytes::Bytes;
 use generated::{Clean, RecordSpec, Step, configs, steps};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use proptest::prelude::*;
 use records::batch::{BatchBuilder, BatchHeader, Compression, Record, records, split};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
@@ -41,6 +43,8 @@ struct Model {
     now: i64,
     /// For each cleaning that was started: its upper offset bound, and the delete horizon that it assigns.
     cleanings: Vec<(Offset, i64)>,
+    /// The offset after the last marker on which a cleaning has relied.
+    markers_used: Offset,
     /// Whether committed records were truncated, as after an unclean election. The older values that they
     /// replaced are then lost too.
     lossy: bool,
@@ -63,6 +67,7 @@ impl Model {
             epoch: LeaderEpoch(0),
             now: 1000,
             cleanings: Vec::new(),
+            markers_used: Offset::ZERO,
             lossy: false,
         };
         model.open();
@@ -75,7 +80,8 @@ impl Model {
 
     fn open(&mut self) {
         let open = Log::open(self.disk.clone(), dir(), self.config.clone(), self.recovery);
-        let (log, found) = finish(open).expect("the log opens");
+        let (mut log, found) = finish(open).expect("the log opens");
+        finish(log.restore_unstable(self.start)).expect("readable");
         assert!(found.end.0 >= self.durable, "durable up to {}, found {found:?}", self.durable);
         assert_eq!(found.start, self.start);
         self.stored.retain(|stored| stored.header.next_offset() <= found.end.0);
@@ -123,7 +129,7 @@ impl Model {
         let left = self.read_all();
         let cleaned = self.cleanings.iter().map(|(to, _)| *to).max().unwrap_or_default();
         let mut originals = self.stored.iter().skip_while(|stored| stored.header.last_offset() < self.start);
-        let mut kept = Vec::new();
+        let (mut kept, aborted) = (Vec::new(), self.check_transactions());
         for Stored { header, bytes } in &left {
             let original =
                 originals.by_ref().find(|original| original.header.base_offset == header.base_offset);
@@ -139,7 +145,8 @@ impl Model {
             for record in records_of(bytes) {
                 assert!(written.contains(&record), "never written: {record:?}");
                 // Ignore records below the log start offset that share a batch with later ones.
-                kept.extend((record.offset >= self.start).then_some(record));
+                let is_live = !header.is_control() && !aborted.contains(&header.base_offset);
+                kept.extend((record.offset >= self.start && is_live).then_some(record));
             }
         }
         let untouched = |stored: &&Stored| stored.header.base_offset >= cleaned.max(self.start);
@@ -149,15 +156,40 @@ impl Model {
             self.stored.iter().filter(untouched).count(),
             "a batch outside the cleaned range is missing"
         );
-        self.check_keys(&kept);
+        self.check_keys(&kept, &aborted);
         self.check_epochs_and_producers(left.first().map(|first| &first.header));
     }
 
-    /// Checks the remaining records of each key.
-    fn check_keys(&mut self, kept: &[Record]) {
+    /// Checks what a `read_committed` consumer gets. Returns the base offsets of the aborted batches.
+    fn check_transactions(&self) -> BTreeSet<Offset> {
+        let log = self.log.as_ref().expect("open");
+        let all = transactions(self.stored.iter().map(|stored| &stored.bytes));
+        let aborted = aborted_batches(&all);
+        for (offset, is_skipped) in consume(log, 1000) {
+            assert_eq!(is_skipped, aborted.contains(&offset), "the batch at {offset}");
+            assert!(
+                !is_skipped || offset >= log.clean_to() || offset < self.start || self.lossy,
+                "{offset} is aborted and clean"
+            );
+        }
+        let (end, found) = (log.end().0, log.last_stable_offset(log.end().0));
+        let expected = last_stable(&all, end);
+        // The log may forget the deleted batches of a transaction.
+        let may_forget = expected < self.start || self.lossy;
+        assert!(
+            found == expected || (may_forget && found > expected),
+            "stable below {found}, not {expected}"
+        );
+        aborted
+    }
+
+    /// Checks the remaining committed records of each key.
+    fn check_keys(&mut self, kept: &[Record], aborted: &BTreeSet<Offset>) {
         let clean_to = self.log().clean_to();
         let mut last = BTreeMap::new();
-        for record in self.stored.iter().flat_map(|stored| records_of(&stored.bytes)) {
+        let is_live =
+            |stored: &&Stored| !stored.header.is_control() && !aborted.contains(&stored.header.base_offset);
+        for record in self.stored.iter().filter(is_live).flat_map(|stored| records_of(&stored.bytes)) {
             if let Some(key) = record.key.clone().filter(|_| record.offset >= self.start) {
                 last.insert(key, record);
             }
@@ -191,7 +223,7 @@ impl Model {
             if epochs.last().is_none_or(|(epoch, _)| *epoch < header.leader_epoch) {
                 epochs.push((header.leader_epoch, header.base_offset.max(self.start)));
             }
-            if header.has_producer_id() {
+            if header.has_producer_id() && !header.is_control() {
                 producers.insert(header.producer_id, (header.last_sequence(), header.last_offset()));
             }
         }
@@ -219,19 +251,29 @@ impl Model {
         }
     }
 
+    /// Producer -1 is none, and 0 and 1 are idempotent. The others select one of the transactional producers
+    /// 2 and 3, and what it writes: 2 to 5 are records, 6 to 8 commit markers, 9 to 11 abort markers.
     fn append(&mut self, batches: &[(Vec<RecordSpec>, i8)], compression: Compression) {
         for (drawn, producer) in batches {
             let base = self.log().end().0;
             let mut builder = BatchBuilder::new(base, self.epoch).compression(compression);
+            let id = i64::from(*producer).min(2 + i64::from(*producer) % 2);
             if *producer >= 0 {
-                builder = builder.producer(ProducerId((*producer).into()), 0, base.0 as i32);
+                builder = builder.producer(ProducerId(id), 0, base.0 as i32);
+            }
+            if *producer >= 2 {
+                builder = builder.transactional();
             }
             for (index, (key, value)) in drawn.iter().enumerate() {
                 let key = key.map(|key| vec![key; 3]);
                 let value = value.map(|len| vec![b'a' + index as u8; len.into()]);
                 builder.push(Timestamp(base.0 * 3 % 100), key.as_deref(), value.as_deref());
             }
-            let bytes = builder.build();
+            let bytes = if *producer >= 6 {
+                marker(base, self.epoch, (id, 0), *producer < 9)
+            } else {
+                builder.build()
+            };
             let header = BatchHeader::parse(&bytes).expect("just built");
             finish(self.log().append(&[AppendBatch::whole(header, bytes.clone())])).expect("enough space");
             self.stored.push(Stored { header, bytes });
@@ -255,6 +297,9 @@ impl Model {
         let committed = self.start.plus(span * i64::from(clean.committed) / 255);
         let up_to = self.log().dirty(committed)?.up_to();
         assert!(up_to <= committed && up_to <= self.log().active_base());
+        let all = transactions(self.stored.iter().map(|stored| &stored.bytes));
+        let used = all.iter().filter(|of| of.batches[0] < up_to).filter_map(|of| Some(of.end?.0.plus(1)));
+        self.markers_used = used.fold(self.markers_used, Offset::max);
         let retention = i64::from(clean.delete_retention_ms);
         self.cleanings.push((up_to, self.now + retention));
         let cleaning = self.log().begin_cleaning(up_to).expect("it is dirty");
@@ -277,7 +322,7 @@ impl Model {
         let to = Offset((self.log().end().0.0 - i64::from(back)).max(self.start.0));
         self.recovery.recovery_point = self.recovery.recovery_point.min(to);
         self.recovery.clean_to = Offset::ZERO;
-        self.lossy |= self.cleanings.iter().any(|(cleaned, _)| to < *cleaned);
+        self.lossy |= to < self.markers_used || self.cleanings.iter().any(|(cleaned, _)| to < *cleaned);
         let end = finish(self.log().truncate(to)).expect("truncates").0;
         // Truncation also removes a gap that compaction left there, so the log ends with its last batch.
         assert!(end <= to);
@@ -349,12 +394,28 @@ impl Model {
             Step::Restart { power_loss: cut, delete_derived_files: told } => {
                 self.log = None;
                 let files = self.disk.paths();
-                let derived =
-                    |path: &&String| path.ends_with(".snapshot") || path.contains("epoch-checkpoint");
+                let derived = |path: &&String| {
+                    [".snapshot", ".txnindex", "epoch-checkpoint"].iter().any(|end| path.ends_with(end))
+                };
                 for path in files.iter().filter(derived).filter(|_| told) {
                     self.disk.delete(path);
                 }
                 self.restart(cut);
+            }
+            Step::RestartWithoutSnapshots { latest } => {
+                self.log = None;
+                let snapshots = self.disk.paths().into_iter().filter(|path| path.ends_with(".snapshot"));
+                snapshots.rev().take(latest.into()).for_each(|path| self.disk.delete(path));
+                self.restart(None);
+            }
+            Step::CleanRepeatedly => {
+                for _ in 0..3 {
+                    self.append(&[(vec![(Some(0), Some(1))], -1)], Compression::None);
+                    let clean = Clean { committed: 255, delete_retention_ms: 0, keys: 100, busy: false };
+                    for step in [Step::Roll, Step::Sync, Step::Wait { ms: 40 }, Step::Clean(clean)] {
+                        self.step(step);
+                    }
+                }
             }
             Step::CrashInRecovery { after, power_loss: cut } => {
                 self.log = None;

@@ -47,9 +47,16 @@ pub(super) enum Step {
     },
     Restart {
         power_loss: Option<u64>,
-        /// Whether to delete the producer snapshots and the epoch checkpoint, which recovery can rebuild.
+        /// Whether to delete the producer snapshots, the transaction indexes and the epoch checkpoint, which
+        /// recovery can rebuild.
         delete_derived_files: bool,
     },
+    /// A restart that must use an older producer snapshot.
+    RestartWithoutSnapshots {
+        latest: u8,
+    },
+    /// Several complete cleanings, each after a roll and after all delete horizons have passed.
+    CleanRepeatedly,
     CrashInRecovery {
         after: u8,
         power_loss: Option<u64>,
@@ -72,7 +79,7 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
     let power_loss = || prop::option::of(0u64..1000);
     let value = prop::option::weighted(0.75, 0u8..120);
     let record = (prop::option::weighted(0.95, 0u8..7), value);
-    let batch = (prop::collection::vec(record, 1..5), -1i8..3);
+    let batch = (prop::collection::vec(record, 1..5), -1i8..12);
     let compression = (0u8..8).prop_map(|id| Compression::from_id(id).unwrap_or_default());
     let append = (prop::collection::vec(batch, 1..4), compression, prop::bool::weighted(0.1))
         .prop_map(|(batches, compression, epoch_up)| Step::Append { batches, compression, epoch_up });
@@ -97,6 +104,8 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
             .prop_map(|(clean, by, at)| Step::TruncateInClean { clean, by, at }),
         1 => any::<u8>().prop_map(|share| Step::AdvanceStart { share }),
         2 => (power_loss(), any::<bool>()).prop_map(|(power_loss, delete_derived_files)| Step::Restart { power_loss, delete_derived_files }),
+        1 => (1u8..4).prop_map(|latest| Step::RestartWithoutSnapshots { latest }),
+        1 => Just(Step::CleanRepeatedly),
         1 => (0u8..60, power_loss()).prop_map(|(after, power_loss)| Step::CrashInRecovery { after, power_loss }),
     ];
     prop::collection::vec(step, 1..50)

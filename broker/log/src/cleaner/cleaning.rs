@@ -14,16 +14,18 @@ use super::filter::{Filter, LastBatches, Retained, Skipped, emptied};
 use super::groups::{Source, groups};
 use super::offset_map::OffsetMap;
 use super::target::GroupWriter;
+use super::transactions::{TransactionChanges, Transactions};
 use super::{CleanerError, DedupeBuffer};
-use crate::LogConfig;
 use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
 use crate::names::{self, segment_file};
 use crate::read::{LogView, ReadError};
 use crate::swap::Replacement;
+use crate::{AbortedTransactions, LogConfig};
 use bytes::Bytes;
 use model::{Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, records};
 use runtime::{Disk, DiskError, DiskErrorKind};
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Weak;
 
@@ -80,6 +82,11 @@ pub struct Cleaning<D: Disk> {
     /// The end offset of the last cleanable segment.
     pub(super) up_to: Offset,
     pub(super) last_batches: LastBatches,
+    pub(super) aborted: AbortedTransactions,
+    /// The markers of aborted transactions that only the files of the transaction index still have.
+    pub(super) aborted_in_files: BTreeSet<Offset>,
+    /// Whether segments below the log start offset still exist. The cleaning does not read them.
+    pub(super) has_deleted_segments: bool,
     /// A token that expires when the log is truncated or closed.
     pub(super) alive: Weak<()>,
     pub(super) keeps_tombstones: bool,
@@ -94,17 +101,24 @@ impl<D: Disk> Cleaning<D> {
     /// Runs the cleaning. The caller must then call [`crate::Log::end_cleaning`], whatever the result.
     pub async fn run(self, params: CleanerParams, host: &mut impl Host<D>) -> Result<Cleaned, CleanerError> {
         let mut last_batches = self.last_batches.clone();
-        let (map, mapped) = self.build_offset_map(&params, &mut last_batches, host).await?;
+        let aborted = (&self.aborted, self.aborted_in_files.clone());
+        let transactions = Transactions::new(aborted, self.up_to, self.has_deleted_segments);
+        let (map, mapped) = self.build_offset_map(&params, &transactions, &mut last_batches, host).await?;
         let sources: Vec<Source> =
             self.view.sealed_from(self.start).take_while(|(segment, _)| segment.base < mapped).collect();
         let mut filter = Filter::new((map, mapped), last_batches, params.now, params.delete_retention_ms)
             .dirty_from(self.from)
+            .with_transactions(transactions)
             .keeping_tombstones(self.keeps_tombstones);
         let mut cleaned = Cleaned { to: mapped, ..Cleaned::default() };
         for group in groups(&sources, &self.config) {
             let mut target = GroupWriter::new(&self.view, &self.config, group);
-            let done = match self.copy(group, &mut filter, &mut target, host).await {
-                Ok(true) => self.replace(&mut target, host).await,
+            let copied = self.copy(group, &mut filter, &mut target, host).await;
+            let changes = filter.take_transaction_changes();
+            let done = match copied {
+                Ok(changed) if changed || !changes.emptied.is_empty() => {
+                    self.replace(&mut target, changes, host).await
+                }
                 unchanged => unchanged,
             };
             (cleaned.read, cleaned.written) = (cleaned.read + target.read, cleaned.written + target.written);
@@ -126,6 +140,7 @@ impl<D: Disk> Cleaning<D> {
     async fn build_offset_map(
         &self,
         params: &CleanerParams,
+        transactions: &Transactions,
         last_batches: &mut LastBatches,
         host: &mut impl Host<D>,
     ) -> Result<(OffsetMap, Offset), CleanerError> {
@@ -136,7 +151,8 @@ impl<D: Disk> Cleaning<D> {
             while let Some((header, batch)) = batches.next().await? {
                 check_cancelled(host.moved(batch.len() as u64).await)?;
                 last_batches.update(&header);
-                if header.last_offset() < self.from || header.is_control() || header.is_transactional() {
+                if header.last_offset() < self.from || header.is_control() || transactions.is_aborted(&header)
+                {
                     continue;
                 }
                 let all = records(&batch);
@@ -197,11 +213,12 @@ impl<D: Disk> Cleaning<D> {
     async fn replace(
         &self,
         target: &mut GroupWriter<'_, D>,
+        transactions: TransactionChanges,
         host: &mut impl Host<D>,
     ) -> Result<bool, CleanerError> {
         let new = target.finish().await.map_err(write_error)?;
         let old = target.group.iter().map(|(segment, _)| *segment).collect();
-        host.replace(Replacement { old, new, alive: self.alive.clone() }).await?;
+        host.replace(Replacement { old, new, transactions, alive: self.alive.clone() }).await?;
         Ok(true)
     }
 

@@ -1,8 +1,9 @@
 //! Determines which part of a log is dirty and cleanable, and whether a cleaning is due (Kafka's
 //! `LogCleanerManager`).
 //!
-//! Only whole, sealed and committed segments are cleaned. The checks of `min.compaction.lag.ms` and
-//! `max.compaction.lag.ms` read timestamps from disk. Everything else needs no I/O.
+//! Only whole, sealed segments below the last stable offset are cleaned. The checks of
+//! `min.compaction.lag.ms` and `max.compaction.lag.ms` read timestamps from disk. Everything else needs no
+//! I/O.
 
 use super::Cleaning;
 use super::filter::LastBatches;
@@ -52,7 +53,9 @@ impl<D: Disk> Log<D> {
     /// The segments below `committed` that can be cleaned now, determined without I/O. `None` if there are
     /// none.
     pub fn dirty(&self, committed: Offset) -> Option<Dirty<D>> {
-        let (from, below) = (self.clean_to(), committed.min(self.recovery_point()));
+        // A commit marker that a power loss can remove must not let its records supersede others.
+        let stable = self.last_stable_offset(committed.min(self.durable_end().0));
+        let (from, below) = (self.clean_to(), stable.min(self.recovery_point()));
         if self.removing || self.is_being_cleaned() || self.active.base <= from || self.is_failed() {
             return None;
         }
@@ -73,6 +76,9 @@ impl<D: Disk> Log<D> {
         if self.removing || self.is_being_cleaned() || self.is_failed() || !is_end || up_to <= from {
             return None;
         }
+        if self.last_stable_offset(self.end.0) < up_to {
+            return None;
+        }
         let alive = Arc::new(());
         let cleaning = Cleaning {
             keeps_tombstones: false,
@@ -82,6 +88,9 @@ impl<D: Disk> Log<D> {
             from,
             up_to,
             last_batches: LastBatches::below(up_to, self.producers()),
+            aborted: self.aborted_transactions(),
+            aborted_in_files: self.producer_state.transactions.unsaved_removals.clone(),
+            has_deleted_segments: self.has_deletable_segments(),
             alive: Arc::downgrade(&alive),
         };
         self.compaction.cleaning = Some(alive);

@@ -4,11 +4,10 @@
 //! | record | retained |
 //! |---|---|
 //! | beyond the range of the offset map | always |
-//! | without a key | never |
+//! | without a key, or in an aborted transaction | never |
 //! | the last one of its key | always, if it has a value |
 //! | a tombstone that is the last one of its key | until the delete horizon of its batch (KIP-534) |
-//! | an abort marker | always: the transaction index lists it, and consumers rely on seeing it |
-//! | a commit marker | until its transaction has no records left and its horizon has passed |
+//! | a transaction marker | until its transaction has no batches left and its horizon has passed |
 //!
 //! A batch gets its delete horizon at its first cleaning, which also removes the values that its tombstones
 //! delete. A consumer then has `delete.retention.ms` to read past the tombstone.
@@ -21,17 +20,17 @@
 //! A log of an earlier release may hold a batch that cannot be read. It is retained, and so is every
 //! tombstone after it, because the batch may hold a value that one of them deletes.
 //!
-//! The cleaner does not distinguish aborted from committed records. So transactional records supersede
-//! nothing, and their tombstones are retained.
+//! Under the cleaner of release c6f19e4, transactional records superseded nothing, and their tombstones got
+//! no horizon. Such a tombstone is retained, because the log may still have the value that it deletes.
 
 use super::offset_map::OffsetMap;
+use super::transactions::{MarkerUse, TransactionChanges, Transactions};
 use crate::producers::{Marker, Producers};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchError, BatchHeader, Record, records};
 use records::compression::Framing;
-use records::control::ControlRecord;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The retained part of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,8 +64,7 @@ pub(super) struct Filter {
     /// The delete horizon for batches that get one in this cleaning.
     horizon: Timestamp,
     last_batches: LastBatches,
-    /// Producers whose current transaction has a batch in the log.
-    in_transaction: BTreeSet<ProducerId>,
+    transactions: Transactions,
     /// The leader epoch of the previous batch.
     epoch: LeaderEpoch,
     /// The first dirty offset.
@@ -99,7 +97,7 @@ impl Filter {
             now,
             horizon: Timestamp(now.0.saturating_add(delete_retention_ms)),
             last_batches,
-            in_transaction: BTreeSet::new(),
+            transactions: Transactions::default(),
             epoch: LeaderEpoch::UNKNOWN,
             dirty_from: Offset::ZERO,
             skipped: None,
@@ -109,6 +107,16 @@ impl Filter {
     /// Sets the offset from which the map covers the keys.
     pub(super) fn dirty_from(self, dirty_from: Offset) -> Filter {
         Filter { dirty_from, ..self }
+    }
+
+    /// Sets the log's aborted transactions. Without them, every transaction counts as committed.
+    pub(super) fn with_transactions(self, transactions: Transactions) -> Filter {
+        Filter { transactions, ..self }
+    }
+
+    /// The changes to the log's transactions since the last call.
+    pub(super) fn take_transaction_changes(&mut self) -> TransactionChanges {
+        self.transactions.take_changes()
     }
 
     /// With `keeps`, no delete horizon counts as passed.
@@ -149,8 +157,9 @@ impl Filter {
     }
 
     fn filter_data(&mut self, header: &BatchHeader, batch: &Bytes) -> Retained {
-        if header.is_transactional() {
-            self.in_transaction.insert(header.producer_id);
+        self.transactions.add_batch(header);
+        if self.transactions.is_aborted(header) {
+            return Retained::Nothing;
         }
         let all = records(batch);
         // The cleaner of release c6f19e4 could not read such framing, and kept values that later tombstones
@@ -168,13 +177,15 @@ impl Filter {
             };
             if self.should_retain(header, &record) {
                 kept += 1;
-                tombstones |= record.value.is_none() && record.offset < self.mapped;
+                tombstones |= record.value.is_none()
+                    && record.offset < self.mapped
+                    && (record.offset >= self.dirty_from || !header.is_transactional());
             }
         }
         if kept == 0 {
             return Retained::Nothing;
         }
-        let new_horizon = tombstones && !header.is_transactional() && header.delete_horizon().is_none();
+        let new_horizon = tombstones && header.delete_horizon().is_none();
         if kept == header.record_count && !new_horizon && !is_irregular {
             return Retained::Whole;
         }
@@ -191,18 +202,23 @@ impl Filter {
         let Some(key) = &record.key else { return false };
         let is_last = self.map.get(key).is_none_or(|last| record.offset >= last);
         let is_due = header.delete_horizon().is_some_and(|horizon| horizon <= self.now);
-        is_last && (record.value.is_some() || !is_due || header.is_transactional() || self.skipped.is_some())
+        is_last && (record.value.is_some() || !is_due || self.skipped.is_some())
     }
 
     fn filter_marker(&mut self, header: &BatchHeader, batch: &Bytes) -> Result<Retained, BatchError> {
         if header.record_count == 0 {
             return Ok(Retained::Nothing);
         }
-        let is_transaction_empty =
-            Marker::read(batch).is_some() && !self.in_transaction.remove(&header.producer_id);
+        if Marker::read(batch).is_none() {
+            return Ok(Retained::Whole);
+        }
+        let used_by = self.transactions.add_marker(header);
         Ok(match header.delete_horizon() {
-            _ if !is_transaction_empty || is_abort(batch) => Retained::Whole,
-            Some(horizon) if horizon <= self.now => Retained::Nothing,
+            _ if used_by == MarkerUse::Batches => Retained::Whole,
+            Some(horizon) if horizon <= self.now && used_by == MarkerUse::Readers => {
+                self.transactions.remove_marker(header);
+                Retained::Nothing
+            }
             Some(_) => Retained::Whole,
             None => {
                 let all: Result<Vec<Record>, BatchError> = records(batch).collect();
@@ -260,11 +276,6 @@ impl LastBatches {
             None => false,
         }
     }
-}
-
-fn is_abort(batch: &Bytes) -> bool {
-    let first = records(batch).next().and_then(Result::ok);
-    first.is_some_and(|record| matches!(ControlRecord::decode(&record), Ok(ControlRecord::Abort(_))))
 }
 
 /// The batch's header without any records.

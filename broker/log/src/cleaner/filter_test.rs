@@ -170,16 +170,6 @@ fn a_commit_marker_outlives_its_transaction() {
 }
 
 #[test]
-fn an_abort_marker_stays_after_its_delete_horizon() {
-    let builder = at(11).producer(ProducerId(5), 2, 0).transactional().delete_horizon(Timestamp(10));
-    let abort = marker(builder, &ControlRecord::Abort(EndTxnMarker { coordinator_epoch: 1 }));
-    assert_eq!(
-        pass(&mut filter_after_first_batch(1 << 40, &[], &Producers::default()), &abort),
-        Retained::Whole
-    );
-}
-
-#[test]
 fn record_with_marker_key_does_not_supersede_marker() {
     let end = ControlRecord::Commit(EndTxnMarker { coordinator_epoch: 1 });
     let key = end.key();
@@ -202,11 +192,12 @@ fn control_records_that_end_no_transaction_stay() {
 }
 
 #[test]
-fn transactional_tombstone_is_retained_after_its_horizon() {
-    let none = Producers::default();
-    let builder = at(10).producer(ProducerId(5), 2, 0).transactional();
-    let batch = batch(builder.delete_horizon(Timestamp(10)), &[("a", None)]);
-    assert_eq!(pass(&mut filter_after_first_batch(1 << 40, &[], &none), &batch), Retained::Whole);
+fn transactional_tombstone_expires_unless_an_earlier_release_cleaned_it() {
+    let filter = |now| filter_after_first_batch(now, &[], &Producers::default());
+    let tombstone = batch(at(10).producer(ProducerId(5), 2, 0).transactional(), &[("a", None)]);
+    let Retained::Part(due) = pass(&mut filter(0), &tombstone) else { panic!("no delete horizon") };
+    assert_eq!(pass(&mut filter(RETENTION_MS).dirty_from(Offset(20)), &due), Retained::Nothing);
+    assert_eq!(pass(&mut filter(0).dirty_from(Offset(20)), &tombstone), Retained::Whole);
 }
 
 #[test]

@@ -149,6 +149,12 @@ impl Producer {
         self.transaction
     }
 
+    /// Whether it has an open transaction in `epoch`. An open transaction of an earlier epoch does not count:
+    /// its marker is still to come, and the next transaction has to add the partition again (KAFKA-18575).
+    pub fn is_in_transaction(&self, epoch: i16) -> bool {
+        self.transaction.is_some() && self.epoch == epoch
+    }
+
     /// The max timestamp of its last batch or marker.
     pub fn timestamp(&self) -> Timestamp {
         self.timestamp
@@ -170,21 +176,19 @@ impl Producer {
     }
 
     /// Validates a client's batch. The checks run in Kafka's order: duplicate, epoch, transaction, sequence.
-    pub(super) fn validate(&self, header: &BatchHeader) -> Result<Admission, ProducerStateError> {
+    pub(super) fn validate(
+        &self,
+        header: &BatchHeader,
+        may_begin: bool,
+    ) -> Result<Admission, ProducerStateError> {
         if let Some(batch) = self.find_duplicate(header) {
             return Ok(Admission::Duplicate(batch));
         }
         if let Some(below) = self.written_below(header) {
             return Ok(Admission::Written { below });
         }
+        self.validate_epoch(header, may_begin)?;
         let (epoch, first) = (header.producer_epoch, header.base_sequence);
-        if epoch < self.epoch {
-            return Err(ProducerStateError::StaleEpoch { found: epoch, known: self.epoch });
-        }
-        let in_transaction = self.transaction.is_some() && epoch == self.epoch;
-        if header.is_transactional() && !in_transaction {
-            return Err(ProducerStateError::NoTransaction);
-        }
         let next = match (self.epoch, self.last_sequence()) {
             // An unknown producer's records may have been deleted, so any sequence is accepted.
             (-1, _) => true,
@@ -200,6 +204,22 @@ impl Producer {
             return Err(ProducerStateError::InTransaction);
         }
         Ok(Admission::Append)
+    }
+
+    /// Validates a batch's epoch. A transactional batch also needs an open transaction, unless `may_begin`.
+    pub(super) fn validate_epoch(
+        &self,
+        header: &BatchHeader,
+        may_begin: bool,
+    ) -> Result<(), ProducerStateError> {
+        let epoch = header.producer_epoch;
+        if epoch < self.epoch {
+            return Err(ProducerStateError::StaleEpoch { found: epoch, known: self.epoch });
+        }
+        if header.is_transactional() && !may_begin && !self.is_in_transaction(epoch) {
+            return Err(ProducerStateError::NoTransaction);
+        }
+        Ok(())
     }
 
     /// The cached batch with the same epoch and sequence numbers.

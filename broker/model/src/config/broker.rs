@@ -7,6 +7,7 @@ use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
 use super::security;
 use super::topic::TopicConfig;
+use super::transactions::TransactionSettings;
 use super::value::{ConfigError, Value};
 use crate::{BrokerId, ClusterId};
 use std::collections::BTreeMap;
@@ -194,6 +195,8 @@ pub struct BrokerSettings {
     pub producers: ProducerSettings,
     /// Consumer groups.
     pub groups: GroupSettings,
+    /// Transactions.
+    pub transactions: TransactionSettings,
     /// `log.retention.check.interval.ms`: interval between checks for expired segments.
     pub retention_check_ms: u64,
     /// `tidemark.shards`: number of tasks that own partitions. 0 means one per core.
@@ -353,6 +356,7 @@ impl BrokerSettings {
                 check_interval_ms: given.number("producer.id.expiration.check.interval.ms") as u64,
             },
             groups: given.groups(),
+            transactions: TransactionSettings::read(&given),
             retention_check_ms: given.number("log.retention.check.interval.ms") as u64,
             shards: given.number("tidemark.shards") as u32,
             tail_cache_bytes: given.number("tidemark.tail.cache.bytes") as u64,
@@ -400,10 +404,10 @@ impl BrokerSettings {
 }
 
 /// The configs that were set, each already validated.
-struct StaticConfigs(Overrides);
+pub(super) struct StaticConfigs(Overrides);
 
 impl StaticConfigs {
-    fn optional(&self, name: &str) -> Option<Value> {
+    pub(super) fn optional(&self, name: &str) -> Option<Value> {
         let text = self.0.get(name)?;
         Some(row(Scope::Broker, name).parse(text).expect("validated in from_map"))
     }
@@ -412,7 +416,7 @@ impl StaticConfigs {
         self.optional(name).unwrap_or_else(|| row(Scope::Broker, name).default_value())
     }
 
-    fn number(&self, name: &str) -> i64 {
+    pub(super) fn number(&self, name: &str) -> i64 {
         self.value(name).number()
     }
 

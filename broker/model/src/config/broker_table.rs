@@ -26,6 +26,8 @@ const NON_EMPTY_LIST: Check = Check::ListOf { of: &[], empty: false };
 
 #[rustfmt::skip]
 pub(super) static BROKER: &[Entry] = &[
+    Entry::broker("add.partitions.to.txn.retry.backoff.max.ms", Kind::Int, "100").check(Check::AtLeast(0)).obeyed(),
+    Entry::broker("add.partitions.to.txn.retry.backoff.ms", Kind::Int, "20").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("advertised.listeners", Kind::List, "").unset().check(NON_EMPTY_LIST).obeyed(),
     Entry::broker("auto.create.topics.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("auto.leader.rebalance.enable", Kind::Bool, "true").obeyed(),
@@ -164,7 +166,16 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.response.memory.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.shards", Kind::Int, "0").check(Check::Between(0, 1024)).obeyed(),
     Entry::broker("tidemark.tail.cache.bytes", Kind::Long, "33554432").check(Check::AtLeast(0)).obeyed(),
-    Entry::broker("transaction.state.log.min.isr", Kind::Int, "2").check(Check::AtLeast(1)),
-    Entry::broker("transaction.state.log.replication.factor", Kind::Short, "3").check(Check::AtLeast(1)),
+    Entry::broker("tidemark.transaction.metadata.max.bytes", Kind::Long, "536870912").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.abort.timed.out.transaction.cleanup.interval.ms", Kind::Int, "10000").check(Check::AtLeast(1)),
+    Entry::broker("transaction.max.timeout.ms", Kind::Int, "900000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.partition.verification.enable", Kind::Bool, "true").change(Change::ClusterWide).obeyed(),
+    Entry::broker("transaction.remove.expired.transaction.cleanup.interval.ms", Kind::Int, "3600000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.state.log.load.buffer.size", Kind::Int, "5242880").check(Check::AtLeast(1)),
+    Entry::broker("transaction.state.log.min.isr", Kind::Int, "2").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.state.log.num.partitions", Kind::Int, "50").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.state.log.replication.factor", Kind::Short, "3").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transaction.state.log.segment.bytes", Kind::Int, "104857600").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("transactional.id.expiration.ms", Kind::Int, "604800000").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("unclean.leader.election.enable", Kind::Bool, "false").change(Change::ClusterWide).obeyed(),
 ];

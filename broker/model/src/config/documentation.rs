@@ -120,6 +120,10 @@ const CLIENT_METRICS: &[(&str, &str)] = &[
 
 #[rustfmt::skip]
 const BROKER: &[(&str, &str)] = &[
+    ("add.partitions.to.txn.retry.backoff.max.ms", "How long a partition leader retries adding a partition while the producer's \
+     previous transaction completes, in milliseconds."),
+    ("add.partitions.to.txn.retry.backoff.ms", "The backoff before a partition leader asks the transaction coordinator again, in \
+     milliseconds."),
     ("advertised.listeners", "The addresses that the broker advertises to clients. Defaults to the bound addresses."),
     ("auto.create.topics.enable", "Whether a topic is created automatically when a client requests one that does not exist."),
     ("auto.leader.rebalance.enable", "Whether the controller periodically moves leadership back to preferred replicas."),
@@ -256,8 +260,22 @@ const BROKER: &[(&str, &str)] = &[
      size."),
     ("tidemark.shards", "The number of tasks that own partitions; 0 means one per core."),
     ("tidemark.tail.cache.bytes", "How many bytes of the newest records are kept in memory for consumers."),
-    ("transaction.state.log.min.isr", "The minimum ISR size of the transaction state topic."),
-    ("transaction.state.log.replication.factor", "The replication factor of the transaction state topic."),
+    ("tidemark.transaction.metadata.max.bytes", "Memory for transactional ids and the partitions of their transactions on a broker, in \
+     bytes. New ids are rejected at three quarters of it."),
+    ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "How often Kafka checks for timed-out transactions, in milliseconds."),
+    ("transaction.max.timeout.ms", "The largest transaction timeout that a producer may request, in milliseconds."),
+    ("transaction.partition.verification.enable", "Whether a leader checks with the transaction coordinator that its partition is in a \
+     transaction before the transaction's first write."),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", "How often the broker checks for expired transactional ids, in \
+     milliseconds."),
+    ("transaction.state.log.load.buffer.size", "The read size with which Kafka loads the transaction state topic, in bytes."),
+    ("transaction.state.log.min.isr", "The min.insync.replicas with which the transaction state topic is created. If unset, it is 1 for a \
+     topic with fewer than three replicas."),
+    ("transaction.state.log.num.partitions", "The partition count with which the transaction state topic is created."),
+    ("transaction.state.log.replication.factor", "The replication factor with which the transaction state topic is created. If unset, it \
+     is chosen as for the offsets topic."),
+    ("transaction.state.log.segment.bytes", "The segment size of the transaction state topic, in bytes."),
+    ("transactional.id.expiration.ms", "How long an unused transactional id is kept, in milliseconds."),
 ];
 
 #[cfg(test)]

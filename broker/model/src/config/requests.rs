@@ -26,6 +26,8 @@ pub struct RequestSettings {
     pub led_per_second: Option<u64>,
     /// `follower.replication.throttled.rate`, in bytes per second. `None` if unlimited.
     pub followed_per_second: Option<u64>,
+    /// `transaction.partition.verification.enable`.
+    pub verify_transaction_partitions: bool,
 }
 
 impl RequestSettings {
@@ -39,6 +41,9 @@ impl RequestSettings {
             cleanup: Cleanup::from_value(topic_default("cleanup.policy")),
             led_per_second: rate("leader.replication.throttled.rate"),
             followed_per_second: rate("follower.replication.throttled.rate"),
+            verify_transaction_partitions: below
+                .broker_value("transaction.partition.verification.enable")
+                .is_none_or(|enabled| enabled.bool()),
         }
     }
 

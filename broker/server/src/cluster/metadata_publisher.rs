@@ -35,8 +35,8 @@ pub struct MetadataPublisher<R: Runtime> {
     published: Arc<Snapshot<ClusterImage>>,
     /// The dynamic request settings derived from that image.
     request_settings: Arc<Snapshot<RequestSettings>>,
-    /// Notified whenever a new image is published.
-    image_changed: Arc<Notify>,
+    /// Each is notified whenever a new image is published.
+    image_changed: Vec<Arc<Notify>>,
     /// All records below this offset are applied. Inside a metadata transaction it is ahead of the published
     /// image.
     applied: Offset,
@@ -66,7 +66,7 @@ impl<R: Runtime> MetadataPublisher<R> {
             committed,
             published: Arc::new(Snapshot::new(empty)),
             request_settings,
-            image_changed: Arc::default(),
+            image_changed: Vec::new(),
             applied: Offset::ZERO,
             waiting: BTreeMap::new(),
             next_wait_id: 0,
@@ -83,9 +83,11 @@ impl<R: Runtime> MetadataPublisher<R> {
         self.request_settings.clone()
     }
 
-    /// Notified whenever a new image is published. Supports only one waiting task.
-    pub fn image_changed(&self) -> Arc<Notify> {
-        self.image_changed.clone()
+    /// Subscribes one task to the publication of new images.
+    pub fn image_changed(&mut self) -> Arc<Notify> {
+        let notify = Arc::<Notify>::default();
+        self.image_changed.push(notify.clone());
+        notify
     }
 
     /// Runs until a `Stop` message, until all handles are dropped, or until a shard has stopped.
@@ -136,7 +138,7 @@ impl<R: Runtime> MetadataPublisher<R> {
         }
         self.request_settings.publish(request_settings(image, &self.local_replicas.settings));
         self.published.publish(image.clone());
-        self.image_changed.notify_one();
+        self.image_changed.iter().for_each(|notify| notify.notify_one());
         if registered {
             // Reply after publishing, so that the caller sees its registration.
             if let Some(joining) = self.joining.take() {

@@ -1,5 +1,6 @@
 //! The traits that a coordinator implements to run in the coordinator runtime.
 
+use super::txn_writes::TxnWrite;
 use bytes::Bytes;
 use model::{Instant, Timestamp};
 use records::batch::{BatchError, BatchHeader};
@@ -52,6 +53,23 @@ pub trait Coordinator: Send + Sync + 'static {
         request: Self::Request,
         time: Time,
     ) -> Output<Self::Response>;
+
+    /// Decides on a request that writes for a transactional producer, without changing the state. Returns any
+    /// other request, which the runtime passes to `handle`.
+    ///
+    /// The runtime may call this for several requests before it calls `txn_appended` for the first. It calls
+    /// no other method in between.
+    fn txn_write(
+        &mut self,
+        _state: &mut Self::State,
+        request: Self::Request,
+        _time: Time,
+    ) -> Result<TxnWrite<Self::Response>, Self::Request> {
+        Err(request)
+    }
+
+    /// Applies a batch from `txn_write` that the shard has appended. Its records are uncommitted.
+    fn txn_appended(&mut self, _state: &mut Self::State, _header: &BatchHeader, _batch: &Bytes) {}
 
     /// The time at which the runtime must next call `apply_deferred` and `tick`.
     fn next_deadline(&self, state: &Self::State) -> Option<Instant>;

@@ -14,14 +14,19 @@
 //! While the ISR is too small, the leader appends records but commits none. The loop keeps its state, so
 //! group members stay alive. A response that waits too long becomes an error, although its records may still
 //! be committed. Records above the high watermark at the end of a load count as uncommitted in the same way.
+//!
+//! The shard may reject a batch that is written for a transactional producer (`txn_writes.rs`). The loop
+//! sends consecutive such batches together, and waits for the shard before it handles any other request.
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
-use super::partition_log::{OffsetsLog, PendingAppend, ReloadNeeded};
+use super::partition_log::{OffsetsLog, PendingAppend, ReloadNeeded, SentTxnBatch};
 use super::router::{Inbox, QueuedRequest, Responder};
+use super::txn_writes::TxnWrite;
 use super::write_backoff::WriteBackoff;
 use model::time::Duration;
 use model::{Instant, Timestamp};
 use protocol::ErrorCode;
+use records::batch::BatchHeader;
 use runtime::Runtime;
 use std::collections::{BTreeMap, VecDeque};
 use tracing::debug;
@@ -73,6 +78,12 @@ struct HeldResponse<Response> {
     since: Instant,
     responder: Responder<Response>,
     response: Response,
+}
+
+/// A transactional write whose batch, if it has one, is on its way to the shard.
+struct SentTxnWrite<Response> {
+    batch: Option<SentTxnBatch>,
+    held: HeldResponse<Response>,
 }
 
 impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
@@ -170,22 +181,22 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 () = self.rt.sleep_until(deadline) => {}
             }
             let time = self.time();
-            let outputs = self.decide(&mut state, &mut in_flight, &mut batch, time);
-            self.carry_out(&mut in_flight, outputs).await?;
+            self.process(&mut state, &mut in_flight, &mut batch, time).await?;
             in_flight.time_out(time.now, self.commit_timeout);
         }
     }
 
-    /// Passes a batch of requests and the expired timers to the coordinator.
-    fn decide(
+    /// Passes a batch of requests and the expired timers to the coordinator, and carries out its decisions.
+    async fn process(
         &mut self,
         state: &mut C::State,
         in_flight: &mut InFlight<C::Response>,
         batch: &mut Vec<QueuedRequest<C::Request, C::Response>>,
         time: Time,
-    ) -> Vec<Output<C::Response>> {
+    ) -> Result<(), Stopped> {
         let may_write = time.now >= self.write_backoff.ends_at();
         let mut outputs = Vec::with_capacity(batch.len() + 2);
+        let mut txn_writes = Vec::new();
         if may_write {
             outputs.push(self.coordinator.apply_deferred(state, in_flight.token(), time));
         }
@@ -203,14 +214,54 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 let _ = responder.send(Err(ErrorCode::CoordinatorNotAvailable));
                 continue;
             }
+            let request = match self.coordinator.txn_write(state, request, time) {
+                Err(request) => request,
+                Ok(TxnWrite { batch, response }) => {
+                    // The log must have the records in the order of the decisions.
+                    self.carry_out(in_flight, std::mem::take(&mut outputs)).await?;
+                    let batch = match batch {
+                        Some(batch) => Some(self.log.send_txn(batch, time.wall).await),
+                        None => None,
+                    };
+                    let held = HeldResponse { since: self.rt.now(), responder, response };
+                    txn_writes.push(SentTxnWrite { batch, held });
+                    continue;
+                }
+            };
+            self.apply_txn_writes(state, in_flight, &mut txn_writes).await;
             let token = in_flight.token();
             in_flight.waiting.insert(token, responder);
             outputs.push(self.coordinator.handle(state, token, request, time));
         }
+        self.apply_txn_writes(state, in_flight, &mut txn_writes).await;
         if may_write {
             outputs.push(self.coordinator.tick(state, time));
         }
-        outputs
+        self.carry_out(in_flight, outputs).await
+    }
+
+    /// Waits for the shard to handle each write, and applies those that it has appended.
+    async fn apply_txn_writes(
+        &mut self,
+        state: &mut C::State,
+        in_flight: &mut InFlight<C::Response>,
+        writes: &mut Vec<SentTxnWrite<C::Response>>,
+    ) {
+        for SentTxnWrite { batch, held } in writes.drain(..) {
+            if let Some(sent) = batch {
+                let (batch, append) = match sent.appended().await {
+                    Ok(appended) => appended,
+                    Err(code) => {
+                        let _ = held.responder.send(Err(code));
+                        continue;
+                    }
+                };
+                let header = BatchHeader::parse(&batch).expect("the runtime built the batch");
+                self.coordinator.txn_appended(state, &header, &batch);
+                in_flight.uncommitted.push_back(UncommittedAppend::new(append));
+            }
+            in_flight.hold(vec![held]);
+        }
     }
 
     /// Appends the records of `outputs`, and sends or holds their responses.
@@ -241,10 +292,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         }
         let appends = self.log.append(records, wall).await;
         in_flight.uncommitted.extend(appends.into_iter().map(UncommittedAppend::new));
-        match in_flight.uncommitted.back_mut() {
-            Some(last) => last.responses.append(&mut held),
-            None => send_all(held),
-        }
+        in_flight.hold(held);
         Ok(())
     }
 
@@ -257,6 +305,14 @@ impl<Response> InFlight<Response> {
     fn token(&mut self) -> Token {
         self.next_token += 1;
         self.next_token - 1
+    }
+
+    /// Holds responses until all appends so far are committed.
+    fn hold(&mut self, mut responses: Vec<HeldResponse<Response>>) {
+        match self.uncommitted.back_mut() {
+            Some(last) => last.responses.append(&mut responses),
+            None => send_all(responses),
+        }
     }
 
     /// The time at which the oldest held response times out.

@@ -16,9 +16,11 @@ mod coordinator;
 mod event_loop;
 mod partition_log;
 mod router;
+mod txn_writes;
 mod write_backoff;
 
 pub use coordinator::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
 pub use event_loop::EventLoop;
 pub use partition_log::OffsetsLog;
 pub use router::{Inbox, PendingResponse, Router};
+pub use txn_writes::{TxnBatch, TxnWrite};

@@ -6,6 +6,7 @@
 //! for as long as this broker leads.
 
 use super::coordinator::Loader;
+use super::txn_writes::TxnBatch;
 use crate::shard::fetch::messages::{
     DelayFetch, Fetch, FetchPart, Fetched, PartitionRead, Records, ServingReplicas, Wake,
 };
@@ -13,11 +14,12 @@ use crate::shard::fetch::offset_messages::{
     ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target,
 };
 use crate::shard::handle::Shards;
-use crate::shard::messages::{Message, Produce, ProducePart, Produced};
+use crate::shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
 use crate::shard::purgatory::WatchedOffset;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use protocol::ErrorCode;
 use records::RecordBytes;
 use records::batch::{BatchBuilder, BatchHeader, Compression, split};
 use runtime::{Acks, Runtime};
@@ -34,6 +36,8 @@ const BATCH_BYTES_MAX: usize = 512 * 1024;
 const EMPTY_READS_MAX: u32 = 10;
 /// Maximum wait for a commit before checking the high watermark again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The errors of an append that are about the partition, not about the batch.
+const LOG_FAILURES: [ErrorCode; 2] = [ErrorCode::KafkaStorageError, ErrorCode::NotLeaderOrFollower];
 
 /// The log's current or future contents are unknown, so the coordinator must reload it.
 #[derive(Debug)]
@@ -54,6 +58,35 @@ pub(super) struct PendingAppend {
     /// The number of records.
     pub(super) records: usize,
     source: CommitSource,
+}
+
+/// A transactional batch that the shard has yet to append or reject.
+pub(super) struct SentTxnBatch {
+    batch: Bytes,
+    records: usize,
+    applied: oneshot::Receiver<Duration>,
+    result: oneshot::Receiver<Vec<Produced>>,
+}
+
+impl SentTxnBatch {
+    /// Waits until the shard has handled the batch. Returns the shard's error if it rejected the producer or
+    /// the marker. After any other failure the log's contents are unknown, and the append ends in a reload.
+    pub(super) async fn appended(mut self) -> Result<(Bytes, PendingAppend), ErrorCode> {
+        let _ = self.applied.await;
+        // The shard sends a rejection before it reports the request as applied.
+        if let Ok(produced) = self.result.try_recv() {
+            if let [Produced { result: Err(rejected), .. }] = &produced[..]
+                && rejected.appended.is_none()
+                && !LOG_FAILURES.contains(&rejected.code)
+            {
+                return Err(rejected.code);
+            }
+            let (done, result) = oneshot::channel();
+            let _ = done.send(produced);
+            self.result = result;
+        }
+        Ok((self.batch, PendingAppend { records: self.records, source: CommitSource::Shard(self.result) }))
+    }
 }
 
 /// How the coordinator learns that records are committed.
@@ -130,9 +163,26 @@ impl OffsetsLog {
         self.key
     }
 
+    /// Sends a transactional batch to the shard, after all earlier appends.
+    pub(super) async fn send_txn(&self, batch: TxnBatch, now: Timestamp) -> SentTxnBatch {
+        let (batch, records, check) = batch.build(self.compression, now);
+        let (applied, result) = self.produce(batch.clone(), check).await;
+        SentTxnBatch { batch, records, applied, result }
+    }
+
     async fn send(&self, batch: BatchBuilder) -> PendingAppend {
-        let ((applied, _), (done, result)) = (oneshot::channel(), oneshot::channel());
-        let (records, batch) = (batch.len(), batch.build());
+        let records = batch.len();
+        let (_, result) = self.produce(batch.build(), TransactionCheck::Unverified).await;
+        PendingAppend { records, source: CommitSource::Shard(result) }
+    }
+
+    /// Returns the channels on which the shard reports that it has handled the batch, and the final result.
+    async fn produce(
+        &self,
+        batch: Bytes,
+        transaction: TransactionCheck,
+    ) -> (oneshot::Receiver<Duration>, oneshot::Receiver<Vec<Produced>>) {
+        let ((applied, handled), (done, result)) = (oneshot::channel(), oneshot::channel());
         let keeps_alive = batch.len();
         let part = ProducePart {
             slot: 0,
@@ -143,13 +193,14 @@ impl OffsetsLog {
             validated: None,
             faults_max: 1,
             led_in: Some(self.epoch),
+            transaction,
         };
         // Wait for as long as this broker leads. The client's request may time out sooner.
         let deadline = Instant(u64::MAX);
         let produce =
             Produce { parts: vec![part], acks: Acks::All, has_request_quota: false, deadline, applied, done };
         self.shards.send(self.shards.shard_of(self.key), Message::Produce(produce)).await;
-        PendingAppend { records, source: CommitSource::Shard(result) }
+        (handled, result)
     }
 
     /// Replays the whole log into `groups`. Returns the last records if they are not known to be committed:
@@ -234,6 +285,7 @@ impl OffsetsLog {
             bytes_max: READ_BYTES,
             replica: None,
             served_by: from_whom,
+            read_committed: false,
         };
         let (reply, response) = oneshot::channel();
         let fetch = Fetch { parts: vec![part], watchers: Vec::new(), bytes_max: READ_BYTES, reply };

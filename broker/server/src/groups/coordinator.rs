@@ -1,12 +1,17 @@
 //! Adapts the group coordinator core (`coordinator::Groups`) to the coordinator runtime.
 
 use super::deleted_topics;
-use super::loader::GroupLoader;
+use super::loader::{self, GroupLoader};
 use super::memory::{GroupMemory, Sender, Share};
-use crate::coordinator_runtime::{Coordinator, Output, Release, RequestClass, Time, Token};
-use ::coordinator::{Effects, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
+use super::request::{Request, TxnCommit};
+use crate::coordinator_runtime::{
+    Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
+};
+use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
+use bytes::Bytes;
 use controller::ClusterImage;
 use model::{Instant, PartitionKey, Uuid};
+use records::batch::BatchHeader;
 use records::group::GroupRecord;
 use runtime::Runtime;
 use std::sync::Arc;
@@ -58,7 +63,7 @@ impl<R: Runtime> GroupCoordinator<R> {
 }
 
 impl<R: Runtime> Coordinator for GroupCoordinator<R> {
-    type Request = GroupRequest;
+    type Request = Request;
     type Response = GroupResponse;
     type Loader = GroupLoader;
     type State = GroupState;
@@ -75,13 +80,16 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         (state, output(effects))
     }
 
-    fn defer(&mut self, request: GroupRequest) -> Option<GroupRequest> {
-        let GroupRequest::TopicsDeleted(topics) = request else { return Some(request) };
+    fn defer(&mut self, request: Request) -> Option<Request> {
+        let Request::Group(GroupRequest::TopicsDeleted(topics)) = request else { return Some(request) };
         self.deleted_topics.extend(topics);
         None
     }
 
-    fn classify(request: &GroupRequest) -> RequestClass {
+    fn classify(request: &Request) -> RequestClass {
+        let Request::Group(request) = request else {
+            return RequestClass { writes: true, waits_for_commit: true, waits_for_clients: false };
+        };
         let writes = !matches!(
             request,
             GroupRequest::Heartbeat(_)
@@ -108,7 +116,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         if topics.is_empty() {
             Output::default()
         } else {
-            self.handle(state, token, GroupRequest::TopicsDeleted(topics), time)
+            self.handle(state, token, Request::Group(GroupRequest::TopicsDeleted(topics)), time)
         }
     }
 
@@ -116,9 +124,10 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         &mut self,
         state: &mut GroupState,
         token: Token,
-        request: GroupRequest,
+        request: Request,
         time: Time,
     ) -> Output<GroupResponse> {
+        let Request::Group(request) = request else { unreachable!("`txn_write` takes all other requests") };
         let random_id = Uuid::from_random_bits(self.rt.draw(), self.rt.draw());
         let sender = Sender::of(&request);
         if sender.is_some() {
@@ -131,6 +140,28 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             state.memory.report(&sender, &effects, time.now);
         }
         output(effects)
+    }
+
+    fn txn_write(
+        &mut self,
+        state: &mut GroupState,
+        request: Request,
+        time: Time,
+    ) -> Result<TxnWrite<GroupResponse>, Request> {
+        match request {
+            Request::Group(_) => Err(request),
+            Request::TxnCommit(commit) => Ok(state.decide_txn_commit(commit, time)),
+            Request::Marker { marker, transaction_version } => Ok(TxnWrite {
+                batch: Some(TxnBatch::Marker { marker, transaction_version }),
+                response: GroupResponse::Committed(Vec::new()),
+            }),
+        }
+    }
+
+    fn txn_appended(&mut self, state: &mut GroupState, header: &BatchHeader, batch: &Bytes) {
+        let applied = loader::replay(&mut state.groups, self.partition, header, batch, false);
+        assert_eq!(applied.ok(), Some(header.record_count as usize), "the coordinator reads its own batches");
+        state.memory.update(&mut state.groups);
     }
 
     fn next_deadline(&self, state: &GroupState) -> Option<Instant> {
@@ -151,13 +182,34 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     }
 
     fn needs_current_leader(response: &GroupResponse) -> bool {
-        matches!(response, GroupResponse::Offsets(_))
+        matches!(response, GroupResponse::Offsets(_) | GroupResponse::UnstableOffsets { .. })
     }
 }
 
+impl GroupState {
+    fn decide_txn_commit(&mut self, request: TxnCommit, time: Time) -> TxnWrite<GroupResponse> {
+        let TxnCommit { commit, producer_id, producer_epoch, check } = request;
+        self.memory.update(&mut self.groups);
+        let decision = self.groups.decide_txn_commit(producer_id, &commit, time.wall);
+        if decision.results.contains(&Err(GroupError::MetadataLimitReached)) {
+            self.memory.report_rejection(&Sender::producer(&commit.group, producer_id), time.now);
+        }
+        let records: Vec<_> = decision.records.iter().map(encode).collect();
+        let batch = (!records.is_empty()).then_some(TxnBatch::Records {
+            producer_id,
+            producer_epoch,
+            check,
+            records,
+        });
+        TxnWrite { batch, response: GroupResponse::Committed(decision.results) }
+    }
+}
+
+fn encode(record: &GroupRecord) -> (Bytes, Option<Bytes>) {
+    record.encode().expect("the core generates only records that it can encode")
+}
+
 fn output(effects: Effects) -> Output<GroupResponse> {
-    let encode =
-        |record: &GroupRecord| record.encode().expect("the core generates only records that it can encode");
     let responses = effects.answers.into_iter().map(|response_result| {
         let release = match response_result.when {
             When::Now => Release::Now,

@@ -3,6 +3,7 @@
 use super::coordinator::GroupCoordinator;
 use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
+use super::request::{Request, TxnCommit};
 use super::{OFFSETS_TOPIC, partition_of};
 use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
 use crate::shard::handle::Shards;
@@ -10,8 +11,9 @@ use ::coordinator::{GroupRequest, GroupResponse, Topics};
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{LeaderEpoch, PartitionKey, RetentionClock};
+use model::{LeaderEpoch, PartitionIndex, PartitionKey, RetentionClock};
 use records::batch::Compression;
+use records::control::TransactionMarker;
 use runtime::Runtime;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -21,7 +23,7 @@ use tokio::sync::Notify;
 #[derive(Clone)]
 pub struct Coordinators {
     memory: Arc<GroupMemory>,
-    router: Arc<Router<GroupRequest, GroupResponse>>,
+    router: Arc<Router<Request, GroupResponse>>,
 }
 
 impl Coordinators {
@@ -32,12 +34,31 @@ impl Coordinators {
 
     /// Sends a request to the coordinator of `group`.
     pub async fn send(&self, group: &str, request: GroupRequest) -> PendingResponse<GroupResponse> {
-        self.router.send(|partitions| partition_of(group, partitions), request).await
+        self.router.send(|partitions| partition_of(group, partitions), Request::Group(request)).await
+    }
+
+    /// Sends a transaction's offsets to the coordinator of their group. The response is `Committed`, or the
+    /// shard's error if it rejects the producer.
+    pub async fn commit_in_transaction(&self, request: TxnCommit) -> PendingResponse<GroupResponse> {
+        let group = request.commit.group.clone();
+        self.router.send(|partitions| partition_of(&group, partitions), Request::TxnCommit(request)).await
+    }
+
+    /// Sends a marker to the coordinator of a partition. It responds when the marker is committed and the
+    /// transaction's offsets have taken effect (KAFKA-17507), or with the shard's error if it rejects the
+    /// marker.
+    pub async fn write_marker(
+        &self,
+        partition: PartitionIndex,
+        marker: TransactionMarker,
+        transaction_version: i8,
+    ) -> PendingResponse<GroupResponse> {
+        self.router.send(|_| partition.0, Request::Marker { marker, transaction_version }).await
     }
 
     /// Sends a request to every coordinator.
     pub async fn broadcast(&self, request: &GroupRequest) -> Vec<PendingResponse<GroupResponse>> {
-        self.router.broadcast(request).await
+        self.router.broadcast(&Request::Group(request.clone())).await
     }
 }
 
@@ -101,7 +122,7 @@ impl<R: Runtime> Manager<R> {
         &self,
         partition: PartitionKey,
         epoch: LeaderEpoch,
-        inbox: Inbox<GroupRequest, GroupResponse>,
+        inbox: Inbox<Request, GroupResponse>,
     ) {
         let groups = &self.settings.groups;
         let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");

@@ -5,7 +5,7 @@
 
 use crate::support::incidents::Incident;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError};
-use model::Instant;
+use model::{Instant, ProducerId};
 use std::sync::Arc;
 use sync::Budget;
 use tracing::warn;
@@ -63,7 +63,14 @@ impl Share {
                     | GroupResponse::Synced(Err(GroupError::MetadataLimitReached))
             )
         });
-        if rejected && let Some(total) = self.memory.rejections.count(now) {
+        if rejected {
+            self.report_rejection(sender, now);
+        }
+    }
+
+    /// Counts and logs a request of `sender` that the limit did not admit.
+    pub(super) fn report_rejection(&self, sender: &Sender, now: Instant) {
+        if let Some(total) = self.memory.rejections.count(now) {
             let (Sender { group, client }, used) = (sender, self.memory.used());
             warn!(?group, ?client, used, total, "request rejected: tidemark.group.metadata.max.bytes");
         }
@@ -79,11 +86,16 @@ impl Drop for Share {
 /// The sender of a request that can add metadata, for the log.
 pub(super) struct Sender {
     group: String,
-    /// The client id and host of a JoinGroup, or the member id of a SyncGroup.
+    /// The client id and host of a JoinGroup, the member id of a SyncGroup, or the producer id of a
+    /// TxnOffsetCommit.
     client: String,
 }
 
 impl Sender {
+    pub(super) fn producer(group: &str, producer: ProducerId) -> Sender {
+        Sender { group: group.to_owned(), client: format!("producer {}", producer.0) }
+    }
+
     pub(super) fn of(group_request: &GroupRequest) -> Option<Sender> {
         let (group, client) = match group_request {
             GroupRequest::Join(join) => (&join.group, format!("{}{}", join.client.id, join.client.host)),

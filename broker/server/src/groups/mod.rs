@@ -8,9 +8,10 @@ mod deleted_topics;
 mod loader;
 mod manager;
 mod memory;
-mod txn_offsets;
+mod request;
 
 pub use manager::{Coordinators, start};
+pub use request::TxnCommit;
 
 use ::coordinator::Settings;
 use model::RetentionClock;

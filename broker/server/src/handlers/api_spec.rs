@@ -82,7 +82,8 @@ pub enum PendingMemory {
 
 /// The operation and resource type that Kafka usually requires of a client on a broker listener. A Fetch from
 /// a node needs ClusterAction instead, DescribeCluster on a controller listener needs Alter, and Write on any
-/// topic also allows InitProducerId.
+/// topic also allows InitProducerId. With a transactional id, InitProducerId and FindCoordinator need Write
+/// and Describe on that id instead.
 #[derive(Clone, Copy, Debug)]
 #[allow(dead_code, reason = "see `ApiSpec::acl`")]
 pub enum Acl {
@@ -91,6 +92,7 @@ pub enum Acl {
     Topic(Operation),
     Group(Operation),
     Cluster(Operation),
+    TransactionalId(Operation),
     /// Each resource in the request names its own type.
     Resource(Operation),
 }

@@ -2,14 +2,14 @@
 //!
 //! `docs/apis.md` is generated from this table.
 
-use super::api_spec::Acl::{self, Cluster, Group, Resource, Topic};
+use super::api_spec::Acl::{self, Cluster, Group, Resource, Topic, TransactionalId};
 use super::api_spec::BrokerRoute::{self, Local, Stateful};
 use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::Operation::*;
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api};
 use super::common::decode;
-use super::{admin, controller, data, envelope, group};
+use super::{admin, controller, data, envelope, group, transaction};
 use protocol::ApiKey;
 
 /// Wraps a function that takes a decoded message. `sync` marks a function that is not `async`.
@@ -50,11 +50,13 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::ListOffsets, Topic(Describe)).on_broker(Stateful(stateful!(data::list_offsets::handle))),
     api(ApiKey::DeleteRecords, Topic(Delete)).on_broker(Stateful(stateful!(data::delete_records::handle))),
     api(ApiKey::InitProducerId, Cluster(IdempotentWrite))
-        .on_broker(Local(handler!(sync data::init_producer_id::apply))),
+        .on_broker(Local(handler!(data::init_producer_id::apply))),
     api(ApiKey::OffsetForLeaderEpoch, Topic(Describe))
         .on_broker(Local(handler!(data::offset_for_leader_epoch::apply))),
     api(ApiKey::DescribeProducers, Topic(Read))
         .on_broker(Local(handler!(sync data::describe_producers::apply))),
+    api(ApiKey::WriteTxnMarkers, Cluster(ClusterAction))
+        .on_broker(Local(handler!(data::write_txn_markers::apply))),
     // Groups.
     api(ApiKey::FindCoordinator, Group(Describe)).on_broker(Local(handler!(group::find_coordinator::apply))),
     api(ApiKey::JoinGroup, Group(Read)).on_broker(Local(handler!(group::join_group::apply))),
@@ -62,6 +64,7 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::Heartbeat, Group(Read)).on_broker(Local(handler!(group::heartbeat::apply))),
     api(ApiKey::LeaveGroup, Group(Read)).on_broker(Local(handler!(group::leave_group::apply))),
     api(ApiKey::OffsetCommit, Group(Read)).on_broker(Local(handler!(group::offset_commit::apply))),
+    api(ApiKey::TxnOffsetCommit, Group(Read)).on_broker(Local(handler!(group::txn_offset_commit::apply))),
     api(ApiKey::OffsetFetch, Group(Describe))
         .on_broker(Local(handler!(group::offset_fetch::apply)))
         .holding(RequestAndResponse),
@@ -73,6 +76,18 @@ const APIS: &[ApiSpec] = &[
         .on_broker(Local(handler!(group::list_groups::apply)))
         .holding(RequestAndResponse),
     api(ApiKey::DeleteGroups, Group(Delete)).on_broker(Local(handler!(group::delete_groups::apply))),
+    // Transactions.
+    api(ApiKey::AddPartitionsToTxn, TransactionalId(Write))
+        .on_broker(Local(handler!(transaction::add_partitions_to_txn::apply))),
+    api(ApiKey::AddOffsetsToTxn, TransactionalId(Write))
+        .on_broker(Local(handler!(transaction::add_offsets_to_txn::apply))),
+    api(ApiKey::EndTxn, TransactionalId(Write)).on_broker(Local(handler!(transaction::end_txn::apply))),
+    api(ApiKey::DescribeTransactions, TransactionalId(Describe))
+        .on_broker(Local(handler!(transaction::describe_transactions::apply)))
+        .holding(RequestAndResponse),
+    api(ApiKey::ListTransactions, TransactionalId(Describe))
+        .on_broker(Local(handler!(transaction::list_transactions::apply)))
+        .holding(RequestAndResponse),
     // Reads of this node's metadata image.
     api(ApiKey::ApiVersions, Acl::None)
         .on_broker(BrokerRoute::Dispatcher)

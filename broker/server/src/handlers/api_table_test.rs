@@ -71,6 +71,7 @@ fn page() -> String {
             Topic(operation) => format!("{operation:?} on the topic"),
             Group(operation) => format!("{operation:?} on the group"),
             Cluster(operation) => format!("{operation:?} on the cluster"),
+            TransactionalId(operation) => format!("{operation:?} on the transactional id"),
             Resource(operation) => format!("{operation:?} on each resource"),
         };
         writeln!(page, "| {} | {key:?} | {broker}{forwarded} | {controller} | {acl} |", key as i16).unwrap();

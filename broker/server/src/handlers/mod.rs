@@ -19,9 +19,11 @@ mod forward;
 mod group;
 mod parsed_request;
 mod request_quota;
+mod transaction;
 
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};
 pub use connection_state::ConnectionState;
+pub(crate) use data::write_txn_markers::write_markers;
 pub use parsed_request::{heartbeat_of, parse};
 
 use crate::context::Context;

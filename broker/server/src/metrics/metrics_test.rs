@@ -11,7 +11,19 @@ fn log(image: &ClusterImage, topic: &str, index: i32, high_watermark: i64) -> (P
     let (start, end, high_watermark) = (Offset(2), LogEnd(Offset(8)), Offset(high_watermark));
     let traffic = Arc::new(TopicStats::default());
     traffic.served(high_watermark.0 as usize, false);
-    (partition, LogStats { partition, bytes: 700, start, end, high_watermark, traffic })
+    (
+        partition,
+        LogStats {
+            partition,
+            bytes: 700,
+            start,
+            end,
+            high_watermark,
+            last_stable: Offset(4),
+            open_transactions: 2,
+            traffic,
+        },
+    )
 }
 
 fn page() -> String {
@@ -75,6 +87,8 @@ fn page_has_node_partition_and_group_metrics() {
         "kafka_topic_partition_oldest_offset{topic=\"a\",partition=\"0\"} 2",
         "kafka_topic_partition_under_replicated_partition{topic=\"a\",partition=\"0\"} 1",
         "tidemark_partitions_under_min_isr 1",
+        "tidemark_partition_last_stable_offset_lag{topic=\"a\",partition=\"0\"} 3",
+        "tidemark_partition_open_transactions{topic=\"a\",partition=\"0\"} 2",
         "tidemark_log_lag{topic=\"b\",partition=\"1\"} 1",
         "kafka_consumergroup_members{consumergroup=\"g\"} 2",
         "kafka_consumergroup_current_offset{consumergroup=\"g\",topic=\"a\",partition=\"1\"} 3",

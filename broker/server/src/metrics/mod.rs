@@ -11,6 +11,7 @@ mod node;
 mod partitions;
 mod prometheus;
 mod topics;
+mod transactions;
 
 use crate::context::Context;
 use crate::shard::messages::LogStats;
@@ -58,6 +59,7 @@ pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> Strin
     let given = &context.settings.given;
     let mut memory = MetricsWriter::default();
     memory::write(&mut memory, context);
+    transactions::write(&mut memory, context).await;
     write(&MetricsInputs {
         me,
         controller,

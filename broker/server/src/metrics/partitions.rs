@@ -1,4 +1,5 @@
-//! Metrics for the partitions that this broker leads, with kafka_exporter's names, and for all local logs.
+//! Metrics for the partitions that this broker leads, mostly with kafka_exporter's names, and for all local
+//! logs.
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
@@ -35,6 +36,16 @@ const FAMILIES: &[Family] = &[
     ("kafka_topic_partition_under_replicated_partition", "1 if the partition is under-replicated.", |led| {
         (led.partition.isr.len() < led.partition.replicas.len()).into()
     }),
+    (
+        "tidemark_partition_open_transactions",
+        "Transactions that have records in the partition and no marker.",
+        |led| led.log.open_transactions as i64,
+    ),
+    (
+        "tidemark_partition_last_stable_offset_lag",
+        "Offsets between the last stable offset and the high watermark.",
+        |led| led.log.high_watermark.0 - led.log.last_stable.0,
+    ),
 ];
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {

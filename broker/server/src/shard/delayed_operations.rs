@@ -29,7 +29,9 @@ impl<R: Runtime> Shard<R> {
         if let Some(Advance { to, .. }) = step.advance {
             self.rt.observe(Event::HighWatermark { partition: key, to });
             self.purgatory.advance(key, WatchedOffset::Committed, to, &mut completed);
+            partition.forget_stable_transactions();
         }
+        self.purgatory.advance(key, WatchedOffset::Stable, partition.last_stable_offset(), &mut completed);
         if self.deleting_until.is_some()
             && let Some(start) = self.low_watermark(key)
         {
@@ -49,6 +51,7 @@ impl<R: Runtime> Shard<R> {
         match watched {
             WatchedOffset::Local => partition.local_end(),
             WatchedOffset::Committed => partition.high_watermark(),
+            WatchedOffset::Stable => partition.last_stable_offset(),
             WatchedOffset::End => partition.log.end().0,
             WatchedOffset::Deleted => self.low_watermark(key).unwrap_or(Offset::ZERO),
         }
@@ -71,7 +74,8 @@ impl<R: Runtime> Shard<R> {
         if let Some(partition) = self.partitions.get_mut(&key) {
             partition.notify_watchers();
         }
-        self.evict_from(key, &[WatchedOffset::Local, WatchedOffset::Committed, WatchedOffset::Deleted], code);
+        use WatchedOffset::{Committed, Deleted, Local, Stable};
+        self.evict_from(key, &[Local, Committed, Stable, Deleted], code);
     }
 
     /// Fails or wakes the delayed requests that watch these offsets of `key`.

@@ -128,6 +128,28 @@ pub fn producer(why: producers::ProducerStateError) -> AppendRejection {
     code.into()
 }
 
+/// The error for a marker that conflicts with its producer's state.
+pub fn marker(why: producers::MarkerError) -> AppendRejection {
+    match why {
+        producers::MarkerError::ProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch.into(),
+        producers::MarkerError::CoordinatorEpoch { .. } => ErrorCode::TransactionCoordinatorFenced.into(),
+    }
+}
+
+/// The error for a batch that would begin a transaction, and whose verification has failed with `code`.
+pub fn guard(code: ErrorCode) -> AppendRejection {
+    let message = match code {
+        ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable => {
+            Some("the partition is not part of an ongoing transaction of the producer")
+        }
+        ErrorCode::NotEnoughReplicas => {
+            Some("cannot verify now that the partition is part of the transaction")
+        }
+        _ => None,
+    };
+    AppendRejection { message, ..code.into() }
+}
+
 /// The index of the invalid record, if a single record caused the error. The producer can then retry the
 /// other records (KIP-467).
 pub fn record(why: ProduceValidationError) -> Option<i32> {

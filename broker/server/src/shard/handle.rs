@@ -1,7 +1,8 @@
 //! The handle through which other tasks send messages to the shards.
 
-use crate::shard::messages::{LogStats, Message};
+use crate::shard::messages::{LogStats, Message, StartVerification, VerificationResult, VerificationStart};
 use model::PartitionKey;
+use protocol::ErrorCode;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
@@ -39,6 +40,29 @@ impl Shards {
             measured.extend(response.await.unwrap_or_default());
         }
         measured
+    }
+
+    /// Asks the partitions' shards for verification guards. Returns one result for each part, in order.
+    pub async fn start_verification(&self, parts: &[VerificationStart]) -> Vec<VerificationResult> {
+        let mut by_shard: Vec<Vec<usize>> = vec![Vec::new(); self.count()];
+        for (slot, part) in parts.iter().enumerate() {
+            by_shard[self.shard_of(part.partition)].push(slot);
+        }
+        let mut pending = Vec::new();
+        for (shard, slots) in by_shard.into_iter().enumerate().filter(|(_, slots)| !slots.is_empty()) {
+            let (reply, response) = oneshot::channel();
+            let parts = slots.iter().map(|slot| parts[*slot]).collect();
+            self.send(shard, Message::StartVerification(StartVerification { parts, reply })).await;
+            pending.push((slots, response));
+        }
+        // The parts of a stopped shard keep this error.
+        let mut results = vec![Err(ErrorCode::KafkaStorageError); parts.len()];
+        for (slots, response) in pending {
+            for (slot, result) in slots.into_iter().zip(response.await.unwrap_or_default()) {
+                results[slot] = result;
+            }
+        }
+        results
     }
 
     /// Sends a message to a shard, waiting while its inbox is full. Returns false if the shard has stopped.

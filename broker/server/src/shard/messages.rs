@@ -3,7 +3,10 @@
 //! Messages carry `model` values, decoded batches and reply channels, but no RPC types. A message for several
 //! partitions gets one reply, with each result under the `slot` that the sender chose.
 
-pub use super::produce::messages::{AppendRejection, AppendedBatch, Produce, ProducePart, Produced};
+pub use super::produce::messages::{
+    AppendRejection, AppendedBatch, Produce, ProducePart, Produced, StartVerification, TransactionCheck,
+    VerificationResult, VerificationStart,
+};
 
 use super::cleanup::log_cleaner::IoRateLimit;
 use super::produce::describe_producers::DescribeProducers;
@@ -23,6 +26,8 @@ use tokio::sync::oneshot;
 pub enum Message {
     /// Append batches.
     Produce(Produce),
+    /// Issue verification guards for transactional batches.
+    StartVerification(StartVerification),
     /// Read records.
     Fetch(Fetch),
     /// Delay a fetch that found too little data.
@@ -92,6 +97,10 @@ pub struct LogStats {
     pub end: LogEnd,
     /// This replica's high watermark.
     pub high_watermark: Offset,
+    /// This replica's last stable offset.
+    pub last_stable: Offset,
+    /// The number of transactions without a marker.
+    pub open_transactions: usize,
     /// Its topic's counters.
     pub traffic: Arc<TopicStats>,
 }

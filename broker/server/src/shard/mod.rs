@@ -296,6 +296,7 @@ impl<R: Runtime> Shard<R> {
 
     fn serve(&mut self, message: Message) {
         match message {
+            Message::StartVerification(start) => self.start_verification(start),
             Message::Fetch(fetch) => self.fetch(fetch),
             Message::DelayFetch(fetch_delay) => self.delay_fetch(fetch_delay),
             Message::ListOffsets(list) => self.list_offsets(list),

@@ -5,8 +5,10 @@ use super::corruption::CorruptionReporter;
 use super::error_codes;
 use super::fetch::tail_cache::{Entry, TailCache};
 use super::fetch::watchers::Watchers;
-use super::messages::{AppendRejection, AppendedBatch, ProducePart};
+use super::messages::{AppendRejection, AppendedBatch, ProducePart, TransactionCheck};
 use super::produce::sequence_gate::{History, SequenceGate};
+use super::produce::transactions::WriteState;
+use super::produce::verification::Verifications;
 use super::replica::messages::{FetchPosition, Role};
 use super::replica::missing_prefix::MissingPrefix;
 use super::replica::open_log::{OpenedLog, log_config};
@@ -14,7 +16,7 @@ use super::replica::open_queue::PendingReplica;
 use crate::support::file_records::FileRangeLimit;
 use crate::support::topic_stats::TopicStats;
 use bytes::{Bytes, BytesMut};
-use log::producers::{Admission, Draft};
+use log::producers::{Admission, AppendOrigin};
 use log::{AppendBatch, AppendError, Log, PartitionName};
 use model::config::{Durability, TimestampType, TopicConfig};
 use model::time::Duration;
@@ -45,6 +47,8 @@ pub struct Partition<D: Disk> {
     state: RoleState,
     /// Batches rejected by this leader that the producers will retry.
     sequence_gate: SequenceGate,
+    /// The verification guards that this leader has issued.
+    pub(super) verifications: Verifications,
     /// Whether the log may have lost a producer's state: before it was opened, or by expiry since.
     pub(super) forgot_producers: bool,
     /// The partition epoch of the last ISR event. Every ISR change has a new epoch.
@@ -59,7 +63,8 @@ pub struct Partition<D: Disk> {
     missing_prefix: Option<MissingPrefix>,
     /// The sessions of followers, which watch the log end.
     pub(super) end_watchers: Watchers,
-    /// The sessions of consumers, which watch the high watermark.
+    /// The sessions of consumers, which watch the high watermark. The last stable offset moves only with it
+    /// or with the log start offset.
     pub(super) committed_watchers: Watchers,
     /// Its topic's configuration.
     pub config: TopicConfig,
@@ -147,6 +152,7 @@ impl<D: Disk> Partition<D> {
             log,
             state,
             sequence_gate,
+            verifications: Verifications::default(),
             isr_observed: None,
             checkpointed_watermark: None,
             pending_log_start: None,
@@ -193,6 +199,7 @@ impl<D: Disk> Partition<D> {
                 let durability = self.config.durability();
                 self.state = RoleState::Follower(Follower::new(epoch, leader, durability, ends, committed));
                 self.sequence_gate = SequenceGate::default();
+                self.verifications = Verifications::default();
                 Step::default()
             }
         }
@@ -228,6 +235,18 @@ impl<D: Disk> Partition<D> {
             RoleState::Leader(leader) => leader.high_watermark(),
             RoleState::Follower(follower) => follower.high_watermark(),
         }
+    }
+
+    /// This replica's last stable offset.
+    pub fn last_stable_offset(&self) -> Offset {
+        self.log.last_stable_offset(self.high_watermark())
+    }
+
+    /// Lets the log drop the transactions that have become stable.
+    pub fn forget_stable_transactions(&mut self) {
+        // The cleaner also waits until a marker is durable.
+        let needed = if self.config.cleanup.compact { self.log.durable_end().0 } else { self.log.end().0 };
+        self.log.forget_unstable(self.high_watermark().min(needed));
     }
 
     /// The leader state, or NOT_LEADER_OR_FOLLOWER.
@@ -352,6 +371,13 @@ impl<D: Disk> Partition<D> {
         })
     }
 
+    /// Records that `batch` was rejected with the retriable error `code` before it reached the log.
+    pub fn expect_retry(&mut self, batch: &[u8], code: ErrorCode, now: Instant) {
+        if let (Ok(_), Ok(header)) = (self.leader(), BatchHeader::parse(batch)) {
+            self.sequence_gate.rejected(&header, code, now);
+        }
+    }
+
     /// Appends `parts`, one batch each, in order and as one write. After a disk error none of them is in the
     /// log.
     pub async fn append(
@@ -371,10 +397,13 @@ impl<D: Disk> Partition<D> {
         let (mut appends, mut entries) = (Vec::with_capacity(parts.len()), Vec::with_capacity(parts.len()));
         // Each part is validated against the producer state that the earlier parts leave, before anything is
         // written.
-        let mut producers = self.log.producers().draft();
-        let mut sequence_gate = std::mem::take(&mut self.sequence_gate);
+        let mut state = WriteState {
+            producers: self.log.producers().draft(),
+            sequence_gate: std::mem::take(&mut self.sequence_gate),
+            verifications: std::mem::take(&mut self.verifications),
+        };
         for part in parts {
-            match self.place(part, next, (now, wall), &mut producers, &mut sequence_gate) {
+            match self.place(part, next, (now, wall), &mut state) {
                 Ok(Placement::New { header, entry, placed }) => {
                     next = placed.end;
                     let [head, rest] = entry.pieces.clone();
@@ -386,7 +415,7 @@ impl<D: Disk> Partition<D> {
                 Err(rejection) => results.push(Err(error_codes::with_log_start(rejection, self.log.start()))),
             }
         }
-        self.sequence_gate = sequence_gate;
+        (self.sequence_gate, self.verifications) = (state.sequence_gate, state.verifications);
         let Some(last) = appends.last() else {
             return Ok(AppendOutcome { results, new: None, step: Step::default() });
         };
@@ -398,6 +427,7 @@ impl<D: Disk> Partition<D> {
             return Err(error);
         }
         for batch in &appends {
+            self.verifications.appended(&batch.header);
             self.sequence_gate.appended(&batch.header);
         }
         assert_eq!(self.log.end().0, next, "the log of {} ends elsewhere than its last batch", self.key);
@@ -443,10 +473,9 @@ impl<D: Disk> Partition<D> {
         part: ProducePart,
         base: Offset,
         (now, wall): (Instant, Timestamp),
-        producers: &mut Draft<'_>,
-        sequence_gate: &mut SequenceGate,
+        state: &mut WriteState<'_>,
     ) -> Result<Placement, AppendRejection> {
-        let ProducePart { batch, keeps_alive, validated, faults_max, led_in, .. } = part;
+        let ProducePart { batch, keeps_alive, validated, faults_max, led_in, transaction, .. } = part;
         if led_in.is_some_and(|epoch| epoch != self.epoch()) {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
@@ -460,19 +489,18 @@ impl<D: Disk> Partition<D> {
                 // The producer retries this batch, so its later ones have to wait.
                 if let (ErrorCode::RequestTimedOut, Ok(header)) = (rejection.code, BatchHeader::parse(&batch))
                 {
-                    sequence_gate.rejected(&header, rejection.code, now);
+                    state.sequence_gate.rejected(&header, rejection.code, now);
                 }
                 return Err(rejection);
+            }
+            None if matches!(transaction, TransactionCheck::Marker { .. }) => {
+                Produced { header: BatchHeader::parse(&batch).expect("the sender built a marker"), batch }
             }
             None => validate(&batch, &rules, faults_max).map_err(error_codes::rejected)?,
         };
         // Only tests have smaller segments (`internal.segment.bytes`), possibly one for each batch.
         if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
             return Err(ErrorCode::RecordListTooLarge.into());
-        }
-        if header.is_transactional() {
-            // The request has no transactional ID. Kafka reports that as an authorization failure.
-            return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         let mut log_append_time = Timestamp::NONE;
         if self.config.timestamp_type == TimestampType::LogAppendTime {
@@ -481,8 +509,21 @@ impl<D: Disk> Partition<D> {
         }
         header.assign_offset(base, self.epoch());
         let log_start = self.log.start();
-        sequence_gate.check(&header, producers.get(header.producer_id), self.producer_history(), now)?;
-        let known = match producers.admit(&header).map_err(error_codes::producer)? {
+        let origin = if led_in.is_some() { AppendOrigin::Coordinator } else { AppendOrigin::Client };
+        if origin == AppendOrigin::Client && !header.is_control() {
+            let WriteState { producers, sequence_gate, .. } = state;
+            sequence_gate.check(&header, producers.get(header.producer_id), self.producer_history(), now)?;
+        }
+        let admission = match transaction {
+            TransactionCheck::Marker { transaction_version } => {
+                state.admit_marker((&header, &batch), transaction_version)?
+            }
+            check if header.is_transactional() => {
+                self.admit_transactional(state, &header, (origin, check), now)?
+            }
+            _ => state.producers.admit(&header).map_err(error_codes::producer)?,
+        };
+        let known = match admission {
             Admission::Append => None,
             Admission::Duplicate(kept) => Some(AppendedBatch {
                 base: Some(kept.first_offset()),

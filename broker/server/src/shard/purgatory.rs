@@ -2,9 +2,10 @@
 //! deadline.
 //!
 //! The watched offset is a partition's local end (acks=1), its high watermark (acks=all and consumer
-//! fetches), its log end (follower fetches) or its low watermark (DeleteRecords). There is no polling: the
-//! code that advances an offset calls `advance` and gets back the completed operations. The type is pure:
-//! `now` is an argument, and the operation type is the caller's.
+//! fetches), its last stable offset (`read_committed` fetches), its log end (follower fetches) or its low
+//! watermark (DeleteRecords). There is no polling: the code that advances an offset calls `advance` and gets
+//! back the completed operations. The type is pure: `now` is an argument, and the operation type is the
+//! caller's.
 //!
 //! ```text
 //! delay ─▶ delayed ──advance (Any: one wait satisfied, All: the last one)──▶ returned
@@ -27,6 +28,8 @@ pub enum WatchedOffset {
     End,
     /// The lowest log start offset of the live replicas, for DeleteRecords.
     Deleted,
+    /// The last stable offset, for a `read_committed` fetch.
+    Stable,
 }
 
 /// One condition: the `watched` offset of `partition` is at least `threshold`.
@@ -63,7 +66,7 @@ pub struct Purgatory<T> {
     /// a follower's fetch watches thousands, and few have more than one waiter.
     watchers: BTreeSet<(Wait, Token)>,
     /// The number of waits for each [`WatchedOffset`], which saves the search for those that have none.
-    wait_counts: [usize; 4],
+    wait_counts: [usize; 5],
     deadlines: BTreeSet<(Instant, Token)>,
     next: u64,
     delayed_max: usize,
@@ -84,7 +87,7 @@ impl<T> Purgatory<T> {
         Purgatory {
             delayed: BTreeMap::new(),
             watchers: BTreeSet::new(),
-            wait_counts: [0; 4],
+            wait_counts: [0; 5],
             deadlines: BTreeSet::new(),
             next: 0,
             delayed_max,

@@ -1,28 +1,13 @@
-//! Transactions in logs that Apache Kafka wrote. Tidemark has no transaction coordinator: it reports the
-//! aborted ones to `read_committed` consumers, and warns of the open ones.
+//! Reports the transactions that are open in a log when the broker opens it.
 
-use log::{AbortedTransactions, Log};
-use model::Offset;
-use protocol::messages::fetch::AbortedTransaction;
+use log::Log;
 use runtime::Disk;
-use tracing::warn;
+use tracing::debug;
 
-/// What a fetch response lists for the records from `from` up to `below`.
-pub fn aborted(all: &AbortedTransactions, from: Offset, below: Offset) -> Vec<AbortedTransaction> {
-    all.overlapping(from, below)
-        .map(|aborted| AbortedTransaction { producer_id: aborted.producer.0, first_offset: aborted.first.0 })
-        .collect()
-}
-
-/// Warns if the log has a transaction without a marker. The last stable offset does not stop there, because
-/// no coordinator would ever move it on.
-pub fn warn_if_open<D: Disk>(log: &Log<D>) {
-    if let Some(first) = log.producers().iter().filter_map(|(_, producer)| producer.transaction()).min() {
-        warn!(
-            partition = %log.dir().display(),
-            first_offset = %first,
-            "the log has an open transaction, which Tidemark cannot complete: read_committed consumers of this \
-             broker receive its records"
-        );
+/// Logs the open transactions. They hold the last stable offset until their coordinators write the markers.
+pub fn report<D: Disk>(log: &Log<D>) {
+    if let Some(first) = log.producers().first_open_offset() {
+        let count = log.producers().open_transactions();
+        debug!(dir = %log.dir().display(), count, first_offset = %first, "the log has open transactions");
     }
 }

@@ -17,7 +17,7 @@ pub fn report_recovery<R: Runtime>(
     if recovered.truncated_bytes > 0 {
         info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery truncated a torn write at the end of the log");
     }
-    open_transactions::warn_if_open(log);
+    open_transactions::report(log);
     rt.observe(Event::Recovered {
         partition,
         start,

@@ -12,7 +12,16 @@ fn described(requested: Option<&[(&str, &[i32])]>) -> LogSummaries {
     let log = |name: &str, index: i32, bytes: u64, lag: u64| {
         let partition = image.topic_named(name).unwrap().key(PartitionIndex(index));
         let (start, end, high_watermark) = (Offset(0), LogEnd(Offset(0)), Offset(lag as i64));
-        LogStats { partition, bytes, start, end, high_watermark, traffic: Arc::default() }
+        LogStats {
+            partition,
+            bytes,
+            start,
+            end,
+            high_watermark,
+            last_stable: high_watermark,
+            open_transactions: 0,
+            traffic: Arc::default(),
+        }
     };
     let measured = [log("b", 2, 7, 0), log("a", 1, 5, 0), log("b", 0, 6, 3)];
     let topic = |(topic, partitions): &(&str, &[i32])| DescribableLogDirTopic {

@@ -5,7 +5,7 @@
 //!   list selects none.
 //! * An unknown name is created when both the broker (`auto.create.topics.enable`) and the client (from
 //!   version 4 on) allow it. As in Kafka, that request gets UNKNOWN_TOPIC_OR_PARTITION and a later one gets
-//!   the topic. `__consumer_offsets` is created as for a group (`find_coordinator`).
+//!   the topic. `__consumer_offsets` and `__transaction_state` are created as by `find_coordinator`.
 //! * A duplicated topic gets one result.
 //! * The request waits for a topic that this broker has fetched but is still opening, because the client may
 //!   have created it through another broker. Apache Kafka reports such a topic as unknown.
@@ -30,6 +30,7 @@ use crate::handlers::common::{Outcome, RequestContext, encode};
 use crate::handlers::forward;
 use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
+use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::{Broker, ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -79,13 +80,15 @@ pub(crate) async fn apply(
             created.extend(missing.iter().cloned().map(RequestedTopic::Named));
             auto_create(context, &request_ctx, missing).await;
         }
-        // Monitoring tools request this topic before any group has created it.
-        let is_offsets =
-            |topic: &RequestedTopic| matches!(topic, RequestedTopic::Named(name) if name == OFFSETS_TOPIC);
-        let wants_offsets = has_controller && requested.iter().flatten().any(is_offsets);
-        if wants_offsets && context.image().topic_named(OFFSETS_TOPIC).is_none() {
-            created.insert(RequestedTopic::Named(OFFSETS_TOPIC.to_owned()));
-            find_coordinator::create(context).await;
+        // Monitoring tools request these topics before any client has created them.
+        for internal in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] {
+            let is_it =
+                |topic: &RequestedTopic| matches!(topic, RequestedTopic::Named(name) if name == internal);
+            let is_wanted = has_controller && requested.iter().flatten().any(is_it);
+            if is_wanted && context.image().topic_named(internal).is_none() {
+                created.insert(RequestedTopic::Named(internal.to_owned()));
+                find_coordinator::create(context, internal).await;
+            }
         }
     }
     let context = context.clone();
@@ -144,7 +147,7 @@ fn follows_any_topic(context: &Context, requested: &[RequestedTopic]) -> bool {
 }
 
 /// Waits briefly while the controller may be about to fence a suspected leader.
-async fn wait_for_suspected_leaders(context: &Context) {
+pub(crate) async fn wait_for_suspected_leaders(context: &Context) {
     loop {
         let (now, image) = (context.now(), context.image());
         if !context

@@ -6,6 +6,7 @@ pub(crate) mod metadata_view;
 pub(crate) mod request;
 pub(crate) mod response;
 pub(crate) mod throttle_time;
+pub(crate) mod transaction_verification;
 
 pub use client_quota::{RequestCharge, measured};
 pub use error::RequestError;

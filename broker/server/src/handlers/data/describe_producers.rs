@@ -1,5 +1,5 @@
-//! DescribeProducers (key 61): lists the active idempotent producers of partitions (KIP-664).
-//! kafka-transactions uses it.
+//! DescribeProducers (key 61): lists the active producers of partitions and their open transactions
+//! (KIP-664). kafka-transactions uses it to find hanging transactions.
 //!
 //! * Version 0. Any replica responds, from its own log. A broker without a replica returns
 //!   NOT_LEADER_OR_FOLLOWER.

@@ -1,4 +1,4 @@
-//! InitProducerId (key 22): allocates an ID for an idempotent producer.
+//! InitProducerId (key 22): allocates an ID and an epoch for an idempotent or transactional producer.
 //!
 //! * Versions up to 5, as in Kafka 4.3, whose version 6 is not stable.
 //! * Each request without a transactional ID gets a new producer ID and epoch 0. As in Kafka, an ID and epoch
@@ -6,55 +6,74 @@
 //!   One of the two without the other gets INVALID_REQUEST.
 //! * If the broker has no IDs left and the controller allocates none, the result is
 //!   COORDINATOR_LOAD_IN_PROGRESS, which clients retry.
-//! * There are no transactions yet. A transactional ID gets the non-retriable UNSUPPORTED_VERSION, although
-//!   most clients already fail at FindCoordinator. An empty transactional ID gets INVALID_REQUEST.
+//! * With a transactional ID, the coordinator aborts any open transaction and bumps the epoch. The request
+//!   waits briefly for the abort, where Kafka responds with CONCURRENT_TRANSACTIONS. An empty transactional
+//!   ID gets INVALID_REQUEST.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use crate::handlers::transaction::code_for_version;
+use coordinator::transaction::{Operation, Producer, Success};
+use model::ProducerId;
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use std::sync::Arc;
 
 /// The value of an absent producer ID or epoch.
 const NONE: i16 = -1;
+/// The first version with PRODUCER_FENCED.
+const FENCED_FROM: i16 = 4;
 
-pub(crate) fn apply(
+pub(crate) async fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
     request: InitProducerIdRequest,
 ) -> Result<Outcome, RequestError> {
-    if let Err(code) = check(&request) {
-        return Ok(Outcome::Ready(encode(&request_ctx, &error_response(code), Vec::new())));
-    }
-    let ids = context.producer_ids.clone();
+    let respond = move |result| encode(&request_ctx, &response(result, request_ctx.version), Vec::new());
+    let current = match check(&request, context.settings.transactions.timeout_ms_max) {
+        Ok(current) => current,
+        Err(code) => return Ok(Outcome::Ready(respond(Err(code)))),
+    };
+    let Some(transactional_id) = &request.transactional_id else {
+        let ids = context.producer_ids.clone();
+        return Ok(Outcome::Delayed(Box::pin(async move {
+            let id = ids.next().await.ok_or(ErrorCode::CoordinatorLoadInProgress);
+            respond(id.map(|id| Producer { id, epoch: 0 }))
+        })));
+    };
+    let operation = Operation::Init { timeout_ms: request.transaction_timeout_ms, current };
+    let pending = context.transactions.submit(transactional_id, operation).await;
     Ok(Outcome::Delayed(Box::pin(async move {
-        let response = match ids.next().await {
-            Some(id) => InitProducerIdResponse {
-                producer_id: id.0,
-                producer_epoch: 0,
-                ..InitProducerIdResponse::default()
-            },
-            None => error_response(ErrorCode::CoordinatorLoadInProgress),
-        };
-        encode(&request_ctx, &response, Vec::new())
+        respond(pending.result().await.map(|success| match success {
+            Success::Producer(producer) => producer,
+            other => unreachable!("unexpected result of InitProducerId: {other:?}"),
+        }))
     })))
 }
 
-fn check(request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
+/// The checks that any broker makes, in Kafka's order. Returns the producer's current ID and epoch, if any.
+fn check(request: &InitProducerIdRequest, timeout_ms_max: i32) -> Result<Option<Producer>, ErrorCode> {
     let has_id = request.producer_id != i64::from(NONE);
     let has_epoch = request.producer_epoch != NONE;
     match request.transactional_id.as_deref() {
         _ if has_id != has_epoch => Err(ErrorCode::InvalidRequest),
-        None => Ok(()),
         Some("") => Err(ErrorCode::InvalidRequest),
-        Some(_) => Err(ErrorCode::UnsupportedVersion),
+        Some(_) if !(1..=timeout_ms_max).contains(&request.transaction_timeout_ms) => {
+            Err(ErrorCode::InvalidTransactionTimeout)
+        }
+        _ => {
+            Ok(has_id
+                .then_some(Producer { id: ProducerId(request.producer_id), epoch: request.producer_epoch }))
+        }
     }
 }
 
-fn error_response(code: ErrorCode) -> InitProducerIdResponse {
+fn response(result: Result<Producer, ErrorCode>, version: i16) -> InitProducerIdResponse {
+    let Producer { id, epoch } = result.unwrap_or(Producer { id: ProducerId(NONE.into()), epoch: NONE });
     InitProducerIdResponse {
-        error_code: code as i16,
-        producer_epoch: NONE,
+        error_code: code_for_version(result.err().unwrap_or(ErrorCode::None), version, FENCED_FROM),
+        producer_id: id.0,
+        producer_epoch: epoch,
         ..InitProducerIdResponse::default()
     }
 }

@@ -6,6 +6,7 @@ fn request(transactional_id: Option<&str>, producer_id: i64, producer_epoch: i16
     let transactional_id = transactional_id.map(str::to_owned);
     InitProducerIdRequest {
         transactional_id,
+        transaction_timeout_ms: 1000,
         producer_id,
         producer_epoch,
         ..InitProducerIdRequest::default()
@@ -13,18 +14,28 @@ fn request(transactional_id: Option<&str>, producer_id: i64, producer_epoch: i16
 }
 
 #[test]
-fn request_without_transactional_id_needs_both_or_neither_of_id_and_epoch() {
-    assert_eq!(check(&request(None, -1, -1)), Ok(()));
-    assert_eq!(check(&request(None, 7, 3)), Ok(()), "an existing ID and epoch are ignored");
-    assert_eq!(check(&request(None, 7, -1)), Err(ErrorCode::InvalidRequest));
-    assert_eq!(check(&request(None, -1, 0)), Err(ErrorCode::InvalidRequest));
+fn request_needs_both_or_neither_of_id_and_epoch() {
+    for id in [None, Some("t")] {
+        assert_eq!(check(&request(id, -1, -1), 1000), Ok(None));
+        assert_eq!(check(&request(id, 7, 3), 1000), Ok(Some(Producer { id: ProducerId(7), epoch: 3 })));
+        assert_eq!(check(&request(id, 7, -1), 1000), Err(ErrorCode::InvalidRequest));
+        assert_eq!(check(&request(id, -1, 0), 1000), Err(ErrorCode::InvalidRequest));
+    }
 }
 
 #[test]
-fn transactional_id_is_rejected() {
-    assert_eq!(check(&request(Some("t"), -1, -1)), Err(ErrorCode::UnsupportedVersion));
-    assert_eq!(check(&request(Some(""), -1, -1)), Err(ErrorCode::InvalidRequest));
-    assert_eq!(check(&request(Some("t"), 1, -1)), Err(ErrorCode::InvalidRequest), "Kafka checks this first");
-    let response = error_response(ErrorCode::UnsupportedVersion);
-    assert_eq!((response.producer_id, response.producer_epoch), (-1, -1));
+fn only_transactional_producer_needs_valid_id_and_timeout() {
+    assert_eq!(check(&request(None, -1, -1), 999), Ok(None));
+    assert_eq!(check(&request(Some("t"), -1, -1), 999), Err(ErrorCode::InvalidTransactionTimeout));
+    assert_eq!(check(&request(Some(""), -1, -1), 999), Err(ErrorCode::InvalidRequest));
+}
+
+#[test]
+fn old_versions_report_fencing_as_invalid_epoch() {
+    let [old, new] = [3, 4].map(|version| response(Err(ErrorCode::ProducerFenced), version));
+    assert_eq!(old.error_code, ErrorCode::InvalidProducerEpoch as i16);
+    assert_eq!(
+        (new.error_code, new.producer_id, new.producer_epoch),
+        (ErrorCode::ProducerFenced as i16, -1, -1)
+    );
 }

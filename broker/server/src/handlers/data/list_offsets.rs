@@ -12,6 +12,7 @@
 //!   its predecessor's returns OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below version 5 (KIP-207).
 //!   Replicas see the whole log, and replica ID -2 (`DEBUGGING_REPLICA_ID`) sees the whole log of any
 //!   replica.
+//! * With `read_committed`, the last stable offset takes the place of the high watermark.
 
 use super::offset_queries::OffsetQueries;
 use crate::context::Context;
@@ -55,7 +56,7 @@ async fn apply(
     let duplicates = duplicates(&request.topics);
     let image = context.image();
     let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
-    let mut queries = OffsetQueries::new(context, requester(request.replica_id));
+    let mut queries = OffsetQueries::new(context, requester(request.replica_id, request.isolation_level));
     for (at, topic) in request.topics.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, model::Uuid::ZERO);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -165,11 +166,12 @@ fn duplicates(topics: &[ListOffsetsTopic]) -> BTreeMap<(usize, usize), Duplicate
     duplicates
 }
 
-/// The kind of requester, from the request's `replica_id`.
-fn requester(replica_id: i32) -> OffsetRequester {
+/// The kind of requester, from the request's fields.
+fn requester(replica_id: i32, isolation_level: i8) -> OffsetRequester {
     match replica_id {
         0.. => OffsetRequester::Replica,
         -2 => OffsetRequester::Debugger,
+        _ if isolation_level == 1 => OffsetRequester::CommittedConsumer,
         _ => OffsetRequester::Consumer,
     }
 }

@@ -19,9 +19,11 @@ fn duplicate_partitions_are_found_across_topic_entries() {
 
 #[test]
 fn replica_id_determines_requester_kind() {
-    let requesters = [-3, -2, -1, 0, 1].map(requester);
+    let requesters = [-3, -2, -1, 0, 1].map(|id| requester(id, 0));
     let (consumer, replica) = (OffsetRequester::Consumer, OffsetRequester::Replica);
     assert_eq!(requesters, [consumer, OffsetRequester::Debugger, consumer, replica, replica]);
+    let read_committed = [-2, -1, 0].map(|id| requester(id, 1));
+    assert_eq!(read_committed, [OffsetRequester::Debugger, OffsetRequester::CommittedConsumer, replica]);
 }
 
 #[test]

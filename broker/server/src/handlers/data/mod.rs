@@ -9,3 +9,4 @@ pub(crate) mod list_offsets;
 pub(crate) mod offset_for_leader_epoch;
 pub(crate) mod offset_queries;
 pub(crate) mod produce;
+pub(crate) mod write_txn_markers;

@@ -13,8 +13,9 @@
 //!   OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_PRODUCER_EPOCH. An unknown producer may start at any sequence
 //!   (KIP-360). A batch that overtakes one with a retriable error, or one that still awaits a response
 //!   elsewhere, must be retried with it; see the shard's sequence gate.
-//! * There are no transactions yet: a transactional ID gets INVALID_TXN_STATE. A transactional batch without
-//!   one gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in Kafka.
+//! * The first batch of a transaction in a partition waits until the transaction coordinator has verified the
+//!   partition or, from version 12 on, added it (KIP-890); see `transactional`. Transactional batches without
+//!   a transactional ID, or of more than one producer, fail the whole request.
 //! * A batch in format 0 or 1, a truncated batch and a batch that breaks a rule get INVALID_RECORD. From
 //!   version 8 on, the response identifies the invalid records (KIP-467). `validation` checks compressed
 //!   batches, and the shard checks the others.
@@ -26,6 +27,7 @@
 //!   time that shards spend on it.
 
 mod own_writes;
+mod transactional;
 mod validation;
 
 use super::leader_hints::{LeaderEndpoint, LeaderHints};
@@ -38,7 +40,9 @@ use crate::handlers::connection_state::ConnectionState;
 use crate::quotas;
 use crate::quotas::QuotaType;
 use crate::shard::error_codes;
-use crate::shard::messages::{AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced};
+use crate::shard::messages::{
+    AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced, TransactionCheck,
+};
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, INTERNAL_TOPICS};
@@ -163,7 +167,7 @@ async fn apply(
         -1 => Ok(Acks::All),
         _ => Err(ErrorCode::InvalidRequiredAcks),
     };
-    let transactional = request.transactional_id.is_some();
+    let producer = transactional::producer(&request);
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let mut topic_responses = Vec::with_capacity(request.topic_data.len());
     let mut slots = Vec::new();
@@ -176,6 +180,14 @@ async fn apply(
         results: Vec::new(),
     };
     let image = image_for_request(context, &request).await;
+    let checks = match producer {
+        Ok(Some(producer)) if acks.is_ok() => {
+            let request = (&request, request_ctx.version);
+            // Boxed, to keep the future of other requests small.
+            Box::pin(transactional::verify_batches((context, &image), request, producer, memory)).await
+        }
+        _ => transactional::Checks::new(),
+    };
     let mut validator = Validator::new(context, &image, &mut state.rules, memory, request_ctx.frame_len);
     for (at, topic) in request.topic_data.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, topic.topic_id);
@@ -191,6 +203,7 @@ async fn apply(
                 ErrorCode::UnknownTopicOrPartition
             };
             let part: Result<ProducePart, AppendRejection> = match (partition, acks) {
+                _ if producer.is_err() => Err(producer.expect_err("checked").into()),
                 (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
                 (None, _) => Err(unknown.into()),
                 (Some(_), Err(code)) => {
@@ -201,7 +214,6 @@ async fn apply(
                         .unwrap_or(code.into()))
                 }
                 (Some(_), Ok(_)) if reserved => Err(ErrorCode::InvalidTopicException.into()),
-                (Some(_), Ok(_)) if transactional => Err(ErrorCode::InvalidTxnState.into()),
                 (Some(partition), Ok(_)) => Ok(ProducePart {
                     slot,
                     partition,
@@ -211,13 +223,17 @@ async fn apply(
                     validated: None,
                     faults_max,
                     led_in: None,
+                    transaction: checks.get(&slot).copied().unwrap_or_default(),
                 }),
             };
             // The shard's result replaces this error, unless the shard has stopped.
             let mut result = Err(ErrorCode::KafkaStorageError.into());
             match part {
                 Ok(mut part) => {
-                    let held = validator.validate(known.expect("the partition's topic"), &mut part).await;
+                    let held = match part.transaction {
+                        TransactionCheck::Failed(_) => None,
+                        _ => validator.validate(known.expect("the partition's topic"), &mut part).await,
+                    };
                     appends.by_shard[context.shards.shard_of(part.partition)].push(part);
                     if held.is_some() {
                         appends.flush().await;
@@ -303,7 +319,8 @@ fn respond(
             }
             Err(error) => {
                 response.error_code = error.code as i16;
-                response.error_message = error.reason.map(|why| why.to_string());
+                response.error_message =
+                    error.reason.map(|why| why.to_string()).or(error.message.map(str::to_owned));
                 response.record_errors = error.faults.into_iter().filter_map(record_error).collect();
                 response.base_offset = -1;
                 response.log_start_offset = error.log_start.map_or(-1, |start| start.0);

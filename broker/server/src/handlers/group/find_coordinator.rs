@@ -1,4 +1,4 @@
-//! FindCoordinator (key 10): returns the broker that coordinates a group.
+//! FindCoordinator (key 10): returns the broker that coordinates a group or a transactional id.
 //!
 //! * The coordinator is the leader of the group's partition of `__consumer_offsets`. If the topic does not
 //!   exist, the broker creates it, and responds to the first client as soon as the partition has a leader.
@@ -9,15 +9,20 @@
 //!   other machine can join it.
 //! * If there is no leader that the client can reach, the result is COORDINATOR_NOT_AVAILABLE, which clients
 //!   retry.
-//! * There are no transactions or share groups yet. Their key types get the non-retriable
-//!   UNSUPPORTED_VERSION, and unknown key types get INVALID_REQUEST.
+//! * The same holds for transactional ids, `__transaction_state` and `transaction.state.log.*`. While a
+//!   broker is suspected to have failed, the response waits briefly for the controller to fence it, so that
+//!   the producer does not back off after trying a dead coordinator.
+//! * There are no share groups yet. Their key type gets the non-retriable UNSUPPORTED_VERSION, and unknown
+//!   key types get INVALID_REQUEST.
 
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
+use crate::handlers::admin::metadata::wait_for_suspected_leaders;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode, metadata_view,
 };
 use crate::handlers::forward;
+use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::ClusterImage;
 use model::PartitionIndex;
 use model::config::BrokerSettings;
@@ -30,11 +35,11 @@ use tracing::{debug, info};
 
 /// The first version with several keys in one request.
 const BATCHED_FROM: i16 = 4;
-/// How long the first client waits for the creation of `__consumer_offsets`.
+/// How long the first client waits for the creation of an internal topic.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long after its start this broker waits for other brokers to register.
 const BROKER_STARTUP_WAIT: Duration = Duration::from_secs(30);
-/// The replication factor of `__consumer_offsets` if none is configured and there are enough brokers: Kafka's
+/// The replication factor of an internal topic if none is configured and there are enough brokers: Kafka's
 /// default.
 const DEFAULT_REPLICATION_FACTOR: usize = 3;
 
@@ -44,20 +49,26 @@ pub(crate) async fn apply(
     request: FindCoordinatorRequest,
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.coordinator_keys.iter().map(|_| 0))?;
-    let error = match request.key_type {
-        0 => None,
-        1 | 2 => Some(ErrorCode::UnsupportedVersion),
-        _ => Some(ErrorCode::InvalidRequest),
+    let topic = match request.key_type {
+        0 => Ok(OFFSETS_TOPIC),
+        1 => Ok(TRANSACTION_STATE_TOPIC),
+        2 => Err(ErrorCode::UnsupportedVersion),
+        _ => Err(ErrorCode::InvalidRequest),
     };
-    if error.is_none() && context.image().topic_named(OFFSETS_TOPIC).is_none() {
-        create(context).await;
+    if let Ok(topic) = topic
+        && context.image().topic_named(topic).is_none()
+    {
+        create(context, topic).await;
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
+        if topic == Ok(TRANSACTION_STATE_TOPIC) {
+            wait_for_suspected_leaders(&context).await;
+        }
         let image = context.image();
-        let find = |key: &String| match error {
-            Some(code) => error_result(key, code),
-            None => find(&image, request_ctx.listener_name(&context), key),
+        let find = |key: &String| match topic {
+            Err(code) => error_result(key, code),
+            Ok(topic) => find(&image, topic, request_ctx.listener_name(&context), key),
         };
         let response = if request_ctx.version >= BATCHED_FROM {
             let coordinators = request.coordinator_keys.iter().map(find).collect();
@@ -79,10 +90,10 @@ pub(crate) async fn apply(
     })))
 }
 
-/// The coordinator of the group `key`, with its endpoint on `listener`.
-fn find(image: &ClusterImage, listener: &str, key: &str) -> Coordinator {
+/// The coordinator of `key` in the internal `topic`, with its endpoint on `listener`.
+fn find(image: &ClusterImage, topic: &str, listener: &str, key: &str) -> Coordinator {
     let leader = || {
-        let topic = image.topic_named(OFFSETS_TOPIC)?;
+        let topic = image.topic_named(topic)?;
         let partitions = topic.partitions.len() as u32;
         let partition = topic.partition(PartitionIndex(partition_of(key, partitions)))?;
         let broker = image.broker(metadata_view::leader(image, partition)?)?;
@@ -112,7 +123,7 @@ fn error_result(key: &str, code: ErrorCode) -> Coordinator {
     }
 }
 
-/// The replication factor for `__consumer_offsets` if none is configured. Returns `None` while more brokers
+/// The replication factor for an internal topic if none is configured. Returns `None` while more brokers
 /// may be about to register, because the topic keeps the factor that it is created with.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
     // If this node is both a voter and a broker, assume that the other voters are brokers too.
@@ -126,42 +137,63 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
         .then_some(brokers.min(DEFAULT_REPLICATION_FACTOR) as u16)
 }
 
-/// Creates `__consumer_offsets`. If that succeeds within the timeout, the topic is in the image on return.
-pub(crate) async fn create(context: &Arc<Context>) {
-    if context.metadata.lacks_controller(context.now()) {
-        return debug!("cannot create {OFFSETS_TOPIC}: there is no active controller");
-    }
-    let settings = &context.settings.groups;
-    let replicas = match settings.topic_replication_factor {
-        Some(replicas) => replicas,
-        None => match replicas(&context.settings, context.image().brokers().count(), context.uptime()) {
-            Some(replicas) => replicas,
-            None => {
-                return info!(
-                    "delaying the creation of {OFFSETS_TOPIC} until more brokers register; set \
-                     offsets.topic.replication.factor to choose its replication factor"
-                );
-            }
-        },
+/// The request entry that creates [`OFFSETS_TOPIC`] or [`TRANSACTION_STATE_TOPIC`] with Kafka's configs.
+/// Fails with the name of the replication factor's setting if that is unset and there is no
+/// `default_replicas`.
+fn internal_topic(
+    settings: &BrokerSettings,
+    name: &str,
+    default_replicas: Option<u16>,
+) -> Result<CreatableTopic, &'static str> {
+    let (groups, transactions) = (&settings.groups, &settings.transactions);
+    let mut configs = vec![("cleanup.policy", "compact".to_owned())];
+    let (partitions, replicas) = if name == OFFSETS_TOPIC {
+        let replicas = groups.topic_replication_factor.or(default_replicas);
+        configs.push(("compression.type", "producer".to_owned()));
+        configs.push(("segment.bytes", groups.topic_segment_bytes.to_string()));
+        (groups.topic_partitions, replicas.ok_or("offsets.topic.replication.factor")?)
+    } else {
+        let replicas = transactions.topic_replication_factor.or(default_replicas);
+        let replicas = replicas.ok_or("transaction.state.log.replication.factor")?;
+        let min_isr = transactions.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 });
+        configs.push(("compression.type", "uncompressed".to_owned()));
+        configs.push(("min.insync.replicas", min_isr.to_string()));
+        configs.push(("segment.bytes", transactions.topic_segment_bytes.to_string()));
+        configs.push(("unclean.leader.election.enable", "false".to_owned()));
+        (transactions.topic_partitions, replicas)
     };
     let config =
-        |name: &str, value: String| CreatableTopicConfig { name: name.to_owned(), value: Some(value) };
-    let topic = CreatableTopic {
-        name: OFFSETS_TOPIC.to_owned(),
-        num_partitions: settings.topic_partitions as i32,
+        |(name, value): (&str, String)| CreatableTopicConfig { name: name.to_owned(), value: Some(value) };
+    Ok(CreatableTopic {
+        name: name.to_owned(),
+        num_partitions: partitions as i32,
         replication_factor: replicas as i16,
-        configs: vec![
-            config("cleanup.policy", "compact".to_owned()),
-            config("compression.type", "producer".to_owned()),
-            config("segment.bytes", settings.topic_segment_bytes.to_string()),
-        ],
+        configs: configs.into_iter().map(config).collect(),
         ..CreatableTopic::default()
+    })
+}
+
+/// Creates a coordinator's internal topic. If that succeeds within the timeout, the topic is in the image on
+/// return.
+pub(crate) async fn create(context: &Arc<Context>, name: &str) {
+    if context.metadata.lacks_controller(context.now()) {
+        return debug!("cannot create {name}: there is no active controller");
+    }
+    let default_replicas = replicas(&context.settings, context.image().brokers().count(), context.uptime());
+    let topic = match internal_topic(&context.settings, name, default_replicas) {
+        Ok(topic) => topic,
+        Err(setting) => {
+            return info!(
+                "delaying the creation of {name} until more brokers register; set {setting} to choose its \
+                 replication factor"
+            );
+        }
     };
     let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
     let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + CREATE_TIMEOUT;
     if let Err(why) = forward::send(context, None, version, &request, deadline).await {
-        debug!(%why, "failed to create {OFFSETS_TOPIC}");
+        debug!(%why, "failed to create {name}");
     }
 }
 

@@ -6,7 +6,7 @@ use crate::support::test_image::{image, with_topic};
 #[test]
 fn coordinator_is_leader_of_groups_partition() {
     let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
-    let found = find(&with_offsets, "PLAINTEXT", "g");
+    let found = find(&with_offsets, OFFSETS_TOPIC, "PLAINTEXT", "g");
     assert_eq!((found.node_id, found.host.as_str(), found.port), (1, "host1", 9092));
     assert_eq!((found.key.as_str(), found.error_code, found.error_message), ("g", 0, None));
 }
@@ -16,7 +16,7 @@ fn coordinator_is_unavailable_without_reachable_leader() {
     let unavailable = ErrorCode::CoordinatorNotAvailable as i16;
     let with_offsets = with_topic(image(), OFFSETS_TOPIC, 50);
     for (image, listener) in [(image(), "PLAINTEXT"), (with_offsets, "OTHER")] {
-        let found = find(&image, listener, "g");
+        let found = find(&image, OFFSETS_TOPIC, listener, "g");
         assert_eq!((found.node_id, found.port, found.error_code), (-1, -1, unavailable));
         assert!(found.error_message.is_some());
     }
@@ -54,4 +54,18 @@ fn offsets_topic_has_three_replicas_unless_cluster_is_smaller() {
         ("controller.quorum.voters", "1@h:1,2@h:2,3@h:3"),
     ];
     assert_eq!(replicas(&settings(&own), 1, late), Some(3), "the others are brokers, too");
+}
+
+#[test]
+fn transaction_topic_tolerates_one_failed_replica_unless_configured() {
+    let created = |pairs: &[(&str, &str)], default_replicas| {
+        let settings = BrokerSettings::from_pairs(pairs.iter().copied()).unwrap().0;
+        let topic = internal_topic(&settings, TRANSACTION_STATE_TOPIC, default_replicas)?;
+        let min_isr = topic.configs.into_iter().find(|config| config.name == "min.insync.replicas");
+        Ok((topic.replication_factor, min_isr.unwrap().value.unwrap().parse::<u32>().unwrap()))
+    };
+    assert_eq!([1, 2, 3].map(|brokers| created(&[], Some(brokers))), [Ok((1, 1)), Ok((2, 1)), Ok((3, 2))]);
+    assert_eq!(created(&[], None), Err("transaction.state.log.replication.factor"));
+    let given = [("transaction.state.log.replication.factor", "2"), ("transaction.state.log.min.isr", "2")];
+    assert_eq!(created(&given, None), Ok((2, 2)));
 }

@@ -10,6 +10,8 @@
 //!   records are committed. Without it, the response is immediate and has the offsets whose records are
 //!   already committed. A new coordinator may not know those while too few replicas are in sync. It then
 //!   waits, where Apache Kafka may return an older offset.
+//! * With `require_stable`, a partition for which an open transaction has an offset gets
+//!   UNSTABLE_OFFSET_COMMIT (KIP-447).
 
 use super::{error_codes, routing};
 use crate::context::Context;
@@ -63,15 +65,20 @@ pub(crate) async fn apply(
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut groups = Vec::with_capacity(pending.len());
         for (requested, pending) in pending {
+            let mut unstable_partitions = BTreeSet::new();
             let found = match routing::result(&context, pending).await {
                 Ok(GroupResponse::Offsets(offsets)) => offsets.map_err(error_codes::group),
+                Ok(GroupResponse::UnstableOffsets { offsets, unstable }) => {
+                    unstable_partitions = unstable;
+                    Ok(offsets)
+                }
                 Ok(other) => routing::unexpected_response(&other),
                 // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal here, although the
                 // coordinator is only slow.
                 Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),
                 Err(code) => Err(code),
             };
-            groups.push(requested.into_response(&context.image(), found, version));
+            groups.push(requested.into_response(&context.image(), found, &unstable_partitions, version));
         }
         let response = if version >= BATCHED_FROM {
             OffsetFetchResponse { groups, ..OffsetFetchResponse::default() }
@@ -153,6 +160,7 @@ impl RequestedGroup {
         self,
         image: &ClusterImage,
         found: Result<Offsets, ErrorCode>,
+        unstable: &BTreeSet<(String, PartitionIndex)>,
         version: i16,
     ) -> OffsetFetchResponseGroup {
         let group_id = self.group;
@@ -175,9 +183,15 @@ impl RequestedGroup {
             }
         };
         let mut found = found.into_iter().map(|(name, offsets)| {
-            let reported =
-                offsets.into_iter().map(|(index, offset)| partition(index.0, offset, ErrorCode::None));
-            (name, reported.collect::<Vec<_>>())
+            let reported = offsets.into_iter().map(|(index, offset)| {
+                if !unstable.is_empty() && unstable.contains(&(name.clone(), index)) {
+                    partition(index.0, None, ErrorCode::UnstableOffsetCommit)
+                } else {
+                    partition(index.0, offset, ErrorCode::None)
+                }
+            });
+            let reported: Vec<_> = reported.collect();
+            (name, reported)
         });
         let topics = match self.topics {
             // Keep the request order, including unknown topics.

@@ -55,7 +55,7 @@ fn offsets_are_in_request_order_with_minus_one_if_absent() {
     let queries: Vec<_> = requested.topics.iter().flatten().filter_map(QueriedTopic::to_query).collect();
     assert_eq!(queries.len(), 2, "offsets of a deleted topic are still returned");
     let offsets = vec![found("a", &[(1, Some(4)), (0, None)]), found("gone", &[(5, Some(6))])];
-    let response = requested.into_response(&image(), Ok(offsets), 9);
+    let response = requested.into_response(&image(), Ok(offsets), &BTreeSet::new(), 9);
     let a = |partition, offset| ("a".to_owned(), Uuid([11; 16]), partition, offset, 0);
     assert_eq!(summary(&response), [a(1, 4), a(0, -1), ("gone".to_owned(), Uuid::ZERO, 5, 6, 0)]);
     let (with, without) = (&response.topics[0].partitions[0], &response.topics[0].partitions[1]);
@@ -68,7 +68,8 @@ fn topics_are_named_by_id_from_version_10_on() {
     let (a, unknown) = (Uuid([11; 16]), Uuid([77; 16]));
     let topic_list = vec![named("", unknown, &[3]), named("", a, &[0])];
     let requested = RequestedGroup::of(&image(), group(Some(topic_list)), 10);
-    let response = requested.into_response(&image(), Ok(vec![found("a", &[(0, Some(9))])]), 10);
+    let response =
+        requested.into_response(&image(), Ok(vec![found("a", &[(0, Some(9))])]), &BTreeSet::new(), 10);
     let unknown_id = ErrorCode::UnknownTopicId as i16;
     let actual: Vec<_> =
         summary(&response).into_iter().map(|(_, id, at, offset, code)| (id, at, offset, code)).collect();
@@ -78,6 +79,7 @@ fn topics_are_named_by_id_from_version_10_on() {
     let response = all.into_response(
         &image(),
         Ok(vec![found("a", &[(0, Some(9))]), found("gone", &[(0, Some(1))])]),
+        &BTreeSet::new(),
         10,
     );
     assert_eq!(summary(&response).len(), 1, "a deleted topic has no ID");
@@ -92,7 +94,7 @@ fn offsets_of_earlier_topic_with_same_name_are_omitted() {
     }
     for version in [8, 10] {
         let all = RequestedGroup::of(&image(), group(None), version);
-        let response = all.into_response(&image(), Ok(offsets.clone()), version);
+        let response = all.into_response(&image(), Ok(offsets.clone()), &BTreeSet::new(), version);
         let summary: Vec<_> =
             summary(&response).into_iter().map(|(.., at, offset, _)| (at, offset)).collect();
         assert_eq!(summary, [(0, 9)], "version {version}");
@@ -105,9 +107,22 @@ fn error_is_per_group_and_in_version_1_also_per_partition() {
     for (version, partitions) in [(1, 2), (2, 0), (9, 0)] {
         let requested =
             RequestedGroup::of(&image(), group(Some(vec![named("a", Uuid::ZERO, &[0, 1])])), version);
-        let response = requested.into_response(&image(), Err(code), version);
+        let response = requested.into_response(&image(), Err(code), &BTreeSet::new(), version);
         assert_eq!(response.error_code, code as i16);
         assert_eq!(summary(&response).len(), partitions, "version {version}");
         assert!(summary(&response).iter().all(|(.., error)| *error == code as i16));
+    }
+}
+
+#[test]
+fn unstable_partition_gets_an_error_instead_of_its_offset() {
+    let unstable = [("a".to_owned(), PartitionIndex(1))].into();
+    for topic_list in [None, Some(vec![named("a", Uuid::ZERO, &[0, 1])])] {
+        let requested = RequestedGroup::of(&image(), group(topic_list), 9);
+        let offsets = vec![found("a", &[(0, Some(4)), (1, Some(5))])];
+        let response = requested.into_response(&image(), Ok(offsets), &unstable, 9);
+        let results: Vec<_> =
+            summary(&response).into_iter().map(|(.., offset, code)| (offset, code)).collect();
+        assert_eq!(results, [(4, 0), (-1, ErrorCode::UnstableOffsetCommit as i16)]);
     }
 }

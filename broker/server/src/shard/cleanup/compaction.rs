@@ -122,7 +122,13 @@ impl<R: Runtime> Shard<R> {
         }
         let now = self.retention_time();
         let partition = self.partitions.get_mut(&key)?;
+        // The log may have been truncated since the cleaner chose `up_to`.
+        if partition.last_stable_offset() < up_to {
+            return None;
+        }
         let mut cleaning = partition.log.begin_cleaning(up_to)?;
+        // The cache must not serve aborted records after the cleaner has removed their index entries.
+        self.tail.remove_below(key, up_to);
         // A replica that misses a tombstone keeps the deleted value. An expired tombstone was committed more
         // than `delete.retention.ms` ago, so a replica that was in sync since then has it.
         let retention = Duration::from_millis(partition.config.delete_retention_ms).max(ISR_AGE_MIN);

@@ -43,6 +43,8 @@ pub struct FetchPart {
     pub replica: Option<ReplicaFetch>,
     /// The replicas that may serve the fetch.
     pub served_by: ServingReplicas,
+    /// Whether a consumer reads only below the last stable offset, and needs the aborted transactions.
+    pub read_committed: bool,
 }
 
 /// Which replicas may serve a fetch.
@@ -83,10 +85,12 @@ pub struct Fetched {
 pub struct PartitionRead {
     /// One past the last committed record.
     pub high_watermark: Offset,
+    /// The last stable offset.
+    pub last_stable: Offset,
     /// The log start offset.
     pub log_start: Offset,
-    /// The offset that limits the read, and that a delayed fetch watches: the high watermark for a consumer,
-    /// the log end for a follower.
+    /// The offset that limits the read, and that a delayed fetch watches: the high watermark or the last
+    /// stable offset for a consumer, the log end for a follower.
     pub read_limit: Offset,
     /// How the fetcher's log diverges from this one, if it does. There are then no records.
     pub divergence: Option<LogDivergence>,
@@ -101,7 +105,7 @@ pub struct PartitionRead {
     pub followers: Vec<(BrokerId, Offset)>,
     /// The topic's counters for the bytes sent; `None` if there are no records.
     pub traffic: Option<Arc<TopicStats>>,
-    /// The log's aborted transactions.
+    /// The log's aborted transactions, for a `read_committed` consumer.
     pub aborted: log::AbortedTransactions,
     /// Whole batches below `read_limit`.
     pub records: Records,

@@ -35,6 +35,8 @@ pub struct OffsetQuery {
 pub enum OffsetRequester {
     /// A consumer. The leader serves it up to the high watermark.
     Consumer,
+    /// A `read_committed` consumer. The leader serves it up to the last stable offset.
+    CommittedConsumer,
     /// A replica. The leader serves it up to the log end.
     Replica,
     /// A debugging client (replica ID -2). Any replica serves it up to its log end.
@@ -46,7 +48,7 @@ pub enum OffsetRequester {
 pub enum Target {
     /// The first offset (-2), or the first in local storage (-4): the same without tiered storage.
     Earliest,
-    /// The end of the visible log (-1): the high watermark for a consumer.
+    /// The end of the visible log (-1): the high watermark or the last stable offset for a consumer.
     Latest,
     /// The record with the greatest timestamp (-3, KIP-734).
     MaxTimestamp,

@@ -42,6 +42,8 @@ impl<D: Disk> Partition<D> {
             start: self.log.start(),
             end: self.log.end(),
             high_watermark: self.high_watermark(),
+            last_stable: self.last_stable_offset(),
+            open_transactions: self.log.producers().open_transactions(),
             traffic: self.traffic.clone(),
         }
     }
@@ -79,7 +81,8 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Reads for a consumer: whole batches from `part.from` up to the high watermark.
+    /// Reads for a consumer: whole batches from `part.from` up to the high watermark or, with
+    /// `read_committed`, the last stable offset.
     ///
     /// A follower whose high watermark lags returns no records. It redirects to the leader if the offset is
     /// outside its log. The leader suggests only followers that have fetched since `heard_since`.
@@ -109,13 +112,17 @@ impl<D: Disk> Partition<D> {
             (Err(code), ServingReplicas::Leader | ServingReplicas::LocalCoordinator) => return Err(code),
             (Err(_), _) => (self.high_watermark(), Vec::new()),
         };
+        let last_stable = self.last_stable_offset();
         let read_limit = if part.served_by == ServingReplicas::LocalCoordinator {
             self.log.end().0
+        } else if part.read_committed {
+            last_stable
         } else {
             high_watermark
         };
         let found = PartitionRead {
             high_watermark,
+            last_stable,
             log_start: self.log.start(),
             read_limit,
             divergence,
@@ -124,7 +131,7 @@ impl<D: Disk> Partition<D> {
             is_idle: part.from >= read_limit && divergence.is_none(),
             followers,
             traffic: None,
-            aborted: self.log.aborted_transactions(),
+            aborted: if part.read_committed { self.log.aborted_transactions() } else { Default::default() },
             records: Records::None,
         };
         if divergence.is_some() {
@@ -172,8 +179,10 @@ impl<D: Disk> Partition<D> {
         let throttled = replica.throttled && !leader.waits_for(replica.id, now);
         // A throttled fetch waits only for its deadline.
         let read_limit = if throttled { NEVER } else { end.0 };
+        let leader = self.leader()?;
         let found = PartitionRead {
             high_watermark: leader.high_watermark(),
+            last_stable: self.last_stable_offset(),
             log_start: start,
             read_limit,
             divergence,
@@ -186,7 +195,7 @@ impl<D: Disk> Partition<D> {
                 && leader.isr().contains(replica.id),
             followers: Vec::new(),
             traffic: None,
-            aborted: self.log.aborted_transactions(),
+            aborted: Default::default(),
             records: Records::None,
         };
         if divergence.is_some() || throttled {
@@ -263,8 +272,11 @@ impl<D: Disk> Partition<D> {
             (Ok(leader), OffsetRequester::Consumer) => {
                 (leader.high_watermark(), leader.knows_what_is_committed())
             }
+            (Ok(leader), OffsetRequester::CommittedConsumer) => {
+                (self.last_stable_offset(), leader.knows_what_is_committed())
+            }
             (Ok(_), OffsetRequester::Replica) | (_, OffsetRequester::Debugger) => (self.log.end().0, true),
-            (Err(code), OffsetRequester::Consumer | OffsetRequester::Replica) => return Err(code),
+            (Err(code), _) => return Err(code),
         };
         let end =
             |offset, epoch| Listing::Known(Some(FoundOffset { offset, timestamp: Timestamp::NONE, epoch }));

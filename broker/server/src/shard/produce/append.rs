@@ -1,9 +1,9 @@
 //! Appends a run of produce requests, with one write for each partition in it.
 
-use crate::shard::Shard;
-use crate::shard::messages::{AppendRejection, AppendedBatch, Produce, ProducePart};
+use crate::shard::messages::{AppendRejection, AppendedBatch, Produce, ProducePart, TransactionCheck};
 use crate::shard::partition::{AppendOutcome, New};
 use crate::shard::produce::delayed_produce::DelayedProduce;
+use crate::shard::{Shard, error_codes};
 use log::AppendError;
 use model::time::Duration;
 use model::{PartitionKey, Timestamp};
@@ -60,19 +60,27 @@ impl<R: Runtime> Shard<R> {
         }
         let took = if has_request_quota { self.rt.now().since(began) } else { Duration::ZERO };
         for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
-            let _ = applied.send(took);
             let mut waits = delayed_produce.waits(acks);
             waits.retain(|wait| self.watched_offset(wait.partition, wait.watched) < wait.threshold);
             if waits.is_empty() {
                 delayed_produce.done();
-                continue;
+            } else {
+                self.delay_produce(delayed_produce, waits, deadline);
             }
-            self.delay_produce(delayed_produce, waits, deadline);
+            let _ = applied.send(took);
         }
     }
 
-    /// Checks `min.insync.replicas` for a batch with `acks`. Leadership is checked later.
+    /// Rejects a batch whose verification has failed, and checks `min.insync.replicas` for a batch with
+    /// `acks`. Leadership is checked later.
     pub(crate) fn admit(&mut self, part: &ProducePart, acks: Acks) -> Result<(), AppendRejection> {
+        if let TransactionCheck::Failed(code) = part.transaction {
+            if let Some(partition) = self.partitions.get_mut(&part.partition).filter(|_| code.is_retriable())
+            {
+                partition.expect_retry(&part.batch, code, self.rt.now());
+            }
+            return Err(error_codes::guard(code));
+        }
         match self.partitions.get_mut(&part.partition) {
             Some(partition) if acks == Acks::All => {
                 partition.admit(&part.batch, ::replica::Acks::All, self.rt.now())

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use model::time::Duration;
-use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use model::{Instant, LeaderEpoch, Offset, PartitionKey, ProducerId, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, ProduceValidationError};
 use runtime::Acks;
@@ -21,7 +21,8 @@ pub struct Produce {
     /// Sent when every part is appended or rejected, so that the connection's next request may start. Carries
     /// the time taken if `timed`, otherwise zero.
     pub applied: oneshot::Sender<Duration>,
-    /// Sent when every part has satisfied `acks` or failed.
+    /// Sent when every part has satisfied `acks` or failed. If no part has to wait, it is sent before
+    /// `applied`.
     pub done: oneshot::Sender<Vec<Produced>>,
 }
 
@@ -45,7 +46,67 @@ pub struct ProducePart {
     /// coordinator has already applied the change, so the batch is appended regardless of its size and of
     /// `min.insync.replicas`, and then waits to commit.
     pub led_in: Option<LeaderEpoch>,
+    /// How the shard validates `batch` if it is transactional. With `led_in`, it ignores sequence numbers.
+    pub transaction: TransactionCheck,
 }
+
+/// What allows a transactional batch into the log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TransactionCheck {
+    /// Only an open transaction of the batch's producer and epoch.
+    #[default]
+    Unverified,
+    /// The coordinator has the partition in the transaction, so the batch may begin it while the guard is
+    /// valid.
+    Verified(VerificationGuard),
+    /// Verification is disabled, so the batch may begin a transaction.
+    Skipped,
+    /// The batch is a marker that this broker has built, for a transaction of this version.
+    Marker {
+        /// From 2 on, the marker's producer epoch is higher than that of the transaction.
+        transaction_version: i8,
+    },
+    /// The verification has failed with this error. The shard rejects the batch, and keeps the producer's
+    /// later batches behind it if the producer will retry it.
+    Failed(ErrorCode),
+}
+
+/// Shows that no marker has ended a producer's transaction since the guard was issued. See `verification`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct VerificationGuard {
+    pub(super) id: u64,
+    pub(super) leader_epoch: LeaderEpoch,
+    pub(super) adds_partition: bool,
+    /// The coordinator epoch of the producer's last marker in the partition, or -1. An older coordinator
+    /// does not know that the transaction has ended.
+    pub coordinator_epoch: i32,
+}
+
+/// Asks for verification guards, before the sender asks the transaction coordinator.
+pub struct StartVerification {
+    /// The batches.
+    pub parts: Vec<VerificationStart>,
+    /// Channel for the results, one for each part, in order.
+    pub reply: oneshot::Sender<Vec<VerificationResult>>,
+}
+
+/// One transactional batch that is about to be appended.
+#[derive(Clone, Copy, Debug)]
+pub struct VerificationStart {
+    /// The partition.
+    pub partition: PartitionKey,
+    /// The producer.
+    pub producer_id: ProducerId,
+    /// Its epoch.
+    pub producer_epoch: i16,
+    /// The batch's base sequence.
+    pub sequence: i32,
+    /// Whether the request adds the partition to the transaction (transaction version 2).
+    pub adds_partition: bool,
+}
+
+/// A guard, or `None` if the transaction is open in the log and needs no verification.
+pub type VerificationResult = Result<Option<VerificationGuard>, ErrorCode>;
 
 /// The result of a `ProducePart`.
 pub struct Produced {
@@ -62,6 +123,8 @@ pub struct AppendRejection {
     pub code: ErrorCode,
     /// The reason for the error message, if the batch itself is invalid.
     pub reason: Option<ProduceValidationError>,
+    /// The error message in other cases, if the code alone does not explain the error.
+    pub message: Option<&'static str>,
     /// The errors of individual records, in order, if they are the cause.
     pub faults: Vec<ProduceValidationError>,
     /// One past its last record, if the batch was appended despite the error. It may still commit.
@@ -72,7 +135,14 @@ pub struct AppendRejection {
 
 impl From<ErrorCode> for AppendRejection {
     fn from(code: ErrorCode) -> AppendRejection {
-        AppendRejection { code, reason: None, faults: Vec::new(), appended: None, log_start: None }
+        AppendRejection {
+            code,
+            reason: None,
+            message: None,
+            faults: Vec::new(),
+            appended: None,
+            log_start: None,
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Appends by producers: delayed produce, sequence ordering and producer expiry.
+//! Appends by producers: delayed produce, sequence ordering, transactions and producer expiry.
 
 pub(crate) mod append;
 pub(crate) mod delayed_produce;
@@ -6,3 +6,5 @@ pub(crate) mod describe_producers;
 pub(crate) mod messages;
 pub(crate) mod producer_expiry;
 pub(crate) mod sequence_gate;
+pub(crate) mod transactions;
+pub(crate) mod verification;

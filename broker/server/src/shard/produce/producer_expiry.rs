@@ -44,6 +44,7 @@ impl<R: Runtime> Shard<R> {
             let expired = partition.log.expire_producers(wall, expiration_ms);
             partition.forgot_producers |= expired > 0;
             forgotten += expired;
+            partition.verifications.expire(now);
         }
         if forgotten > 0 {
             debug!(forgotten, "expired idle producer IDs");

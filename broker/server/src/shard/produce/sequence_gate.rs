@@ -81,7 +81,7 @@ impl SequenceGate {
 
     /// Records that a valid batch was rejected with a retriable error.
     pub fn rejected(&mut self, batch: &BatchHeader, code: ErrorCode, now: Instant) {
-        if !batch.has_producer_id() {
+        if !batch.has_producer_id() || batch.is_control() {
             return;
         }
         let until = now + CLIENT_TIMEOUT_MAX;
@@ -102,6 +102,9 @@ impl SequenceGate {
 
     /// Records that a batch was appended.
     pub fn appended(&mut self, batch: &BatchHeader) {
+        if batch.is_control() {
+            return;
+        }
         let Some(range) = self.rejected.get_mut(&batch.producer_id) else { return };
         range.early.clear();
         if range.epoch != batch.producer_epoch || !is_after(range.last, batch.last_sequence()) {

@@ -55,10 +55,11 @@ impl<R: Runtime> Shard<R> {
     /// been elected, and clients that wait here would not find it. Their records may still commit, as after
     /// any leader change.
     fn fail_isolated_requests(&mut self) {
-        let is_isolated = |key: &PartitionKey| self.is_isolated(*key);
-        for key in self.purgatory.waited_for(WatchedOffset::Committed).filter(is_isolated).collect::<Vec<_>>()
-        {
-            self.evict_from(key, &[WatchedOffset::Committed], ErrorCode::NotLeaderOrFollower);
+        for watched in [WatchedOffset::Committed, WatchedOffset::Stable] {
+            let is_isolated = |key: &PartitionKey| self.is_isolated(*key);
+            for key in self.purgatory.waited_for(watched).filter(is_isolated).collect::<Vec<_>>() {
+                self.evict_from(key, &[watched], ErrorCode::NotLeaderOrFollower);
+            }
         }
     }
 

@@ -108,6 +108,7 @@ pub async fn open<D: Disk>(
     if let Some(journal_end) = unreached {
         warn!(dir = %name, end = %log.end(), %journal_end, "discarding journal entries after a torn or corrupt one");
     }
+    log.restore_unstable(high_watermark).await?;
     log.close_file();
     if !owned {
         partition_metadata::write(&disk, log.dir(), key.topic).await?;

@@ -73,7 +73,6 @@ impl<R: Runtime> Shard<R> {
             Role::Leader(leadership) => {
                 self.rt.observe(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.observe_isr(key);
-                crate::storage::open_transactions::warn_if_open(&self.partitions[&key].log);
                 let leader = self.partitions[&key].leader().expect("the role was applied");
                 self.rt.observe(Event::HighWatermark { partition: key, to: leader.high_watermark() });
             }

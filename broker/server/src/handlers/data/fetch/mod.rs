@@ -30,7 +30,8 @@
 //!   that rack (KIP-392). From version 11 on, every replica serves the records that it knows to be committed.
 //!   A replica that cannot replicate sends caught-up consumers back to the leader; in Apache Kafka they get
 //!   nothing new until their metadata is five minutes old.
-//! * There are no transactions yet: the last stable offset is the high watermark.
+//! * A `read_committed` consumer gets only batches below the last stable offset, and the list of the aborted
+//!   transactions among them, whose records it skips (KIP-98).
 
 pub(crate) mod delay;
 mod memory;
@@ -284,7 +285,12 @@ async fn serve(
     let eligible_replicas = eligible_replicas(context, &request_ctx, &request);
     let (mut slots, mut requested, mut throttle) = (Vec::new(), requested, None);
     let deadline = request_ctx.arrived + wait;
-    let threshold = if follower(&request).is_some() { WatchedOffset::End } else { WatchedOffset::Committed };
+    let read_committed = request.isolation_level == 1;
+    let threshold = match follower(&request) {
+        Some(_) => WatchedOffset::End,
+        None if read_committed => WatchedOffset::Stable,
+        None => WatchedOffset::Committed,
+    };
     let mut may_wait = !wait.is_zero();
     let mut counted = Vec::new();
     let lag_max = Duration::from_millis(context.settings.replication.lag_ms_max);
@@ -306,7 +312,7 @@ async fn serve(
             context,
             &request_ctx,
             follower(&request),
-            eligible_replicas,
+            (eligible_replicas, read_committed),
             requested.drain(..),
             &mut slots,
         );
@@ -386,7 +392,7 @@ async fn serve(
         read_replicas = super::fetch::preferred_read_replicas(context, &request.rack_id, &mut found);
     };
     let slots = slots.into_iter().zip(read_replicas).collect();
-    let terms = ResponseOptions { read_committed: request.isolation_level == 1, account, throttle };
+    let terms = ResponseOptions { read_committed, account, throttle };
     Box::pin(respond(context, request_ctx, terms, slots, loaded, session_action)).await
 }
 
@@ -475,7 +481,7 @@ fn add_slots(
     context: &Context,
     request_ctx: &RequestContext,
     follower: Option<(BrokerId, Option<BrokerEpoch>)>,
-    eligible_replicas: ServingReplicas,
+    (eligible_replicas, read_committed): (ServingReplicas, bool),
     requested: impl ExactSizeIterator<Item = (TopicName, FetchPartition)>,
     slots: &mut Vec<FetchSlot>,
 ) {
@@ -501,6 +507,7 @@ fn add_slots(
                     throttled: false,
                 }),
                 served_by: eligible_replicas,
+                read_committed,
             }),
             None if request_ctx.version >= 13 => Err(ErrorCode::UnknownTopicId),
             _ => Err(ErrorCode::UnknownTopicOrPartition),

@@ -28,6 +28,7 @@ fn known(slot: usize) -> FetchSlot {
         bytes_max: 1000,
         replica: None,
         served_by: ServingReplicas::Leader,
+        read_committed: false,
     };
     FetchSlot { topic: no_name(), index: slot as i32, part: Ok(part), throttled: false }
 }
@@ -43,6 +44,7 @@ fn unknown() -> FetchSlot {
 fn found(records: Records) -> Result<PartitionRead, ErrorCode> {
     Ok(PartitionRead {
         high_watermark: Offset(9),
+        last_stable: Offset(9),
         log_start: Offset(0),
         read_limit: Offset(1),
         divergence: None,

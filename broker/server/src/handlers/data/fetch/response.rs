@@ -18,7 +18,8 @@ use model::time::Duration;
 use model::{BrokerId, EpochEnd, Offset};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{
-    EpochEndOffset, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
+    AbortedTransaction, EpochEndOffset, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch,
+    NodeEndpoint, PartitionData,
 };
 use records::RecordBytes;
 use runtime::Event;
@@ -49,6 +50,7 @@ pub(super) struct LoadedRecords {
 /// One partition's result, with its records in memory.
 struct LoadedPartition {
     high_watermark: Offset,
+    last_stable: Offset,
     log_start: Offset,
     diverging: Option<EpochEnd>,
     is_idle: bool,
@@ -133,11 +135,11 @@ pub(super) async fn respond(
                     });
                 }
                 data.high_watermark = filled.high_watermark.0;
-                data.last_stable_offset = filled.high_watermark.0;
+                data.last_stable_offset = filled.last_stable.0;
                 data.log_start_offset = filled.log_start.0;
                 let from = part.as_ref().map_or(filled.to, |part| part.from);
                 data.aborted_transactions = (read_committed && filled.diverging.is_none())
-                    .then(|| crate::storage::open_transactions::aborted(&filled.aborted, from, filled.to));
+                    .then(|| list_aborted(&filled.aborted, from, filled.to));
                 data.records = filled.records;
                 files.extend(filled.file);
                 if let Some(EpochEnd { epoch, end }) = filled.diverging {
@@ -220,6 +222,13 @@ pub(super) async fn respond(
     (response_result, session)
 }
 
+/// The aborted transactions that a response lists for the records from `from` up to `below`.
+fn list_aborted(all: &log::AbortedTransactions, from: Offset, below: Offset) -> Vec<AbortedTransaction> {
+    all.overlapping(from, below)
+        .map(|aborted| AbortedTransaction { producer_id: aborted.producer.0, first_offset: aborted.first.0 })
+        .collect()
+}
+
 /// Maps an error code to one that a client of this version handles. Before version 6 it may not know
 /// KAFKA_STORAGE_ERROR, but it refreshes its metadata on NOT_LEADER_OR_FOLLOWER (KIP-112).
 pub(super) fn error_for_version(code: ErrorCode, version: i16) -> ErrorCode {
@@ -238,6 +247,7 @@ async fn fill(
 ) -> Result<LoadedPartition, ErrorCode> {
     let PartitionRead {
         high_watermark,
+        last_stable,
         log_start,
         divergence: parting,
         is_isolated: is_alone,
@@ -277,5 +287,16 @@ async fn fill(
         Records::None | Records::Disk { .. } => (RecordBytes::new(), None, Offset::ZERO),
     };
     budget.used += records.len();
-    Ok(LoadedPartition { high_watermark, log_start, diverging, is_idle, traffic, records, file, to, aborted })
+    Ok(LoadedPartition {
+        high_watermark,
+        last_stable,
+        log_start,
+        diverging,
+        is_idle,
+        traffic,
+        records,
+        file,
+        to,
+        aborted,
+    })
 }

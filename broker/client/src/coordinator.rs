@@ -1,6 +1,6 @@
-//! Tracks the group's coordinator and decides when to send FindCoordinator.
+//! Tracks a group or transaction coordinator and decides when to send FindCoordinator.
 //!
-//! Any broker can respond, but its metadata may be stale. The member uses the result until that broker denies
+//! Any broker can respond, but its metadata may be stale. The client uses the result until that broker denies
 //! being the coordinator, or is unresponsive for long enough to trigger another lookup.
 //!
 //! ```text
@@ -12,12 +12,14 @@
 
 use crate::backoff::Backoff;
 use model::time::{Duration, Instant};
+use protocol::ErrorCode;
+use protocol::messages::find_coordinator::FindCoordinatorResponse;
 
 /// The time to wait for a FindCoordinator response before trying another broker.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(1_000);
 
 #[derive(Debug, Default)]
-pub(super) struct Coordinator {
+pub(crate) struct Coordinator {
     node: Option<i32>,
     suspected: bool,
     /// The time at which the in-flight FindCoordinator request was sent.
@@ -29,51 +31,51 @@ pub(super) struct Coordinator {
 
 impl Coordinator {
     /// The coordinator's node ID, if known.
-    pub(super) fn node(&self) -> Option<i32> {
+    pub(crate) fn node(&self) -> Option<i32> {
         self.node
     }
 
     /// Whether a FindCoordinator request should be sent now.
-    pub(super) fn needs_lookup(&self, now: Instant) -> bool {
+    pub(crate) fn needs_lookup(&self, now: Instant) -> bool {
         (self.node.is_none() || self.suspected) && self.wake() <= now
     }
 
     /// The earliest time for the next FindCoordinator request.
-    pub(super) fn wake(&self) -> Instant {
+    pub(crate) fn wake(&self) -> Instant {
         self.lookup_sent.map_or(Instant(0), |at| at + LOOKUP_TIMEOUT).max(self.not_before)
     }
 
     /// Records that a FindCoordinator request was sent.
-    pub(super) fn lookup_sent(&mut self, now: Instant) {
+    pub(crate) fn lookup_sent(&mut self, now: Instant) {
         self.lookup_sent = Some(now);
     }
 
     /// Records the coordinator. Returns true if it replaces a different broker.
-    pub(super) fn found(&mut self, node: i32) -> bool {
+    pub(crate) fn found(&mut self, node: i32) -> bool {
         (self.lookup_sent, self.suspected) = (None, false);
         self.node.replace(node).is_some_and(|before| before != node)
     }
 
     /// Records a failed lookup. `random` selects the backoff jitter.
-    pub(super) fn not_found(&mut self, now: Instant, backoff: Backoff, random: u64) {
+    pub(crate) fn not_found(&mut self, now: Instant, backoff: Backoff, random: u64) {
         self.lookup_sent = None;
         self.failures = self.failures.saturating_add(1);
         self.not_before = now + backoff.after(self.failures, random);
     }
 
     /// Records that the broker responded as the coordinator.
-    pub(super) fn confirmed(&mut self) {
+    pub(crate) fn confirmed(&mut self) {
         (self.suspected, self.failures) = (false, 0);
     }
 
     /// Schedules a lookup because the coordinator may have moved.
-    pub(super) fn suspect(&mut self) {
+    pub(crate) fn suspect(&mut self) {
         self.suspected = self.node.is_some();
     }
 
     /// Clears the coordinator after it denied the role or became unreachable. Returns false if none was
     /// known.
-    pub(super) fn lost(&mut self, now: Instant, backoff: Backoff, random: u64) -> bool {
+    pub(crate) fn lost(&mut self, now: Instant, backoff: Backoff, random: u64) -> bool {
         if self.node.take().is_none() {
             return false;
         }
@@ -81,6 +83,17 @@ impl Coordinator {
         self.not_found(now, backoff, random);
         self.suspected = false;
         true
+    }
+}
+
+/// Returns the coordinator's node ID, host and port.
+pub(crate) fn parse_find_coordinator(
+    response: FindCoordinatorResponse,
+) -> Result<(i32, String, i32), ErrorCode> {
+    let coordinator = response.coordinators.into_iter().next().ok_or(ErrorCode::UnknownServerError)?;
+    match ErrorCode::from_code(coordinator.error_code) {
+        ErrorCode::None => Ok((coordinator.node_id, coordinator.host, coordinator.port)),
+        code => Err(code),
     }
 }
 

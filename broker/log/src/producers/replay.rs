@@ -1,0 +1,210 @@
+//! Rebuilds the producer state from a snapshot and the batches after it, when a log is opened or truncated.
+//!
+//! A snapshot has no history: neither the aborted transactions nor the markers above the high watermark. If
+//! the log lacks one of them below its latest snapshot, it reads the batch headers again from an earlier
+//! snapshot.
+
+use super::files::{self, ProducerState};
+use super::{Marker, Producers};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
+use crate::names::{self, segment_file};
+use crate::stable::UnstableHistory;
+use crate::transaction_index::TransactionIndex;
+use crate::{Log, OpenError, Recovery};
+use model::Offset;
+use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+/// Why the producer state could not be rebuilt.
+#[derive(Debug)]
+pub(crate) enum ReplayError {
+    Disk(DiskError),
+    /// A corrupt batch may hide the end of a transaction.
+    Corrupt {
+        path: PathBuf,
+        position: u64,
+        flaw: InvalidBatch,
+    },
+}
+
+impl From<DiskError> for ReplayError {
+    fn from(error: DiskError) -> ReplayError {
+        ReplayError::Disk(error)
+    }
+}
+
+impl From<ReplayError> for OpenError {
+    fn from(error: ReplayError) -> OpenError {
+        match error {
+            ReplayError::Disk(error) => OpenError::Disk(error),
+            ReplayError::Corrupt { path, position, flaw } => OpenError::Damaged { path, position, flaw },
+        }
+    }
+}
+
+/// The files in a log's directory that the producer state depends on.
+pub(crate) struct ProducerFiles {
+    /// The offsets of the snapshots.
+    pub(crate) snapshots: BTreeSet<Offset>,
+    /// The base offsets of the transaction indexes.
+    pub(crate) transaction_indexes: Vec<Offset>,
+    /// The first sealed segment whose indexes were missing. As in Kafka, its transaction index is rebuilt
+    /// with them.
+    pub(crate) unindexed: Option<Offset>,
+}
+
+impl<D: Disk> Log<D> {
+    /// Rebuilds the producer state of a newly opened log.
+    pub(crate) async fn load_producers(
+        &mut self,
+        found: ProducerFiles,
+        recovery: &Recovery,
+    ) -> Result<(), ReplayError> {
+        if !self.config.producers {
+            return Ok(());
+        }
+        let transactions = TransactionIndex::load(&self.disk, &self.dir, &found.transaction_indexes).await?;
+        self.producer_state =
+            ProducerState { snapshots: found.snapshots, transactions, ..ProducerState::default() };
+        self.truncate_aborted().await?;
+        if self.producer_state.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
+            self.disk.sync_dir(&self.dir).await?;
+        }
+        let from = self.producer_state.load(&self.disk, &self.dir).await?;
+        let mut wanted: BTreeSet<Offset> = self.segment_bases().collect();
+        wanted.extend(from);
+        let first = wanted.first().copied().expect("a segment at least");
+        wanted.extend(self.producer_state.snapshots.range(..=first).next_back());
+        self.producer_state.retain(&self.disk, &self.dir, |at| wanted.contains(&at)).await?;
+        let from = from.unwrap_or(Offset::ZERO);
+        let incomplete_from = self.first_unindexed(found.unindexed, recovery).filter(|at| *at < from);
+        self.producer_state.unstable = UnstableHistory::for_replay(from, self.end.0);
+        self.replay_producers(from).await?;
+        match incomplete_from {
+            Some(at) => self.rebuild_aborted(at).await,
+            None => Ok(()),
+        }
+    }
+
+    /// The offset from which the `.txnindex` files may lack entries, given the table of the latest snapshot.
+    fn first_unindexed(&self, unindexed: Option<Offset>, recovery: &Recovery) -> Option<Offset> {
+        let (index, has_markers) = (&self.producer_state.transactions, self.producers().has_markers());
+        if index.has_malformed_file() || (has_markers && !index.has_files()) {
+            return Some(Offset::ZERO);
+        }
+        // Apache Kafka can write a snapshot before it has fsynced the transaction index.
+        let unsynced = (has_markers && !recovery.clean).then_some(recovery.recovery_point);
+        unsynced.into_iter().chain(unindexed).min()
+    }
+
+    /// Finds the aborted transactions from `from` on in the batches, and stores them.
+    async fn rebuild_aborted(&mut self, from: Offset) -> Result<(), ReplayError> {
+        let found = self.rescan(from, UnstableHistory::starting_at(self.end.0)).await?;
+        self.producer_state.transactions.add_rebuilt(&found.transactions.aborted);
+        match self.save_aborted().await {
+            // The next roll saves them, or the next start rebuilds them again.
+            Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(()),
+            saved => Ok(saved?),
+        }
+    }
+
+    /// Rebuilds the producer state after a truncation, if the removed batches affected it.
+    pub(crate) async fn reload_producers(&mut self) -> Result<(), ReplayError> {
+        if self.producer_state.remove_beyond(&self.disk, &self.dir, self.end.0).await? {
+            self.disk.sync_dir(&self.dir).await?;
+        }
+        self.truncate_aborted().await?;
+        self.producer_state.unstable.truncate(self.end.0);
+        if self.producer_state.table.is_valid_at(self.end.0) {
+            return Ok(());
+        }
+        let from = self.producer_state.load(&self.disk, &self.dir).await?;
+        self.replay_producers(from.unwrap_or(Offset::ZERO)).await
+    }
+
+    /// Replays the batches from the last snapshot at or below `from` into a new state, which has the history
+    /// of the markers from there on.
+    pub(crate) async fn rescan(
+        &self,
+        from: Offset,
+        unstable: UnstableHistory,
+    ) -> Result<ProducerState, ReplayError> {
+        let (table, at) = self.snapshot_at_or_below(from).await?;
+        let mut state = ProducerState { table, unstable, ..ProducerState::default() };
+        self.replay(&mut state, at).await?;
+        Ok(state)
+    }
+
+    async fn snapshot_at_or_below(&self, offset: Offset) -> Result<(Producers, Offset), DiskError> {
+        for at in self.producer_state.snapshots.range(..=offset).rev() {
+            if let Some(table) = files::read(&self.disk, &self.dir, *at).await? {
+                return Ok((table, *at));
+            }
+        }
+        Ok((Producers::default(), Offset::ZERO))
+    }
+
+    async fn replay_producers(&mut self, from: Offset) -> Result<(), ReplayError> {
+        let mut state = std::mem::take(&mut self.producer_state);
+        let replayed = self.replay(&mut state, from).await;
+        self.producer_state = state;
+        replayed
+    }
+
+    /// Applies the batches from `from` on to `state`, which describes the batches below `from`.
+    async fn replay(&self, state: &mut ProducerState, from: Offset) -> Result<(), ReplayError> {
+        if from < self.first_base() {
+            // The deleted batches after the snapshot may have had the markers. A transaction that is still
+            // open starts again at its next batch.
+            state.table.forget_transactions();
+        }
+        let sealed = self.sealed.iter().map(|segment| (segment.base, segment.size));
+        let segments: Vec<(Offset, u64)> = sealed.chain([(self.active.base, self.active.size)]).collect();
+        let ends = segments.iter().skip(1).map(|(base, _)| *base).chain([self.end.0]);
+        for (segment, end) in segments.iter().zip(ends).filter(|(_, end)| *end > from) {
+            self.replay_segment(state, *segment, from, end).await?;
+        }
+        Ok(())
+    }
+
+    /// Replays a segment's batches between two offsets. Corrupt data is an error if it may hide the end of a
+    /// transaction. Otherwise it is skipped here, and reported when a reader reaches it.
+    async fn replay_segment(
+        &self,
+        state: &mut ProducerState,
+        (base, size): (Offset, u64),
+        from: Offset,
+        end: Offset,
+    ) -> Result<(), ReplayError> {
+        let path = segment_file(&self.dir, base, names::LOG);
+        let file = match self.active.file.clone().filter(|_| base == self.active.base) {
+            Some(file) => file,
+            None => self.disk.open(&path, OpenMode::Read).await?,
+        };
+        let mut scanner = BatchScanner::new(file, 0, size);
+        let mut reached = base;
+        loop {
+            let at = match scanner.next().await? {
+                ScanStep::Batch(at) if at.header.base_offset < end => at,
+                ScanStep::InvalidBatch(flaw) if reached < end && state.table.has_transactions() => {
+                    return Err(ReplayError::Corrupt { path, position: scanner.position(), flaw });
+                }
+                _ => return Ok(()),
+            };
+            reached = at.header.next_offset();
+            if at.header.base_offset < from || !at.header.has_producer_id() {
+                continue;
+            }
+            let bytes = match Marker::is_in(&at.header) {
+                true => scanner.read_verified(&at).await?.map_err(|error| ReplayError::Corrupt {
+                    path: path.clone(),
+                    position: at.position,
+                    flaw: InvalidBatch::Batch(error),
+                })?,
+                false => Default::default(),
+            };
+            state.apply(&at.header, || bytes);
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! TxnOffsetCommit (key 28): adds a group's consumed offsets to a transaction.
+//!
+//! * Versions 0 to 5. From version 3 on, the group fences a former member (KIP-447).
+//! * Before the transaction's first write to the group's partition of `__consumer_offsets`, the transaction
+//!   coordinator verifies that AddOffsetsToTxn has added that partition. With version 5 it adds the
+//!   partition instead (KIP-890).
+//! * An unknown topic or partition gets UNKNOWN_TOPIC_OR_PARTITION, and does not affect the others.
+//! * The response is sent when the records are committed in the log. The offsets are pending until the
+//!   transaction's marker arrives.
+
+use super::{error_codes, routing};
+use crate::context::Context;
+use crate::groups::{OFFSETS_TOPIC, TxnCommit, partition_of};
+use crate::handlers::common::transaction_verification::{self, ClientProtocol, Transaction};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::shard::messages::TransactionCheck;
+use controller::ClusterImage;
+use coordinator::{Commit, CommitOffset, GroupError, GroupResponse};
+use model::{LeaderEpoch, Offset, PartitionIndex, ProducerId};
+use protocol::ErrorCode;
+use protocol::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use std::sync::Arc;
+
+/// The first version whose clients retry after COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
+const LOAD_IN_PROGRESS_FROM: i16 = 2;
+/// The first version that supports TRANSACTION_ABORTABLE.
+const ABORTABLE_FROM: i16 = 4;
+/// The first version that needs no AddOffsetsToTxn.
+const ADDS_PARTITION_FROM: i16 = 5;
+
+pub(crate) async fn apply(
+    context: &Arc<Context>,
+    request_ctx: RequestContext,
+    mut request: TxnOffsetCommitRequest,
+) -> Result<Outcome, RequestError> {
+    check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let version = request_ctx.version;
+    let (offsets, mut response) = known_offsets(&context.image(), std::mem::take(&mut request.topics));
+    if offsets.is_empty() {
+        return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
+    }
+    // The connection's next request waits for the verification, so that its commits stay in order.
+    let check = match verify(context, &request, version).await {
+        Ok(check) => check,
+        Err(code) => {
+            set_codes(&mut response, std::iter::repeat(client_code(code, version)));
+            return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
+        }
+    };
+    let commit = Commit {
+        group: request.group_id,
+        member: request.member_id,
+        instance: request.group_instance_id,
+        generation: request.generation_id_or_member_epoch,
+        retention_ms: None,
+        offsets,
+    };
+    let (producer_id, producer_epoch) = (ProducerId(request.producer_id), request.producer_epoch);
+    let txn_commit = TxnCommit { commit, producer_id, producer_epoch, check };
+    let pending = context.coordinators.commit_in_transaction(txn_commit).await;
+    let context = context.clone();
+    Ok(Outcome::Delayed(Box::pin(async move {
+        match routing::result(&context, pending).await {
+            Ok(GroupResponse::Committed(results)) => {
+                let code = |result: Result<(), GroupError>| {
+                    result.map_or_else(error_codes::group, |()| ErrorCode::None)
+                };
+                set_codes(&mut response, results.into_iter().map(code));
+            }
+            Ok(other) => routing::unexpected_response(&other),
+            Err(code) => set_codes(&mut response, std::iter::repeat(client_code(code, version))),
+        }
+        encode(&request_ctx, &response, Vec::new())
+    })))
+}
+
+/// Returns the offsets of existing partitions, and a response in which only the other partitions have an
+/// error.
+fn known_offsets(
+    image: &ClusterImage,
+    topics: Vec<TxnOffsetCommitRequestTopic>,
+) -> (Vec<CommitOffset>, TxnOffsetCommitResponse) {
+    let (mut offsets, mut response) = (Vec::new(), TxnOffsetCommitResponse::default());
+    for topic in topics {
+        let known = image.topic_named(&topic.name);
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for partition in topic.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            let known = known.filter(|topic| topic.partitions.contains_key(&index));
+            offsets.extend(known.map(|known| CommitOffset {
+                topic: known.name.to_string(),
+                topic_id: known.id,
+                partition: index,
+                offset: Offset(partition.committed_offset),
+                epoch: LeaderEpoch(partition.committed_leader_epoch),
+                metadata: partition.committed_metadata.unwrap_or_default(),
+            }));
+            let code = if known.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
+            partitions
+                .push(TxnOffsetCommitResponsePartition { partition_index: index.0, error_code: code as i16 });
+        }
+        response.topics.push(TxnOffsetCommitResponseTopic {
+            name: topic.name,
+            partitions,
+            ..Default::default()
+        });
+    }
+    (offsets, response)
+}
+
+/// Sets the codes of the partitions that have no error yet, in order.
+fn set_codes(response: &mut TxnOffsetCommitResponse, codes: impl Iterator<Item = ErrorCode>) {
+    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+    let known = partitions.filter(|partition| partition.error_code == ErrorCode::None as i16);
+    for (partition, code) in known.zip(codes) {
+        partition.error_code = code as i16;
+    }
+}
+
+/// Makes sure that the group's partition is in the producer's transaction. Returns what the shard checks when
+/// it appends the offsets.
+async fn verify(
+    context: &Context,
+    request: &TxnOffsetCommitRequest,
+    version: i16,
+) -> Result<TransactionCheck, ErrorCode> {
+    if request.group_id.is_empty() {
+        return Err(ErrorCode::InvalidGroupId);
+    }
+    let image = context.image();
+    let topic = image.topic_named(OFFSETS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
+    let index = PartitionIndex(partition_of(&request.group_id, topic.partitions.len() as u32));
+    let (producer_id, producer_epoch) = (ProducerId(request.producer_id), request.producer_epoch);
+    // No marker could end a transaction of such a producer.
+    if producer_id.0 < 0 {
+        return Err(ErrorCode::InvalidProducerIdMapping);
+    }
+    if producer_epoch < 0 {
+        return Err(ErrorCode::InvalidProducerEpoch);
+    }
+    let protocol = match version {
+        ADDS_PARTITION_FROM.. => ClientProtocol::AddsPartitions,
+        ABORTABLE_FROM => ClientProtocol::Abortable,
+        _ => ClientProtocol::Legacy,
+    };
+    let transaction =
+        Transaction { transactional_id: &request.transactional_id, producer_id, producer_epoch, protocol };
+    let partitions = [(topic.key(index), 0)];
+    drop(image);
+    let mut checks = transaction_verification::verify(context, transaction, &partitions, None).await;
+    checks.pop().expect("one result for each partition")
+}
+
+/// The code that a client of this version gets for an error of the shard or of either coordinator.
+fn client_code(code: ErrorCode, version: i16) -> ErrorCode {
+    match code {
+        // The client retries without looking up the group coordinator again.
+        ErrorCode::NetworkException | ErrorCode::CoordinatorLoadInProgress => {
+            if version >= LOAD_IN_PROGRESS_FROM {
+                ErrorCode::CoordinatorLoadInProgress
+            } else {
+                ErrorCode::CoordinatorNotAvailable
+            }
+        }
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::NotEnoughReplicas | ErrorCode::RequestTimedOut => {
+            ErrorCode::CoordinatorNotAvailable
+        }
+        ErrorCode::NotLeaderOrFollower | ErrorCode::KafkaStorageError => ErrorCode::NotCoordinator,
+        code => code,
+    }
+}
+
+#[cfg(test)]
+#[path = "txn_offset_commit_test.rs"]
+mod tests;
