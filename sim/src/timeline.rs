@@ -16,6 +16,7 @@ pub(crate) mod line;
 mod messages;
 
 use crate::checkers::Violation;
+use crate::checkers::transactions::Observed;
 #[doc(hidden)]
 pub use crate::deprecated::timeline::*;
 use crate::history::{Call, Entry, Note, Reply, Step};
@@ -149,6 +150,13 @@ impl Timeline {
     /// Writes a free-form line.
     pub fn line(&mut self, nanos: u64, who: &str, text: &str) {
         self.emit(nanos, who.to_string(), TraceEvent::new(Kind::Note, text));
+    }
+
+    /// Writes an observation of a client of the transactional topics.
+    pub(crate) fn transactional(&mut self, nanos: u64, client: &str, observed: &Observed) {
+        let event = TraceEvent::new(Kind::Outcome, observed.to_string());
+        let subjects = observed.subject().into_iter().collect();
+        self.emit(nanos, client.to_string(), TraceEvent { subjects, ..event });
     }
 
     /// Writes that a fault has healed, unless that is already known.

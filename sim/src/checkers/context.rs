@@ -4,6 +4,7 @@ use super::support::allowed_starts::AllowedStarts;
 use super::support::conditions::Conditions;
 use super::support::page_cache_loss::Exposure;
 use super::support::unclean_elections::UncleanElections;
+use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
 use model::{Offset, PartitionKey, TopicId};
@@ -35,6 +36,7 @@ pub struct Context {
     /// Present if the scenario enables unclean leader elections.
     pub(super) unclean: Option<UncleanElections>,
     pub(super) conditions: Conditions,
+    pub(super) transactions: Tracker,
 }
 
 impl Context {

@@ -16,6 +16,7 @@ pub(crate) mod log;
 pub(crate) mod quorum;
 pub(crate) mod replication;
 pub(crate) mod support;
+pub(crate) mod transactions;
 
 pub use audits::Audited;
 pub use context::{Context, TopicPartition};
@@ -328,6 +329,14 @@ impl Checkers {
             without_events(audits::responses::Responses),
             without_events(audits::same_state::SameState),
             without_events(quorum::controller_rules::ControllerRules::default()),
+            without_events(transactions::committed_reads::CommittedReads),
+            without_events(transactions::atomicity::Atomicity),
+            without_events(transactions::acked_commits::AckedCommits),
+            without_events(transactions::stable_offsets::StableOffsets::default()),
+            without_events(transactions::fencing::Fencing::default()),
+            without_events(transactions::exactly_once::ExactlyOnce::default()),
+            without_events(transactions::unique_records::UniqueRecords),
+            without_events(transactions::read_cycles::ReadCycles::default()),
         ]);
         all
     }
@@ -421,6 +430,9 @@ impl Checkers {
         let context = &mut self.context;
         if let (Some(unclean), Seen::Event { broker, event }) = (&mut context.unclean, seen) {
             unclean.observe(*broker, event);
+        }
+        if let Some((_, _, observed)) = transactions::observed(seen) {
+            context.transactions.observe(now, observed, &context.starts);
         }
         let place = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
             names.get(&key.topic).map(|name| (name.clone(), key.index.0))

@@ -7,6 +7,7 @@
 //! ```
 //!
 //! In each read-back the harness reads every partition, and then each of the scenario's consumer groups does.
+//! The topics with transactions have a read-back of their own.
 
 mod audit;
 mod broker;
@@ -17,6 +18,7 @@ mod liveness;
 mod lost_link;
 mod readback;
 mod same_state;
+mod transactions;
 
 pub use crate::oracle::data_dir as replay;
 pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
@@ -32,6 +34,7 @@ use crate::history::Note;
 use crate::oracle::data_dir;
 use crate::recorder::triggers::Triggers;
 use crate::runtime::{NodeHandle, Scheduler, World, WorldParams};
+use crate::scenario::transactions::TransactionalClient;
 use crate::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use crate::timeline::Timeline;
 use crate::trace::TraceHash;
@@ -159,6 +162,7 @@ impl Run {
         self.watch_usage();
         self.create_topics().await?;
         self.move_logs().await?;
+        self.prepare_transactions().await?;
         self.chaos(timed).await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
@@ -166,9 +170,11 @@ impl Run {
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
+        self.leave_transactions_unfinished().await;
         self.cut_power();
         self.start_brokers();
         self.read_records(2).await?;
+        self.read_transactions(2).await?;
         self.compare_cluster(before, &readback::marker_name(2)).await;
         self.read_in_groups(2).await?;
         self.expect_controlled_shutdown();
@@ -206,7 +212,10 @@ impl Run {
         self.world.note("creating topics");
         let context = self.quiesce_context();
         let until = context.until;
-        let topics = [self.scenario.topology.topics.clone(), self.scenario.auditor_topics()].concat();
+        let scenario = &self.scenario;
+        let topics =
+            [scenario.topology.topics.clone(), scenario.auditor_topics(), scenario.transactional_topics()]
+                .concat();
         self.harness.boot(move |runtime| async move {
             let mut client = Client::of_harness("admin", context, runtime);
             let mut left = topics.iter();
@@ -234,7 +243,10 @@ impl Run {
         let end = begin + self.scenario.duration_ms * 1_000_000;
         let context = self.client_context(end);
         for (spec, node) in self.scenario.clients.iter().zip(&self.clients) {
-            let (spec, context) = (spec.clone(), context.clone());
+            let (spec, context) = match spec.kind {
+                ClientKind::Transactional(_) => (spec.clone(), self.transactional(&context)),
+                _ => (spec.clone(), context.clone()),
+            };
             node.boot(move |runtime| workload::run(spec, context, runtime));
         }
         let clients = self.clients.clone();
@@ -286,6 +298,7 @@ impl Run {
 
     async fn read_all(&self, round: u32) -> Result<(), PhaseFailed> {
         self.read_records(round).await?;
+        self.read_transactions(round).await?;
         self.read_in_groups(round).await
     }
 
@@ -309,7 +322,12 @@ impl Run {
 
     /// Waits until all reassignments have completed.
     async fn wait_for_reassignments(&self) -> Result<(), PhaseFailed> {
-        let moves = |client: &ClientSpec| matches!(client.kind, ClientKind::Mover { .. });
+        let moves = |client: &ClientSpec| {
+            matches!(
+                client.kind,
+                ClientKind::Mover { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
+            )
+        };
         if !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }

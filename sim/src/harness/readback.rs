@@ -8,6 +8,7 @@
 use crate::history::{Call, Note, Reply};
 use crate::runtime::{NodeHandle, SimRuntime};
 use crate::scenario::TopicSpec;
+use crate::scenario::transactions::KEPT;
 use crate::workload::{
     Client, ClientContext, Created, Poll, RECREATED, Session, create, describe_configs, topics,
 };
@@ -175,7 +176,12 @@ fn is_under_replicated(topic: &MetadataResponseTopic) -> bool {
 fn places(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
     let of =
         |(name, partitions): (String, i32)| (0..partitions).map(move |partition| (name.clone(), partition));
-    topics.into_iter().filter(|(name, _)| !name.starts_with(RECREATED)).flat_map(of).collect()
+    // The topics with transactions have their own read-back.
+    topics
+        .into_iter()
+        .filter(|(name, _)| !name.starts_with(RECREATED) && !name.contains(KEPT))
+        .flat_map(of)
+        .collect()
 }
 
 async fn read_partition(

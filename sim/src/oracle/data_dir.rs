@@ -6,6 +6,7 @@ use super::cleanup::{LogSummary, SegmentSummary};
 use super::journal::{self, Journal};
 use super::metadata::DIR as METADATA;
 use super::producers::{EXPIRATION_MS, ProducerBatch, ProducerEntry};
+use super::transactions::Transactions;
 use super::{metadata, producers};
 use crate::checkers::{Batch, InconsistentFile, Metadata, Replayed, Sequenced, Stored};
 use crate::history::COMPACTED;
@@ -18,13 +19,15 @@ use std::path::PathBuf;
 
 /// The checkpoint file of log start offsets.
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
+/// The prefix of the directories of the offsets topic.
+const OFFSETS: &str = "__consumer_offsets-";
 /// The checkpoint file of recovery points.
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 
 /// Whether the partition in `dir` is compacted. Such a log may have gaps between batches, but not between
 /// segments.
 fn is_compacted(dir: &str) -> bool {
-    dir.starts_with("__consumer_offsets-") || dir.starts_with(COMPACTED)
+    [OFFSETS, "__transaction_state-", COMPACTED].iter().any(|prefix| dir.starts_with(prefix))
 }
 
 /// A directory tree: path relative to its root, with `/`, and contents.
@@ -101,7 +104,8 @@ pub fn replay(files: &Files) -> Replay {
             let batches = batches(&log).into_iter().map(|(batch, ..)| batch).collect();
             let (start, end) = (Offset(log.start), LogEnd(Offset(log.end)));
             let placed = log.segments.iter().flat_map(|segment| &segment.batches);
-            let kept = placed.filter(|placed| placed.base >= log.start);
+            // A group coordinator writes every transactional batch with sequence number 0.
+            let kept = placed.filter(|placed| placed.base >= log.start && !log.dir.starts_with(OFFSETS));
             let sequenced = kept.filter_map(|placed| placed.sequenced).collect();
             replay.logs.insert(key, Replayed { start, end, batches, sequenced });
         }
@@ -225,7 +229,8 @@ pub(crate) fn scrub_at(files: &Files, now_ms: i64) -> Vec<InconsistentFile> {
     let logs = logs(files, &starts);
     for log in &logs {
         scrub_log(files, log, &mut found);
-        scrub_producers(files, log, now_ms, &mut found);
+        let transactions = scrub_transactions(files, log, &mut found);
+        scrub_producers(files, log, &transactions, now_ms, &mut found);
     }
     for (path, bytes) in files {
         if start_over_marker(path).is_some() {
@@ -430,7 +435,27 @@ fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
     }
 }
 
-fn scrub_producers(files: &Files, log: &Log<'_>, now_ms: i64, found: &mut Vec<InconsistentFile>) {
+/// Checks the transaction index of each segment. A missing file has no entries.
+fn scrub_transactions(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) -> Transactions {
+    let first = log.segments.first().map_or(log.end, |segment| segment.base);
+    let contents = log.segments.iter().filter_map(|segment| files.get(&format!("{}.log", segment.stem)));
+    let transactions = Transactions::read(first, contents);
+    for segment in &log.segments {
+        let (path, last) = (format!("{}.txnindex", segment.stem), segment.batches.last());
+        let (end, bytes) =
+            (last.map_or(0, |batch| batch.last + 1), files.get(&path).cloned().unwrap_or_default());
+        found.extend(transactions.check_index(segment.base, end, &bytes).map(|why| inconsistent(path, why)));
+    }
+    transactions
+}
+
+fn scrub_producers(
+    files: &Files,
+    log: &Log<'_>,
+    transactions: &Transactions,
+    now_ms: i64,
+    found: &mut Vec<InconsistentFile>,
+) {
     let inside = format!("{}/", log.dir);
     for (path, bytes) in files.range(inside.clone()..).take_while(|(path, _)| path.starts_with(&inside)) {
         let name = path.strip_prefix(&inside);
@@ -451,7 +476,9 @@ fn scrub_producers(files: &Files, log: &Log<'_>, now_ms: i64, found: &mut Vec<In
             {
                 found.push(inconsistent(path, why));
             }
-        } else if let Some(why) = producers::check_snapshot(bytes, first, &below) {
+        } else if let Some(why) = producers::check_snapshot(bytes, first, &below)
+            .or_else(|| transactions.check_snapshot(at, &producers::open_transactions(bytes)))
+        {
             found.push(inconsistent(path, why));
         }
     }

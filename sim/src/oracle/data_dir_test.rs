@@ -223,6 +223,26 @@ fn inconsistent_producer_snapshots_are_found() {
 }
 
 #[test]
+fn marker_sets_the_epoch_of_a_snapshot_entry() {
+    let is_consistent = |marker_epoch: i16, entry: (i64, i16, i32, i64)| {
+        let of_producer = |base, epoch| {
+            BatchBuilder::new(Offset(base), LeaderEpoch(2)).producer(model::ProducerId(5), epoch, 0)
+        };
+        let (mut files, second) = (valid(), "t-0/00000000000000000004.log");
+        let mut bytes = files[second].to_vec();
+        for mut builder in [of_producer(7, 1), of_producer(8, marker_epoch).control()] {
+            builder.push(Timestamp(40), Some(&[0, 0, 0, 1]), Some(&[0; 6]));
+            bytes.extend(builder.build());
+        }
+        files.insert(second.into(), bytes.into());
+        files.insert("t-0/00000000000000000009.snapshot".into(), snapshot(&[entry]).into());
+        scrub(&files).is_empty()
+    };
+    assert!(is_consistent(1, (5, 1, 0, 7)) && is_consistent(2, (5, 2, -1, -1)));
+    assert!(!is_consistent(1, (5, 1, -1, -1)) && !is_consistent(2, (5, 1, 0, 7)));
+}
+
+#[test]
 fn epoch_without_batches_passes() {
     let mut files = valid();
     files.insert("t-0/leader-epoch-checkpoint".into(), Bytes::from_static(b"0\n3\n0 0\n2 4\n3 7\n"));

@@ -6,3 +6,4 @@ pub mod data_dir;
 mod journal;
 pub(crate) mod metadata;
 pub(crate) mod producers;
+mod transactions;

@@ -2,7 +2,8 @@
 //! a snapshot against the batches below its offset.
 //!
 //! Every producer with a batch below that offset must have an entry for its last batch, unless it may have
-//! expired. Every entry that refers to an offset still in the log must match a batch.
+//! expired. Every entry that refers to an offset still in the log must match a batch. A transaction marker
+//! sets the epoch, and a new epoch has no last batch.
 
 use records::batch::{BatchHeader, crc32c};
 use std::collections::BTreeMap;
@@ -24,13 +25,21 @@ pub(crate) struct ProducerEntry {
 /// A batch's producer state, and whether the batch is old enough for its producer to expire.
 pub(crate) type ProducerBatch = (ProducerEntry, bool);
 
-/// The producer state of a batch; `None` unless it is a data batch from an idempotent producer.
+/// The last offset of a marker, and of one that compaction has emptied.
+const MARKER: i64 = -1;
+const EMPTY_MARKER: i64 = -2;
+
+/// The producer state of a batch or a marker; `None` if it has no producer ID.
 pub(crate) fn signature(header: &BatchHeader) -> Option<ProducerEntry> {
-    (header.producer_id.0 >= 0 && !header.is_control()).then(|| ProducerEntry {
+    (header.producer_id.0 >= 0).then(|| ProducerEntry {
         id: header.producer_id.0,
         epoch: header.producer_epoch,
         last_sequence: header.last_sequence(),
-        last_offset: header.last_offset().0,
+        last_offset: match (header.is_control(), header.record_count) {
+            (false, _) => header.last_offset().0,
+            (true, 0) => EMPTY_MARKER,
+            (true, _) => MARKER,
+        },
     })
 }
 
@@ -40,10 +49,24 @@ const INVALID_SNAPSHOT: &str = "invalid producer snapshot";
 pub(crate) fn check_last_batches(bytes: &[u8], below: &[ProducerBatch]) -> Option<String> {
     let Some(entries) = entries(bytes) else { return Some(INVALID_SNAPSHOT.to_owned()) };
     let in_snapshot: BTreeMap<_, _> = entries.iter().map(|entry| (entry.id, *entry)).collect();
-    let in_log: BTreeMap<_, _> = below.iter().map(|batch| (batch.0.id, *batch)).collect();
+    let mut in_log: BTreeMap<i64, ProducerBatch> = BTreeMap::new();
+    for (batch, is_old) in below {
+        let before =
+            in_log.remove(&batch.id).filter(|(before, was_old)| before.epoch == batch.epoch && !was_old);
+        match (batch.last_offset, before) {
+            // A replay ignores it, so the entry depends on whether the log was replayed since the compaction.
+            (EMPTY_MARKER, _) => None,
+            (MARKER, Some((before, _))) => in_log.insert(batch.id, (before, *is_old)),
+            _ => in_log.insert(batch.id, (*batch, *is_old)),
+        };
+    }
+    let matches = |entry: &ProducerEntry, last: &ProducerEntry| match last.last_offset {
+        MARKER => entry.epoch == last.epoch,
+        _ => entry == last,
+    };
     let mismatch = in_log
         .iter()
-        .find(|(id, (signature, is_old))| in_snapshot.get(id).map_or(!is_old, |entry| entry != signature));
+        .find(|(id, (last, is_old))| in_snapshot.get(id).map_or(!is_old, |entry| !matches(entry, last)));
     mismatch.map(|(id, (signature, _))| {
         format!(
             "the entry of producer {id} is {:?}, but its last batch is {signature:?}",
@@ -63,6 +86,12 @@ pub(crate) fn check_snapshot(bytes: &[u8], first: i64, below: &[ProducerBatch]) 
         entry.last_offset >= first && !below.iter().any(|(batch, _)| batch == *entry)
     };
     entries.iter().find(unmatched).map(|entry| format!("no batch matches entry {entry:?}"))
+}
+
+/// The first offset of each producer's open transaction in a valid snapshot, or -1.
+pub(crate) fn open_transactions(bytes: &[u8]) -> BTreeMap<i64, i64> {
+    let entries = bytes.get(ENTRIES_AT..).unwrap_or_default().chunks_exact(ENTRY_LEN);
+    entries.map(|entry| (i64::from_be_bytes(field(entry, 0)), i64::from_be_bytes(field(entry, 38)))).collect()
 }
 
 fn entries(bytes: &[u8]) -> Option<Vec<ProducerEntry>> {

@@ -7,6 +7,8 @@
 mod quorum_leaders;
 pub(crate) mod triggers;
 
+use crate::checkers::audits::Observation;
+use crate::checkers::transactions::Observed;
 use crate::checkers::{
     Audited, Checkers, Finding, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
 };
@@ -290,6 +292,19 @@ impl Recorder {
     /// Reports an observation of an auditor or of the harness.
     pub(crate) fn audited(&self, audited: &Audited<'_>) {
         self.observe(&Seen::Audited(audited));
+    }
+
+    /// Reports an observation of a client of the transactional topics, whose request began at `began`.
+    pub(crate) fn transactional(&self, client: &str, began: u64, observed: Observed) {
+        let now = self.world.now_nanos();
+        {
+            let mut inner = self.lock();
+            (now, &observed).hash(&mut inner.hasher);
+            if let Some(timeline) = &mut inner.timeline {
+                timeline.transactional(now, client, &observed);
+            }
+        }
+        self.audited(&Audited { client, began, what: Observation::Transactional(observed) });
     }
 
     /// Records that the cluster has recovered from all faults, so that time limits apply again.

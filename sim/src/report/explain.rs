@@ -4,18 +4,26 @@ use crate::checkers::Violation;
 
 /// By the checker's name.
 const SENTENCES: &[(&str, &str)] = &[
+    (
+        "acked_commits",
+        "The cluster lost records or offsets of a transaction whose commit it had acknowledged.",
+    ),
     ("acked_durable", "The cluster lost a record or a topic change that it had acknowledged."),
     ("acked_offset", "A record is stored twice, or not at the offset that was acknowledged."),
     ("acked_synced", "A leader committed or acknowledged records before it had fsynced them."),
+    ("atomicity", "A transaction was committed in one place and aborted in another."),
     ("bounded", "A broker used more memory, descriptors, tasks or disk space than its budget."),
     ("committed", "Committed metadata was lost, differs between nodes, or was not durable on a majority."),
     ("committed_offsets", "A group got an offset that is not its latest commit."),
+    ("committed_reads", "A consumer read something of an open or aborted transaction as committed."),
     ("complete_leader", "A broker became leader without all the committed records."),
     ("configs", "A broker returned a topic config that a later change had replaced."),
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
     ("cut_off", "A broker kept acting as a leader after it was cut off."),
     ("definite_error", "A broker rejected records that it has stored."),
+    ("exactly_once", "A read-process-write loop processed an input twice or not at all."),
+    ("fencing", "A fenced producer changed something, or two producers got the same epoch."),
     ("fetch_sessions", "An incremental fetch response left out a change."),
     ("fetch_waits", "A fetch did not wait for as long as its request and the log require, or waited longer."),
     (
@@ -47,6 +55,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("quiet", "The cluster did not recover in time after all faults had healed."),
     ("quorum_epochs", "An epoch or the high watermark of the metadata quorum went back."),
     ("quotas", "A quota throttled a client too little or for too long."),
+    ("read_cycles", "Transactions read each other's records."),
     ("recovered", "What a broker recovered or derived from its disk does not match the log segments."),
     ("responses", "A healthy cluster gave another response than Kafka's rules require."),
     ("same_state", "The state of an idle cluster differs between brokers, or changed in a restart."),
@@ -55,8 +64,10 @@ const SENTENCES: &[(&str, &str)] = &[
     ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
     ("sound_disks", "A broker failed its log directory although its disk was healthy."),
     ("stable_leadership", "The leader of the metadata quorum was challenged although it was healthy."),
+    ("stable_offsets", "A last stable offset passed an open transaction, or a transaction did not end."),
     ("stale_epochs", "A node changed the metadata log in a stale epoch."),
     ("tombstones", "Compaction removed a tombstone too early, or kept a record that it deletes."),
+    ("unique_records", "A topic with transactions has a record twice, or two records at one offset."),
     ("watermark", "A broker served uncommitted records, or a high watermark went back."),
 ];
 

@@ -40,6 +40,8 @@ pub enum Audit {
     Groups,
     /// Writes to a topic that it deletes and creates again and again.
     Recreation,
+    /// Takes transactional IDs through their life, and compares the responses with a model.
+    Transactions,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -58,6 +60,7 @@ pub(super) struct Audits {
     compaction: Option<Range>,
     groups: Option<Range>,
     recreation: Option<Range>,
+    transactions: Option<Range>,
 }
 
 impl Audits {
@@ -77,6 +80,8 @@ impl Audits {
             ("compacted_keys", Audit::Compaction, self.compaction, Range(500, 3_000)),
             ("lifecycles", Audit::Groups, self.groups, Range(300, 2_000)),
             (RECREATED, Audit::Recreation, self.recreation, Range(200, 2_000)),
+            // The prefix marks the auditor's topic as transactional.
+            ("transactional_audit", Audit::Transactions, self.transactions, Range(300, 2_000)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -112,6 +117,11 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
             &[("offsets.retention.check.interval.ms", Range(50, 2_000))]
         }
         Audit::Compaction => &[("log.cleaner.backoff.ms", Range(100, 1_000))],
+        Audit::Transactions => &[
+            ("transaction.state.log.num.partitions", Range(1, 3)),
+            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", Range(100, 1_000)),
+            ("transaction.remove.expired.transaction.cleanup.interval.ms", Range(100, 1_000)),
+        ],
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
         }
@@ -121,7 +131,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         let value = range.sample_log(stream).to_string();
         scenario.knobs.configs.entry(key.to_string()).or_insert(value);
     }
-    if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups) {
+    if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups | Audit::Transactions) {
         scenario.knobs.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
     }
 }
@@ -145,7 +155,11 @@ impl Scenario {
         let topic = |client: &ClientSpec| {
             let ClientKind::Auditor { audit, .. } = client.kind else { return None };
             let own: &[(&str, &str)] = match audit {
-                Audit::ProducerExpiry | Audit::OffsetExpiry | Audit::Topics | Audit::Groups => &[],
+                Audit::ProducerExpiry
+                | Audit::OffsetExpiry
+                | Audit::Topics
+                | Audit::Groups
+                | Audit::Transactions => &[],
                 Audit::Compaction => &[
                     ("cleanup.policy", "compact"),
                     ("delete.retention.ms", "2000"),

@@ -12,6 +12,7 @@ use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::liveness::LivenessDistribution;
 use super::schedulers::Schedulers;
 use super::stalls::Stalls;
+use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::checkers::Usage;
 use crate::history::COMPACTED;
@@ -48,6 +49,7 @@ pub struct Distribution {
     #[serde(default)]
     load: Load,
     stalls: Option<Stalls>,
+    transactions: Option<TransactionsDistribution>,
     #[serde(default)]
     audits: Audits,
     #[serde(default)]
@@ -250,8 +252,10 @@ impl Distribution {
             quiesce_ms: 1000 * self.quiesce_s,
             budget: self.budget,
             extremes: Extremes::default(),
+            transactions: None,
             expected: Vec::new(),
         };
+        self.transactions.iter().for_each(|transactions| transactions.add_to(&mut scenario, &stream));
         self.audits.add_to(&mut scenario, &stream);
         self.extremes.add_to(&mut scenario, &stream);
         scenario.liveness =

@@ -22,11 +22,13 @@ mod schedulers;
 mod stalls;
 pub mod swarm;
 mod swarm_faults;
+pub mod transactions;
 pub mod workload;
 
 pub use audits::Audit;
 pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
 use crate::checkers::Usage;
@@ -74,6 +76,9 @@ pub struct Scenario {
     /// Long times and large values.
     #[serde(default, skip_serializing_if = "Extremes::is_unused")]
     pub extremes: Extremes,
+    /// The topics and the initial state for transactional clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<Transactions>,
     /// Invariants that are expected to be violated. Empty except in regressions of unfixed bugs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected: Vec<String>,
@@ -299,6 +304,7 @@ impl Scenario {
         if let Some(scheduler) = self.scheduler {
             scheduler.validate().map_err(|why| format!("scheduler: {why}"))?;
         }
+        self.validate_transactions()?;
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
                 return Err(format!("{}: there is no broker {}", fault.name, fault.broker));

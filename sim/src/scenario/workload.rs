@@ -1,6 +1,7 @@
 //! Specifications of the clients in a scenario.
 
 use super::Audit;
+use super::transactions::TransactionalClient;
 use serde::{Deserialize, Serialize};
 
 /// One client.
@@ -223,6 +224,8 @@ pub enum ClientKind {
         /// The producer number in its record values, which is even. It also uses the next number.
         number: u32,
     },
+    /// Uses the topics with transactions.
+    Transactional(TransactionalClient),
 }
 
 /// How a connection stalls.

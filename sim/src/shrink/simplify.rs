@@ -8,6 +8,7 @@ use crate::disk::DiskParams;
 use crate::net::NetParams;
 use crate::scenario::liveness::Outage;
 use crate::scenario::partition::BlockedLink;
+use crate::scenario::transactions::{LATEST_VERSION, TransactionalClient};
 use crate::scenario::{Action, ClientKind, Codec, Scenario, Trigger};
 use std::collections::BTreeMap;
 
@@ -20,6 +21,7 @@ pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
     edits.replace("net", |s| &mut s.net, [NetParams::default()]);
     edits.replace("scheduler", |s| &mut s.scheduler, [None]);
     edits.liveness();
+    edits.transactions();
     edits.replace("disk", |s| &mut s.disk, [DiskParams::default()]);
     edits.lower("shards", |s| &mut s.knobs.shards, 1);
     edits.replace("formatted", |s| &mut s.knobs.formatted, [false]);
@@ -201,7 +203,9 @@ impl Edits<'_> {
                 self.lower("connections", of!(Staller, connections), 1);
                 self.replace("reconnects", of!(Staller, reconnects), [false]);
             }
+            ClientKind::Transactional(TransactionalClient::Producer(_)) => self.transactional_producer(index),
             ClientKind::Overseer { .. }
+            | ClientKind::Transactional(_)
             | ClientKind::Probe { .. }
             | ClientKind::Auditor { .. }
             | ClientKind::Straggler
@@ -211,6 +215,39 @@ impl Edits<'_> {
             | ClientKind::Tuner
             | ClientKind::Deleter => {}
         }
+    }
+
+    fn transactional_producer(&mut self, index: usize) {
+        macro_rules! of {
+            ($field:ident) => {
+                move |s: &mut Scenario| match &mut s.clients[index].kind {
+                    ClientKind::Transactional(TransactionalClient::Producer(producer)) => {
+                        &mut producer.$field
+                    }
+                    other => panic!("{other:?} is not a transactional producer"),
+                }
+            };
+        }
+        self.lower("records of a transaction", of!(records), 1);
+        self.replace("abort_percent", of!(abort_percent), [0]);
+        self.replace("stall_percent", of!(stall_percent), [0]);
+        self.replace("late_percent", of!(late_percent), [0]);
+    }
+
+    fn transactions(&mut self) {
+        if self.scenario.transactions.is_none() {
+            return;
+        }
+        macro_rules! of {
+            ($field:ident) => {
+                |s: &mut Scenario| &mut s.transactions.as_mut().expect("the table is still present").$field
+            };
+        }
+        if !self.scenario.clients.iter().any(|client| matches!(client.kind, ClientKind::Transactional(_))) {
+            self.replace("transactions", |s| &mut s.transactions, [None]);
+        }
+        self.replace("first_epoch", of!(first_epoch), [0]);
+        self.replace("transaction.version", of!(version), [LATEST_VERSION]);
     }
 
     fn fault(&mut self, index: usize) {

@@ -1,7 +1,7 @@
 //! Describes a request or a response in one line.
 //!
-//! Produce and Fetch have a short form. The APIs of the quorum, the controller and groups show their fields,
-//! and all others only their name. A semicolon precedes the part about each further partition.
+//! Produce and Fetch have a short form. The APIs of the quorum, the controller, groups and transactions show
+//! their fields, and all others only their name. A semicolon precedes the part about each further partition.
 
 use super::frames::{self, SentRequest};
 use super::line::{Kind, TraceEvent};
@@ -93,6 +93,12 @@ impl Message<'_> {
             Heartbeat: m::heartbeat::HeartbeatRequest,
             OffsetCommit: m::offset_commit::OffsetCommitRequest,
             OffsetFetch: m::offset_fetch::OffsetFetchRequest,
+            InitProducerId: m::init_producer_id::InitProducerIdRequest,
+            AddPartitionsToTxn: m::add_partitions_to_txn::AddPartitionsToTxnRequest,
+            AddOffsetsToTxn: m::add_offsets_to_txn::AddOffsetsToTxnRequest,
+            TxnOffsetCommit: m::txn_offset_commit::TxnOffsetCommitRequest,
+            EndTxn: m::end_txn::EndTxnRequest,
+            WriteTxnMarkers: m::write_txn_markers::WriteTxnMarkersRequest,
         }
     }
 

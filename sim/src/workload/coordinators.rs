@@ -16,6 +16,10 @@ use std::net::SocketAddr;
 
 /// Request timeout.
 pub(super) const REQUEST_TIMEOUT_MS: u64 = 3_000;
+/// The first FindCoordinator version with a key type, and the types.
+const KEY_TYPES_FROM: i16 = 1;
+const GROUP: i8 = 0;
+const TRANSACTION: i8 = 1;
 /// The first FindCoordinator version that takes several groups.
 const MANY_FROM: i16 = 4;
 /// The first OffsetFetch version that takes several groups.
@@ -28,12 +32,22 @@ const NAMES_TO: i16 = 9;
 /// Finds a group's coordinator through any broker and opens a session with it. Returns `None` if there is
 /// none or it is unreachable.
 pub(super) async fn session(client: &mut Client, group: &str) -> Option<Session> {
+    find(client, group, GROUP).await
+}
+
+/// Like [`session`], for the coordinator of a transactional ID.
+pub(super) async fn transaction_session(client: &mut Client, id: &str) -> Option<Session> {
+    find(client, id, TRANSACTION).await
+}
+
+async fn find(client: &mut Client, key: &str, key_type: i8) -> Option<Session> {
     let mut session = Session::open(client).await?;
-    let version = session.version::<FindCoordinatorRequest>();
-    let mut request = FindCoordinatorRequest::default();
+    let version_min = if key_type == GROUP { 0 } else { KEY_TYPES_FROM };
+    let version = session.version::<FindCoordinatorRequest>().max(version_min);
+    let mut request = FindCoordinatorRequest { key_type, ..Default::default() };
     match version >= MANY_FROM {
-        true => request.coordinator_keys.push(group.to_string()),
-        false => request.key = group.to_string(),
+        true => request.coordinator_keys.push(key.to_string()),
+        false => request.key = key.to_string(),
     }
     let response =
         session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;

@@ -1,8 +1,8 @@
 //! The workload: real clients on simulated sockets that record their operations in the history.
 //!
 //! Each client has its own machine and random stream, and knows nothing about other clients or faults. Only
-//! the idempotent producers (writers and repeaters) resend records. The others record a send that may have
-//! been applied as unknown.
+//! the idempotent producers (writers and repeaters) and the transactional ones resend records. The others
+//! record a send that may have been applied as unknown.
 
 mod auditors;
 mod batches;
@@ -26,6 +26,7 @@ mod session;
 mod stalled_client;
 mod topic_admin;
 mod topic_recreator;
+pub(crate) mod transactions;
 mod truncation_detector;
 mod unclean_elector;
 mod zombie_committer;
@@ -122,6 +123,7 @@ pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) 
         ClientKind::Writer { .. } => idempotent_producer::run(client, &spec.kind).await,
         ClientKind::Repeater { .. } => duplicate_producer::run(client, &spec.kind).await,
         ClientKind::Auditor { audit, number } => auditors::run(client, audit, number).await,
+        ClientKind::Transactional(kind) => transactions::run(client, kind).await,
         ClientKind::Lister => lister::run(client).await,
         ClientKind::Deleter => record_deleter::run(client).await,
         ClientKind::Tuner => config_admin::run(client).await,

@@ -291,7 +291,7 @@ fn polled(client: &Client, op: u64, place: &TopicPartition, from: i64, response:
     }
 }
 
-fn api_versions_request() -> ApiVersionsRequest {
+pub(super) fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest {
         client_software_name: "tidemark-simulator".into(),
         client_software_version: "1".into(),

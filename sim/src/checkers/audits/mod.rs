@@ -61,4 +61,6 @@ pub(crate) enum Observation {
     Unexpected(String),
     /// The state of the idle cluster differs between brokers or across a restart, as this text describes.
     StateDiffers(String),
+    /// A client of the transactional topics has sent or received something.
+    Transactional(super::transactions::Observed),
 }

@@ -14,6 +14,7 @@ mod rebalances;
 mod recreation;
 mod rounds;
 mod topics;
+mod transactions;
 
 pub(crate) use cluster_state::{Facts, cluster_state};
 pub(crate) use elections::{elect_preferred, misplaced_leader};
@@ -57,6 +58,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::Compaction => compaction::run(client, number).await,
         Audit::Groups => groups::run(client, number).await,
         Audit::Recreation => recreation::run(client, number).await,
+        Audit::Transactions => transactions::run(client, number).await,
         Audit::Cleanup => {}
     }
 }

@@ -1,0 +1,58 @@
+//! Invariant I60: a `read_committed` consumer gets no record of a transaction that is open or aborted (G1a),
+//! and nothing at or above the last stable offset. OffsetFetch returns no offset of such a transaction.
+//!
+//! A transaction counts as open until its producer requests the commit. If the commit then fails,
+//! `atomicity` reports the read.
+
+use super::{Observed, Read, observed};
+use crate::checkers::{Checker, Context, Report, Seen};
+
+/// The state of the `committed_reads` checker.
+pub struct CommittedReads;
+
+impl Checker for CommittedReads {
+    fn name(&self) -> &'static str {
+        "committed_reads"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I60"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Some((client, _, observed)) = observed(seen) else { return };
+        let tracker = &context.transactions;
+        for name in &tracker.changed {
+            let transaction = &tracker.transactions[name];
+            if let Some(evidence) = transaction.committed.as_ref().filter(|_| !transaction.may_commit()) {
+                report.violation(format!("{name} has not requested a commit, but {} (G1a)", evidence.what));
+            }
+        }
+        match observed {
+            Observed::Read(Read {
+                place, read_committed: true, from, next, ends: Some((stable, _)), ..
+            }) if next > from.max(stable) => {
+                let (topic, partition) = place;
+                report.violation(format!(
+                    "{topic}-{partition}: {client} got batches up to {next} at last stable offset {stable}"
+                ));
+            }
+            Observed::OffsetFetched { group, offset: offset @ 0.., .. } => {
+                let mut sources = tracker.of_group(group).filter(|(.., input)| input.next == *offset);
+                if !sources
+                    .any(|(_, transaction, _)| transaction.may_commit() || transaction.has_late_offsets)
+                    && tracker.changed.is_empty()
+                {
+                    report.violation(format!(
+                        "group {group} has offset {offset}, which no transaction has tried to commit (G1a)"
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "committed_reads_test.rs"]
+mod tests;

@@ -1,0 +1,120 @@
+//! Invariant I63: the last stable offset is the first offset of the oldest open transaction, or else the high
+//! watermark. After faults heal, every transaction ends, and the last stable offset of every replica reaches
+//! the high watermark.
+//!
+//! A transaction whose commit is acknowledged was open until its producer requested the commit, so no earlier
+//! response may have a last stable offset beyond one of its records. In a log from which nothing is removed,
+//! the read-back shows where each transaction began and ended.
+
+use super::tracker::Span;
+use super::{Log, Name, Observed, Read, Unsequenced, observed};
+use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::history::COMPACTED;
+use std::collections::BTreeMap;
+
+/// The state of the `stable_offsets` checker.
+#[derive(Default)]
+pub struct StableOffsets {
+    /// The highest last stable offset in any response.
+    highest: BTreeMap<TopicPartition, i64>,
+    /// For each last stable offset below the high watermark: the highest such high watermark.
+    held: BTreeMap<TopicPartition, BTreeMap<i64, i64>>,
+    /// The offsets of the batches of each transaction that has not requested its commit.
+    written: BTreeMap<Name, Vec<(TopicPartition, i64)>>,
+    /// The violation if a transaction turns out to have been open when it requested its commit.
+    passed: BTreeMap<Name, String>,
+}
+
+impl Checker for StableOffsets {
+    fn name(&self) -> &'static str {
+        "stable_offsets"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I63"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Some((client, began, observed)) = observed(seen) else { return };
+        let tracker = &context.transactions;
+        match observed {
+            Observed::Written { values, base: Some(base) } => {
+                let record = &tracker.records[&values[0]];
+                if let Some(name) = record.transaction {
+                    self.written.entry(name).or_default().push((record.place.clone(), *base));
+                }
+            }
+            Observed::StableOffset(place, stable) => self.raise(place, *stable),
+            Observed::Read(Read { place, ends: Some((stable, high_watermark)), .. }) => {
+                self.raise(place, *stable);
+                if stable > high_watermark {
+                    report.violation(format!(
+                        "{}-{}: {client} got last stable offset {stable} at high watermark {high_watermark}",
+                        place.0, place.1
+                    ));
+                } else if stable < high_watermark {
+                    let highest = self.held.entry(place.clone()).or_default().entry(*stable).or_default();
+                    *highest = (*highest).max(*high_watermark);
+                }
+            }
+            Observed::Requested(name, Unsequenced::Commit) => {
+                for (place, offset) in self.written.remove(name).unwrap_or_default() {
+                    let stable = self.highest.get(&place).copied().unwrap_or(0);
+                    if stable > offset && offset >= context.may_begin_at(&place).0 {
+                        let (topic, partition) = place;
+                        let what = format!(
+                            "{topic}-{partition}: the last stable offset was {stable} while {name} was open \
+                             at offset {offset}"
+                        );
+                        self.passed.insert(*name, what);
+                    }
+                }
+            }
+            Observed::Committed(name) if tracker.transactions[name].is_atomic() => {
+                self.passed.remove(name).into_iter().for_each(|what| report.violation(what));
+            }
+            Observed::Log(log) => self.check_log(log, context, report),
+            Observed::Unfinished(what) => {
+                let waited_s = (context.now - began) / 1_000_000_000;
+                report.violation(format!("after {waited_s} s without faults, {what}"));
+            }
+            _ => {}
+        }
+    }
+}
+
+impl StableOffsets {
+    fn raise(&mut self, place: &TopicPartition, stable: i64) {
+        let highest = self.highest.entry(place.clone()).or_default();
+        *highest = stable.max(*highest);
+    }
+
+    fn check_log(&mut self, log: &Log, context: &Context, report: &mut Report) {
+        let ((topic, partition), spans) = (&log.place, log.spans());
+        if let Some(Span { first, .. }) = spans.iter().find(|span| span.marker.is_none()) {
+            report.violation(format!(
+                "{topic}-{partition}: the transaction at offset {first} has no marker, but is below the last \
+                 stable offset"
+            ));
+        }
+        let held = self.held.remove(&log.place).unwrap_or_default();
+        if topic.starts_with(COMPACTED) || context.may_begin_at(&log.place).0 > 0 {
+            return;
+        }
+        let ends: BTreeMap<i64, i64> = spans
+            .iter()
+            .map(|span| (span.first, span.marker.map_or(i64::MAX, |(offset, _)| offset)))
+            .collect();
+        let is_wrong = |(stable, high_watermark): &(i64, i64)| ends.get(stable) < Some(high_watermark);
+        if let Some((stable, high_watermark)) = held.into_iter().find(is_wrong) {
+            report.violation(format!(
+                "{topic}-{partition}: the last stable offset was {stable} at high watermark {high_watermark}, \
+                 but no open transaction began there"
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "stable_offsets_test.rs"]
+mod tests;

@@ -1,0 +1,68 @@
+//! Invariant I66: in the topics of transactions, a record has one offset (no duplicates), an offset has one
+//! record (no inconsistent offsets), and a producer sent that record to that partition.
+//!
+//! A replica that has only the records after a deletion does not know the earlier sequence numbers. So a late
+//! retry of a deleted record may be appended again.
+
+use super::{Observed, observed};
+use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::history::Value;
+
+/// The state of the `unique_records` checker.
+pub struct UniqueRecords;
+
+impl Checker for UniqueRecords {
+    fn name(&self) -> &'static str {
+        "unique_records"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I66"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Some((client, _, observed)) = observed(seen) else { return };
+        let mut check = |place: &TopicPartition, offset: i64, value: Value| {
+            if let Some(why) = inconsistency(place, offset, value, context) {
+                let (topic, partition) = place;
+                report.violation(format!(
+                    "{topic}-{partition}: {client} saw {value} at offset {offset}, {why}"
+                ));
+            }
+        };
+        match observed {
+            Observed::Written { values, base: Some(base) } => {
+                let place = &context.transactions.records[&values[0]].place;
+                (*base..).zip(values).for_each(|(offset, value)| check(place, offset, *value));
+            }
+            Observed::Read(read) => {
+                read.records.iter().for_each(|(offset, value, _)| check(&read.place, *offset, *value));
+            }
+            Observed::Log(log) => {
+                let records = log.batches.iter().flat_map(|batch| &batch.records);
+                records.for_each(|(offset, value)| check(&log.place, *offset, *value));
+            }
+            Observed::Corrupt((topic, partition), why) => {
+                report.violation(format!("{topic}-{partition}: {client} got corrupt records: {why}"));
+            }
+            _ => {}
+        }
+    }
+}
+
+fn inconsistency(place: &TopicPartition, offset: i64, value: Value, context: &Context) -> Option<String> {
+    let tracker = &context.transactions;
+    let Some(record) = tracker.records.get(&value).filter(|record| record.place == *place) else {
+        return Some("but no producer sent it there".into());
+    };
+    let (other, first) = (tracker.offsets[place][&offset], record.offset?);
+    if other != value {
+        return Some(format!("which held {other} before"));
+    }
+    (first != offset && first.min(offset) >= context.may_begin_at(place).0)
+        .then(|| format!("and it is also at offset {first}"))
+}
+
+#[cfg(test)]
+#[path = "unique_records_test.rs"]
+mod tests;
