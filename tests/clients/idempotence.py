@@ -144,9 +144,9 @@ class Client:
                 return error, producer, epoch
             time.sleep(0.1)
 
-    def produce_frame(self, *batches, timeout_ms=30_000):
+    def produce_frame(self, *batches, timeout_ms=30_000, transactional_id=None):
         body = b"".join(batches)
-        head = string(None) + struct.pack(">hii", -1, timeout_ms, 1) + string(self.topic) + struct.pack(">iii", 1, 0, len(body))
+        head = string(transactional_id) + struct.pack(">hii", -1, timeout_ms, 1) + string(self.topic) + struct.pack(">iii", 1, 0, len(body))
         return self.frame(PRODUCE, PRODUCE_VERSION, head + body)
 
     def produced(self):
@@ -293,4 +293,5 @@ def main():
     {"begin": begin, "go-on": go_on, "unheard": unheard, "heard": heard, "forgotten": forgotten}[how](Client(address, topic), state)
 
 
-main()
+if __name__ == "__main__":
+    main()

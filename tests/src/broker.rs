@@ -156,6 +156,12 @@ impl Broker {
         assert!(status.success(), "the broker exited with {status} after SIGTERM:\n{}", self.output());
     }
 
+    /// Stops the broker as [`Broker::stop`] does, and returns its directory.
+    pub(crate) fn into_directory(mut self) -> TempDir {
+        self.stop();
+        std::mem::replace(&mut self.directory, directory())
+    }
+
     /// Whether the broker is a running child process, which the test may stop.
     pub fn is_own(&self) -> bool {
         self.child.is_some()

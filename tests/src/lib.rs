@@ -30,4 +30,7 @@ pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_unt
 pub use peer::Peer;
 pub use peers::Peers;
 pub use storage::{batches, dump, files};
-pub use tools::{History, Output, fetch_jars, full, kafka_tools, kcat, python, root, run, script};
+pub use tools::{
+    History, Output, fetch_jars, full, java_transactions, kafka_tools, kcat, python, root, run,
+    run_interactive, script,
+};

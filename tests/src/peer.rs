@@ -44,6 +44,22 @@ impl Peer {
             format.args(["--feature", feature]);
         }
         run(&mut format, b"").expect("formatting Apache Kafka's directory");
+        Peer::start_on(directory, port, quorum)
+    }
+
+    /// Stops a broker from [`Peer::replace_with_tidemark`], and starts Kafka on its address and directory.
+    pub fn replace_tidemark(broker: Broker) -> Option<Peer> {
+        let (port, directory) = (broker.port(), broker.into_directory());
+        let properties = std::fs::read_to_string(directory.path().join("server.properties"));
+        let properties = properties.expect("the settings of the Kafka node that the broker replaced");
+        let voters = properties.lines().find(|line| line.starts_with("controller.quorum.voters="));
+        let quorum = voters.and_then(|line| line.rsplit(':').next()?.parse().ok()).expect("the voter's port");
+        Peer::start_on(directory, port, quorum)
+    }
+
+    /// Starts Kafka on a formatted directory that holds its `server.properties`.
+    fn start_on(directory: TempDir, port: u16, quorum: u16) -> Option<Peer> {
+        let file = directory.path().join("server.properties");
         let mut kafka = kafka_tools()?;
         kafka.arg("kafka.Kafka").arg(&file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let child = kafka.spawn().expect("starting java");

@@ -2,7 +2,7 @@
 //!
 //! If a tool is missing, its tests are skipped with a notice. With `CI=true` they fail instead.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
@@ -57,6 +57,31 @@ pub fn run(command: &mut Command, input: &[u8]) -> Output {
     feeder.join().expect("the stdin thread does not panic");
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     Output { success: output.status.success(), stdout: output.stdout, stderr }
+}
+
+/// Runs a program and prints its output. Each time the program prints the line `request`, calls `act` and
+/// then writes a line to its standard input. Returns whether the program succeeded.
+pub fn run_interactive(command: &mut Command, request: &str, mut act: impl FnMut()) -> bool {
+    let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let mut child = spawned.unwrap_or_else(|why| panic!("{command:?}: {why}"));
+    let mut input = child.stdin.take().expect("piped above");
+    for line in BufReader::new(child.stdout.take().expect("piped above")).lines() {
+        let line = line.expect("lines of text");
+        println!("  {line}");
+        if line == request {
+            act();
+            // Ignore a write error: if the program has exited, its exit status reports the failure.
+            let _ = writeln!(input, "done");
+        }
+    }
+    child.wait().expect("waiting for the child process").success()
+}
+
+/// A command that runs `tests/clients/Transactions.java` against the broker at `address`.
+pub fn java_transactions(address: &str, arguments: &[&str]) -> Option<Command> {
+    let mut java = kafka_tools()?;
+    java.arg(root().join("tests").join("clients").join("Transactions.java")).arg(address).args(arguments);
+    Some(java)
 }
 
 /// A kcat command for the broker at `address`.

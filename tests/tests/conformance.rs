@@ -5,11 +5,10 @@
 // Runs other programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use tidemark_tests::{Broker, fetch_jars, kafka_tools, python, root, run};
+use tidemark_tests::{Broker, fetch_jars, kafka_tools, python, root, run, run_interactive};
 
 /// The pause between two broker restarts.
 const RESTART_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,20 +46,8 @@ fn check_client(client: &str, program: &dyn Fn() -> Command) {
 /// that is complete.
 fn run_checks(mut program: Command, brokers: &mut [Broker]) -> bool {
     let addresses: Vec<String> = brokers.iter().map(Broker::address).collect();
-    program.arg(addresses.join(",")).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = program.spawn().expect("the client's program");
-    let mut input = child.stdin.take().expect("piped above");
-    let output = BufReader::new(child.stdout.take().expect("piped above"));
-    for line in output.lines() {
-        let line = line.expect("lines of text");
-        println!("  {line}");
-        if line == "restart" {
-            restart(brokers);
-            // Ignore a write error: if the program has exited, its exit status reports the failure.
-            let _ = writeln!(input, "done");
-        }
-    }
-    child.wait().expect("waiting for the child process").success()
+    program.arg(addresses.join(",")).stderr(Stdio::null());
+    run_interactive(&mut program, "restart", || restart(brokers))
 }
 
 /// Restarts each broker once, alternating between SIGKILL and SIGTERM.

@@ -7,10 +7,11 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
-use tidemark_tests::{Broker, Peer, TOPICS, batches, dump, files, kafka_tools, kcat, python, run};
+use tidemark_tests::{
+    Broker, Peer, TOPICS, batches, dump, files, java_transactions, kafka_tools, kcat, python, run, script,
+};
 
-const DOWNGRADED: &[&str] =
-    &["group.version=0", "share.version=0", "streams.version=0", "transaction.version=0"];
+const DOWNGRADED: &[&str] = &["group.version=0", "share.version=0", "streams.version=0"];
 const METADATA: &str = "__cluster_metadata-0";
 
 /// Sets a quota for each of `clients` client ids in one AlterClientQuotas request, version 0.
@@ -80,6 +81,22 @@ fn broker_under_a_kafka_controller_forwards_follows_and_registers_again_after_a_
     let _ = join_kafka();
 }
 
+/// Kafka is the controller, and each broker has some of the partitions and coordinators.
+fn share_transactions_with_kafka() -> Option<()> {
+    let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
+    let peer = Peer::start_configured(DOWNGRADED, &one_replica)?;
+    let _broker = peer.add_tidemark_broker();
+    run(&mut java_transactions(&peer.address(), &["checks", "2"])?, b"").expect("Transactions.java");
+    script(&python()?, "transaction_checks.py", &[&peer.address()]).expect("transaction_checks.py");
+    Some(())
+}
+
+#[test]
+#[ignore = "starts Apache Kafka: cargo xtask conformance"]
+fn transactions_span_a_kafka_broker_and_a_tidemark_broker() {
+    let _ = share_transactions_with_kafka();
+}
+
 const TRANSACTIONS: &str = "
 import sys
 from confluent_kafka import Producer
@@ -97,21 +114,22 @@ for value in ['commit-1', 'abort-1', 'commit-2', 'abort-2', 'open']:
 
 fn take_over_transactions() -> Option<()> {
     let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
-    let peer = Peer::start_configured(DOWNGRADED, &one_replica)?;
+    let peer = Peer::start_configured(&[DOWNGRADED, &["transaction.version=0"]].concat(), &one_replica)?;
     run(Command::new(python()?).args(["-c", TRANSACTIONS, &peer.address()]), b"").expect("the producer");
     let mut broker = peer.replace_with_tidemark(true);
     assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"]);
-    let printed = broker.output();
-    let warned: Vec<&str> = printed.lines().filter(|line| line.contains("open transaction")).collect();
-    assert!(!warned.is_empty() && warned.iter().all(|line| line.contains("partition=open-0")), "{printed}");
+    assert_eq!(read_committed(&broker.address(), "open")?, [""; 0]);
     broker.stop();
     broker.restart();
-    assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"]);
+    // The same transactional id again, which aborts the open transaction.
+    run(Command::new(python()?).args(["-c", TRANSACTIONS, &broker.address()]), b"").expect("the producer");
+    assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"].repeat(2));
+    assert_eq!(read_committed(&broker.address(), "open")?, [""; 0]);
     Some(())
 }
 
 #[test]
 #[ignore = "starts Apache Kafka: cargo xtask conformance"]
-fn aborted_transactions_of_kafka_stay_hidden_and_open_ones_are_reported() {
+fn transactions_that_kafka_wrote_at_level_0_stay_hidden_unless_committed() {
     let _ = take_over_transactions();
 }

@@ -9,7 +9,8 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use tidemark_tests::{Broker, directory, python, root, run};
+use tempfile::TempDir;
+use tidemark_tests::{Broker, directory, java_transactions, kafka_tools, python, root, run};
 
 fn testdata(name: &str) -> PathBuf {
     root().join("tests").join("testdata").join("format-1").join(name)
@@ -47,12 +48,17 @@ fn on_all(nodes: &mut [Broker], action: fn(&mut Broker)) {
     });
 }
 
+/// Extracts a fixture into a new directory.
+fn extract(fixture: &str) -> TempDir {
+    let (data, archive) = (directory(), testdata(&format!("{fixture}.tar.gz")));
+    run(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(data.path()), b"").expect("tar");
+    data
+}
+
 /// Reads a fixture back, writes more, restarts all nodes and reads again.
 fn check_upgrade(fixture: &str, count: usize) {
     let Some(python) = python() else { return };
-    let data = directory();
-    let archive = testdata(&format!("{fixture}.tar.gz"));
-    run(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(data.path()), b"").expect("tar");
+    let data = extract(fixture);
     let Some(mut nodes) = start(data.path(), count) else { return };
 
     let (stored, extended) = (testdata(&format!("{fixture}.json")), data.path().join("extended.json"));
@@ -82,4 +88,21 @@ fn three_stopped_nodes_keep_their_data() {
 #[test]
 fn three_killed_nodes_keep_their_data() {
     check_upgrade("three-nodes-killed", 3);
+}
+
+fn raise_transaction_version() -> Option<()> {
+    let data = extract("three-nodes-stopped");
+    let nodes = start(data.path(), 3)?;
+    let address = nodes[0].address();
+    run(&mut java_transactions(&address, &["checks", "0"])?, b"").expect("transactions at level 0");
+    let mut features = kafka_tools()?;
+    features.args(["org.apache.kafka.tools.FeatureCommand", "--bootstrap-server", &address]);
+    run(features.args(["upgrade", "--feature", "transaction.version=2"]), b"").expect("kafka-features");
+    run(&mut java_transactions(&address, &["checks", "2"])?, b"").expect("transactions at level 2");
+    Some(())
+}
+
+#[test]
+fn upgraded_cluster_has_transactions_before_and_after_kafka_features() {
+    let _ = raise_transaction_version();
 }

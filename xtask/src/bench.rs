@@ -33,6 +33,7 @@ mod summary;
 mod svg;
 mod targets;
 mod traffic;
+mod transactions;
 mod usage;
 mod workloads;
 
@@ -89,7 +90,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 
 /// Measures the selected workloads, and rewrites the report after each cluster.
 fn measure_workloads(options: &Options, programs: &Programs, results: &mut Results) -> Outcome {
-    let has_traffic = |case: &Case| case.library().is_some();
+    let has_traffic = |case: &Case| case.library().is_some() && !case.has_transactions();
     let is_available = |system: &System| *system != System::Kafka || programs.kafka.is_some();
     let systems: Vec<System> = System::ALL.into_iter().filter(is_available).collect();
     let heading = |system: System, nodes| println!("\n── {}, {} ──", system.label(), nodes_label(nodes));
@@ -110,8 +111,20 @@ fn measure_workloads(options: &Options, programs: &Programs, results: &mut Resul
         }
     }
     drop(clients);
+    let mut client = transactions::Client::default();
     for &system in &systems {
-        for case in options.cases(system).into_iter().filter(|case| !has_traffic(case)) {
+        let cases: Vec<Case> = options.cases(system).into_iter().filter(Case::has_transactions).collect();
+        let Some(first) = cases.first() else { continue };
+        heading(system, first.nodes);
+        if let Err(why) = transactions::measure(system, &cases, options, programs, &mut client, results) {
+            println!("{why}");
+            results.fail_remaining(&cases, system, &why);
+        }
+        summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+    }
+    drop(client);
+    for &system in &systems {
+        for case in options.cases(system).into_iter().filter(|case| case.library().is_none()) {
             heading(system, case.nodes);
             for _ in 0..options.pairs.map_or(1, NonZeroUsize::get) {
                 results.add(case, system, scale::measure(case, system, options, programs));

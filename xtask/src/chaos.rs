@@ -40,6 +40,9 @@ struct Options {
     /// Whether to inject full-disk faults
     #[arg(long, value_name = "yes|no", default_value = "yes")]
     full_disks: String,
+    /// Whether librdkafka and the Java client also run a transactional read-process-write workload
+    #[arg(long, value_name = "yes|no", default_value = "yes")]
+    transactions: String,
     /// Directory for reports and for all files of failed runs [default: target/chaos]
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
@@ -65,6 +68,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     command.args(["--minutes", &options.minutes, "--nodes", &options.nodes, "--rate", &options.rate]);
     command.args(["--seed", &options.seed.unwrap_or_else(seed).to_string()]);
     command.args(["--clients", &options.clients.join(","), "--full-disks", &options.full_disks]);
+    command.args(["--transactions", &options.transactions]);
     if let Some(partitions) = &options.partitions {
         command.args(["--partitions", partitions]);
     }

@@ -5,7 +5,8 @@
 //! must be installed. `TIDEMARK_PEER=127.0.0.1:PORT` runs the same checks against a running broker, such as
 //! Apache Kafka, and writes no table.
 //!
-//! `cargo xtask conformance suites` runs the clients' own test suites.
+//! `cargo xtask conformance exactly_once` runs only Kafka Streams, Kafka Connect and Flink in their
+//! exactly-once modes. `cargo xtask conformance suites` runs the clients' own test suites.
 
 mod suites;
 
@@ -41,6 +42,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "side_by_side",
         "--test",
         "mixed",
+        "--test",
+        "exactly_once",
         "--no-fail-fast",
         "--",
     ]);

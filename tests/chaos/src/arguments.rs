@@ -44,6 +44,10 @@ pub struct Arguments {
     #[arg(long, default_value = "yes", value_parser = ["yes", "no"])]
     pub full_disks: String,
 
+    /// Whether librdkafka and the Java client also run a transactional workload.
+    #[arg(long, default_value = "yes", value_parser = ["yes", "no"])]
+    pub transactions: String,
+
     /// Directory for the output, with one subdirectory per seed.
     #[arg(long)]
     pub keep: PathBuf,

@@ -66,14 +66,19 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// The command for a library's client. An error names the missing option.
-    fn command(&self, library: Library, cluster: &Cluster) -> Result<Command, String> {
+    /// The command for a library's client, given its Python and its Java source file. An error names the missing option.
+    fn command(
+        &self,
+        library: Library,
+        (script, class): (&str, &str),
+        cluster: &Cluster,
+    ) -> Result<Command, String> {
         let missing = |what: &str| format!("the {library} client needs {what}; use --clients to exclude it");
         match library {
             Library::Librdkafka => {
                 let python = self.python.as_ref().ok_or_else(|| missing("--python"))?;
                 let mut command = cluster.command(python);
-                command.arg("-B").arg(self.sources.join("librdkafka.py"));
+                command.arg("-B").arg(self.sources.join(script));
                 Ok(command)
             }
             Library::Java => {
@@ -82,7 +87,7 @@ impl Programs {
                 // Use a small heap and fast JIT warm-up, because several JVMs share the machine with the
                 // brokers.
                 command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]);
-                command.arg(jars.join("*")).arg(self.sources.join("Java.java"));
+                command.arg(jars.join("*")).arg(self.sources.join(class));
                 Ok(command)
             }
             Library::FranzGo => {
@@ -95,21 +100,30 @@ impl Programs {
     /// Starts a client.
     pub fn start(&self, cluster: &Cluster, task: &ClientTask, files: &Path) -> Result<Client, String> {
         let ClientTask { library, mode, topic, number, .. } = task;
-        let mut command = self.command(*library, cluster)?;
+        let mut command = self.command(*library, ("librdkafka.py", "Java.java"), cluster)?;
         let name = format!("{mode}-{number}-{topic}-{library}");
-        let path = |end: &str| files.join(format!("{name}.{end}"));
-        let create = |path: PathBuf| File::create(&path).map_err(|why| path_error(&path, why));
         command.args([*mode, "--bootstrap", &cluster.bootstrap(), "--topic", topic]);
         command.args(["--partitions", &task.partitions.to_string(), "--number", &number.to_string()]);
-        command.arg("--history").arg(path("jsonl")).args(["--value-bytes", &VALUE_BYTES.to_string()]);
+        command.args(["--value-bytes", &VALUE_BYTES.to_string()]);
         if let Some(rate) = task.rate {
             command.args(["--rate", &rate.to_string()]);
         }
-        // A separate process group shields the client from Ctrl-C. Its stdin closes when this program exits.
-        command.stdin(Stdio::piped()).process_group(0);
-        command.stdout(create(path("out"))?).stderr(create(path("err"))?);
-        let child = command.spawn().map_err(|why| format!("{name}: {why}"))?;
-        Ok(Client { child, stdout_path: path("out"), stderr_path: path("err"), history: path("jsonl"), name })
+        Client::spawn(command, name, files)
+    }
+
+    /// Starts the transactional workload of librdkafka or the Java client on two topics.
+    pub fn start_transactions(
+        &self,
+        cluster: &Cluster,
+        library: Library,
+        [input, output]: &[String; 2],
+        partitions: u32,
+        files: &Path,
+    ) -> Result<Client, String> {
+        let mut command = self.command(library, ("transactions.py", "Transactions.java"), cluster)?;
+        command.args(["--bootstrap", &cluster.bootstrap(), "--input", input, "--output", output]);
+        command.args(["--partitions", &partitions.to_string()]);
+        Client::spawn(command, format!("transactions-{library}"), files)
     }
 }
 
@@ -142,6 +156,17 @@ pub struct Client {
 }
 
 impl Client {
+    fn spawn(mut command: Command, name: String, files: &Path) -> Result<Client, String> {
+        let path = |end: &str| files.join(format!("{name}.{end}"));
+        let create = |path: PathBuf| File::create(&path).map_err(|why| path_error(&path, why));
+        command.arg("--history").arg(path("jsonl"));
+        // A separate process group shields the client from Ctrl-C. Its stdin closes when this program exits.
+        command.stdin(Stdio::piped()).process_group(0);
+        command.stdout(create(path("out"))?).stderr(create(path("err"))?);
+        let child = command.spawn().map_err(|why| format!("{name}: {why}"))?;
+        Ok(Client { child, stdout_path: path("out"), stderr_path: path("err"), history: path("jsonl"), name })
+    }
+
     /// Returns an error if the client has exited before it was asked to stop.
     pub fn check(&mut self) -> Result<(), String> {
         match self.child.try_wait() {

@@ -23,6 +23,9 @@ use std::time::Duration;
 /// The host that runs the clients and tools.
 pub const CLIENTS: HostId = 200;
 
+/// The replication factor and `min.insync.replicas` of every topic.
+const REPLICATION: (u32, u32) = (3, 2);
+
 /// The links that a fault affects, and their condition.
 type LinkFault = (Vec<(HostId, HostId)>, Condition);
 
@@ -139,7 +142,7 @@ impl Cluster {
         self.ids().try_for_each(|id| self.node(id).stop(&self.events))
     }
 
-    /// Creates a topic, retrying up to `timeout` until enough brokers have registered with the controller.
+    /// Creates a topic and records that in the history.
     pub fn create(
         &self,
         (topic, durable): (&str, bool),
@@ -147,11 +150,26 @@ impl Cluster {
         timeout: Duration,
         interrupt: &Interrupt,
     ) -> Result<(), String> {
-        let (replicas, min_insync) = (3, 2);
+        let (replicas, min_insync) = REPLICATION;
         let call = json!({"create_topic": {
             "topic": topic, "partitions": partitions, "durable": durable,
             "replicas": replicas, "min_insync": min_insync,
         }});
+        let number = self.events.invoke(&call);
+        self.create_unrecorded((topic, durable), partitions, timeout, interrupt)?;
+        self.events.done(number);
+        Ok(())
+    }
+
+    /// Creates a topic, retrying up to `timeout` until enough brokers have registered with the controller.
+    pub fn create_unrecorded(
+        &self,
+        (topic, durable): (&str, bool),
+        partitions: u32,
+        timeout: Duration,
+        interrupt: &Interrupt,
+    ) -> Result<(), String> {
+        let (replicas, min_insync) = REPLICATION;
         let mut create = self.command(&self.binary);
         create.args(["topics", "create", topic, "--if-not-exists", "-b", &self.bootstrap()]);
         create.args(["--partitions", &partitions.to_string()]);
@@ -159,16 +177,13 @@ impl Cluster {
         let flush = if durable { 1 } else { i64::MAX };
         create.args(["--set", &format!("min.insync.replicas={min_insync}")]);
         create.args(["--set", &format!("flush.messages={flush}")]);
-        let number = self.events.invoke(&call);
         let mut result = Ok(String::new());
         let created = interrupt.until(&format!("creating {topic}"), timeout, || {
             self.check()?;
             result = run(&mut create);
             Ok(result.is_ok())
         });
-        created.map_err(|why| format!("{why}: {result:?}"))?;
-        self.events.done(number);
-        Ok(())
+        created.map_err(|why| format!("{why}: {result:?}"))
     }
 
     /// Describes all partitions.

@@ -33,6 +33,8 @@ mod run;
 mod switch;
 mod tools;
 mod topics;
+mod transaction_checker;
+mod transactions;
 
 use arguments::Arguments;
 use clap::Parser;

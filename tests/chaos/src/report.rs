@@ -24,6 +24,8 @@ pub struct Report {
     pub faults: Vec<(InjectedFault, Gap)>,
     /// One line per producer, with its library and topic.
     pub producers: Vec<String>,
+    /// One line for each transactional workload that passed its checks.
+    pub transactions: Vec<String>,
     /// The checkers' output.
     pub checker_output: String,
     /// The reason for the failure, if the run failed.
@@ -98,6 +100,7 @@ impl fmt::Display for Report {
         } else {
             self.write_gaps(f)?;
         }
+        self.transactions.iter().try_for_each(|line| writeln!(f, "{line}"))?;
         writeln!(f, "{}", self.checker_output.trim_end())?;
         match &self.failure {
             None => writeln!(f, "no acknowledged record was lost, duplicated or out of order"),

@@ -20,6 +20,7 @@ use crate::report::Report;
 use crate::resources::RunResources;
 use crate::tools::path_error;
 use crate::topics::{self, Partition};
+use crate::transactions::Workloads;
 use crate::{history, replicas};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -49,6 +50,7 @@ pub struct Run<'a> {
     files: PathBuf,
     producers: Vec<Client>,
     watchers: Vec<Client>,
+    transactions: Workloads,
     /// The history files of finished clients.
     histories: Vec<PathBuf>,
     injected: Vec<InjectedFault>,
@@ -82,7 +84,19 @@ impl<'a> Run<'a> {
         let omits_gaps = !gaps::are_measurable(arguments.rate, arguments.partitions());
         let report = Report { title, omits_gaps, ..Report::default() };
         let (producers, watchers, histories, injected) = Default::default();
-        Ok(Run { arguments, interrupt, programs, files, producers, watchers, histories, injected, report })
+        let transactions = Workloads::new(arguments);
+        Ok(Run {
+            arguments,
+            interrupt,
+            programs,
+            files,
+            producers,
+            watchers,
+            transactions,
+            histories,
+            injected,
+            report,
+        })
     }
 
     /// Runs all phases and returns the report.
@@ -93,6 +107,9 @@ impl<'a> Run<'a> {
         let mut failures: Vec<String> = self.phases(&cluster).err().into_iter().collect();
         let clients = self.producers.drain(..).chain(self.watchers.drain(..));
         self.histories.extend(clients.map(|client| client.history.clone()));
+        for result in self.transactions.check() {
+            result.map_or_else(|why| failures.push(why), |summary| self.report.transactions.push(summary));
+        }
         failures.extend(self.check_history().err());
         if !failures.is_empty() {
             failures.extend(cluster.save_disks(&self.files).err());
@@ -111,6 +128,7 @@ impl<'a> Run<'a> {
         cluster.start()?;
         self.wait_until_in_sync(cluster)?;
         self.drain()?;
+        self.transactions.finish(&self.interrupt)?;
         self.read(cluster)?;
         self.compare(cluster)
     }
@@ -120,19 +138,20 @@ impl<'a> Run<'a> {
         for topic in TOPICS {
             cluster.create(topic, self.arguments.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
         }
+        self.transactions.create_topics(cluster, RECOVERY_TIMEOUT, &self.interrupt)?;
         self.wait_until_in_sync(cluster)
     }
 
     /// Waits until every partition has a leader and all of its replicas are in sync.
     fn wait_until_in_sync(&self, cluster: &Cluster) -> Result<(), String> {
-        let expected = TOPICS.len() * self.arguments.partitions() as usize;
+        let expected = TOPICS.len() * self.arguments.partitions() as usize + self.transactions.partitions();
         let mut last_state = String::new();
         let settled = self.interrupt.until("every replica is in sync", RECOVERY_TIMEOUT, || {
             cluster.check()?;
             let partitions = cluster.partitions();
             std::thread::sleep(POLL_INTERVAL);
             last_state = partitions.as_deref().map_or_else(String::clone, topics::summary);
-            // `__consumer_offsets` also exists if a client has used a group.
+            // The internal topics also exist if a client has used a group or a transaction.
             let all_in_sync =
                 |all: Vec<Partition>| all.len() >= expected && all.iter().all(Partition::is_healthy);
             Ok(partitions.is_ok_and(all_in_sync))
@@ -161,6 +180,7 @@ impl<'a> Run<'a> {
                 self.watchers.push(self.programs.start(cluster, &member, &self.files)?);
             }
         }
+        self.transactions.start(&self.programs, cluster, &self.files)?;
         let has_begun = |client: &Client| client.history.metadata().is_ok_and(|file| file.len() > 0);
         let (producers, interrupt) = (&mut self.producers, &self.interrupt);
         interrupt.until("all producers have started", CLIENT_START_TIMEOUT, || {
@@ -185,7 +205,8 @@ impl<'a> Run<'a> {
             let lanes: Vec<_> = (0..plan::lanes(*nodes)).map(follow).collect();
             while outcome.is_ok() && !interrupt.is_finished() && Instant::now() < end {
                 std::thread::sleep(POLL_INTERVAL);
-                let mut clients = self.producers.iter_mut().chain(&mut self.watchers);
+                let mut clients =
+                    self.producers.iter_mut().chain(&mut self.watchers).chain(self.transactions.clients());
                 outcome = cluster.check().and_then(|()| clients.try_for_each(Client::check));
             }
             interrupt.finish();
@@ -242,9 +263,8 @@ impl<'a> Run<'a> {
         self.wait_until_in_sync(cluster)?;
         let partitions = cluster.partitions()?;
         cluster.stop()?;
-        // Skip `__consumer_offsets`, because each replica is compacted independently.
-        let is_test_topic =
-            |partition: &&Partition| TOPICS.iter().any(|(topic, _)| *topic == partition.topic);
+        // Skip the internal topics, because each replica is compacted independently.
+        let is_test_topic = |partition: &&Partition| !partition.topic.starts_with("__");
         for partition in partitions.iter().filter(is_test_topic) {
             self.report.compared_bytes += replicas::compare(&cluster.directories(partition))?;
         }

@@ -19,10 +19,14 @@ pub enum Effect {
     Group,
     /// A group, and the response may wait for other members.
     Rebalance,
+    /// A transaction, whose markers a coordinator writes after it has responded.
+    Transaction,
 }
 
 /// Every API that the generators may use.
 pub const APIS: &[(&str, Effect)] = &[
+    ("AddOffsetsToTxn", Effect::Transaction),
+    ("AddPartitionsToTxn", Effect::Transaction),
     ("AlterClientQuotas", Effect::Metadata),
     ("AlterConfigs", Effect::Metadata),
     ("AlterPartitionReassignments", Effect::Metadata),
@@ -44,19 +48,22 @@ pub const APIS: &[(&str, Effect)] = &[
     ("DescribeProducers", Effect::None),
     ("DescribeQuorum", Effect::None),
     ("DescribeTopicPartitions", Effect::None),
+    ("DescribeTransactions", Effect::None),
     ("DescribeUserScramCredentials", Effect::None),
     ("ElectLeaders", Effect::None),
+    ("EndTxn", Effect::Transaction),
     ("Fetch", Effect::None),
     ("FindCoordinator", Effect::None),
     ("Heartbeat", Effect::None),
     ("IncrementalAlterConfigs", Effect::Metadata),
-    ("InitProducerId", Effect::None),
+    ("InitProducerId", Effect::Transaction),
     ("JoinGroup", Effect::Rebalance),
     ("LeaveGroup", Effect::Group),
     ("ListConfigResources", Effect::None),
     ("ListGroups", Effect::None),
     ("ListOffsets", Effect::None),
     ("ListPartitionReassignments", Effect::None),
+    ("ListTransactions", Effect::None),
     ("Metadata", Effect::Metadata),
     ("OffsetCommit", Effect::Group),
     ("OffsetDelete", Effect::Group),
@@ -64,8 +71,10 @@ pub const APIS: &[(&str, Effect)] = &[
     ("OffsetForLeaderEpoch", Effect::None),
     ("Produce", Effect::Log),
     ("SyncGroup", Effect::Rebalance),
+    ("TxnOffsetCommit", Effect::Group),
     ("UnregisterBroker", Effect::None),
     ("UpdateFeatures", Effect::None),
+    ("WriteTxnMarkers", Effect::Log),
 ];
 
 static SCHEMAS: LazyLock<BTreeMap<String, Schema>> = LazyLock::new(|| schema::load("clients"));

@@ -34,6 +34,9 @@ const SETTINGS: &[&str] = &[
     "process.roles=broker,controller",
     "offsets.topic.replication.factor=1",
     "offsets.topic.num.partitions=1",
+    "transaction.state.log.replication.factor=1",
+    "transaction.state.log.min.isr=1",
+    "transaction.state.log.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",
     "controller.quorum.append.linger.ms=0",
 ];

@@ -90,7 +90,7 @@ fn measure(suite: &Suite, options: &Options) -> Result<(), String> {
     let parts = (suite.prepare)(&cache_dir)?;
     if let Some(only) = &options.only {
         for side in [Implementation::Kafka, Implementation::Tidemark] {
-            suite::round(&parts, side, only, &cache_dir)?;
+            suite::round(&parts, side, &[only], &cache_dir)?;
         }
         return Ok(());
     }
@@ -98,12 +98,18 @@ fn measure(suite: &Suite, options: &Options) -> Result<(), String> {
     let kafka = kafka_version();
     let known = Results::read(&file)?
         .filter(|known| !options.discard_saved && known.matches_versions(suite.version, &kafka));
+    if !options.update.is_empty() {
+        let mut results = known.ok_or("--update needs the saved results of a complete run")?;
+        let texts: Vec<&str> = options.update.iter().map(String::as_str).collect();
+        results.update(&options.commit, &suite::round(&parts, Implementation::Tidemark, &texts, &cache_dir)?);
+        return results.write(&file);
+    }
     let mut results = known.unwrap_or_else(|| Results::new(suite.version, &kafka));
     while results.rounds < options.rounds {
         println!("round {} of {}", results.rounds + 1, options.rounds);
-        results.add_round(&suite::round(&parts, Implementation::Kafka, "", &cache_dir)?);
+        results.add_round(&suite::round(&parts, Implementation::Kafka, &[""], &cache_dir)?);
         results.write(&file)?;
     }
-    results.set(&options.commit, &suite::round(&parts, Implementation::Tidemark, "", &cache_dir)?);
+    results.set(&options.commit, &suite::round(&parts, Implementation::Tidemark, &[""], &cache_dir)?);
     results.write(&file)
 }

@@ -15,6 +15,10 @@ pub(crate) struct Options {
     /// Run the cases whose name contains TEXT once on each broker, without saving results
     #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
     pub(crate) only: Option<String>,
+    /// Run the cases whose name contains TEXT on Tidemark, and save the results of only their tests. Can be
+    /// repeated
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["only", "discard_saved"])]
+    pub(crate) update: Vec<String>,
     /// Number of runs on Apache Kafka
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) rounds: u32,

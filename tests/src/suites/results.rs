@@ -2,7 +2,8 @@
 //!
 //! Three header lines give the versions of the suite, Apache Kafka and Tidemark. Each further line has three
 //! tab-separated fields: the test name, the number of passes on Apache Kafka, and the outcome on Tidemark
-//! (`-` if not run or not reported).
+//! (`-` if not run or not reported). A test that was run again after the last complete run has the commit of
+//! that run as a fourth field.
 
 use crate::suite::{Outcome, Outcomes};
 use std::collections::BTreeMap;
@@ -20,6 +21,8 @@ pub(crate) struct Results {
     /// The Tidemark commit.
     pub(crate) commit: String,
     tests: BTreeMap<String, Test>,
+    /// The commit of each test that was run again after the last complete run.
+    updated: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,7 +46,8 @@ impl Results {
     /// Creates empty results.
     pub(crate) fn new(version: &str, kafka: &str) -> Results {
         let (version, kafka) = (version.to_string(), kafka.to_string());
-        Results { version, kafka, rounds: 0, commit: "-".to_string(), tests: BTreeMap::new() }
+        let (tests, updated) = (BTreeMap::new(), BTreeMap::new());
+        Results { version, kafka, rounds: 0, commit: "-".to_string(), tests, updated }
     }
 
     /// Whether the Apache Kafka results were recorded with these versions.
@@ -63,9 +67,27 @@ impl Results {
     /// Records the outcomes on Tidemark.
     pub(crate) fn set(&mut self, commit: &str, outcomes: &Outcomes) {
         self.commit = commit.to_string();
+        self.updated.clear();
         for (name, test) in &mut self.tests {
             test.tidemark = outcomes.get(name).copied();
         }
+    }
+
+    /// Records new outcomes of some tests on Tidemark. The other tests keep theirs.
+    pub(crate) fn update(&mut self, commit: &str, outcomes: &Outcomes) {
+        for (name, outcome) in outcomes {
+            let Some(test) = self.tests.get_mut(name) else { continue };
+            test.tidemark = Some(*outcome);
+            self.updated.insert(name.clone(), commit.to_string());
+        }
+    }
+
+    /// The commit of the last complete run, and the number of tests that each later commit was measured with.
+    pub(crate) fn commits(&self) -> String {
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        self.updated.values().for_each(|commit| *counts.entry(commit).or_default() += 1);
+        let later = counts.iter().map(|(commit, count)| format!("; {commit} for {count} of the tests"));
+        self.commit.clone() + &later.collect::<String>()
     }
 
     pub(crate) fn score(&self) -> Score {
@@ -101,11 +123,12 @@ impl Results {
     }
 
     fn text(&self) -> String {
-        let Results { version, kafka, rounds, commit, tests } = self;
+        let Results { version, kafka, rounds, commit, tests, updated } = self;
         let mut text = format!("suite\t{version}\nApache Kafka\t{kafka}\t{rounds}\nTidemark\t{commit}\n");
         for (name, Test { passed, tidemark }) in tests {
             let tidemark = tidemark.map_or("-".to_string(), |outcome| outcome.to_string());
-            text += &format!("{name}\t{passed}\t{tidemark}\n");
+            let later = updated.get(name).map_or(String::new(), |commit| format!("\t{commit}"));
+            text += &format!("{name}\t{passed}\t{tidemark}{later}\n");
         }
         text
     }
@@ -125,6 +148,7 @@ impl Results {
                 "-" => None,
                 outcome => Some(outcome.parse().ok()?),
             };
+            results.updated.extend(words.next().map(|commit| (name.clone(), commit.to_string())));
             results.tests.insert(name, Test { passed, tidemark });
         }
         Some(results)

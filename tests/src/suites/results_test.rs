@@ -26,3 +26,18 @@ fn test_missing_from_a_kafka_round_does_not_count() {
     results.add_round(&outcomes(&[("late", Outcome::Passed)]));
     assert_eq!(results.score(), Score { tests: 1, kafka: 0, tidemark: 0 });
 }
+
+#[test]
+fn update_changes_only_its_tests_and_names_their_commit() {
+    use Outcome::{Failed, Passed};
+    let mut results = Results::new("a suite 1.0", "4.3.0");
+    results.add_round(&outcomes(&[("fixed", Passed), ("other", Passed)]));
+    results.set("abc", &outcomes(&[("fixed", Failed), ("other", Failed)]));
+    results.update("def", &outcomes(&[("fixed", Passed), ("unknown", Passed)]));
+
+    assert_eq!(results.differences().collect::<Vec<_>>(), ["other"]);
+    assert_eq!(results.commits(), "abc; def for 1 of the tests");
+    assert_eq!(Results::parse(&results.text()).as_ref(), Some(&results));
+    results.set("ghi", &outcomes(&[]));
+    assert_eq!(results.commits(), "ghi");
+}

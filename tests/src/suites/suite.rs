@@ -73,11 +73,12 @@ impl FromStr for Outcome {
     }
 }
 
-/// Runs each case whose name contains `only` once, on fresh clusters. Output is saved under `cache_dir`.
+/// Runs each case whose name contains one of `texts` once, on fresh clusters. Output is saved under
+/// `cache_dir`.
 pub(crate) fn round(
     parts: &[Part],
     side: Implementation,
-    only: &str,
+    texts: &[&str],
     cache_dir: &Path,
 ) -> Result<Outcomes, String> {
     println!("{side}");
@@ -85,7 +86,8 @@ pub(crate) fn round(
     std::fs::create_dir_all(&output_dir).map_err(|why| format!("{}: {why}", output_dir.display()))?;
     let mut outcomes = Outcomes::new();
     for part in parts {
-        let mut cases = part.cases.iter().filter(|case| case.name.contains(only)).peekable();
+        let mut cases =
+            part.cases.iter().filter(|case| texts.iter().any(|text| case.name.contains(text))).peekable();
         if cases.peek().is_none() {
             continue;
         }

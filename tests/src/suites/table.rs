@@ -47,7 +47,7 @@ fn text(suites: &[(&str, Results)], reasons: &Reasons) -> (String, usize) {
     let (mut table, mut differences, mut unexplained) = (HEAD.to_string(), String::new(), 0);
     for (name, results) in suites {
         let Score { tests, kafka, tidemark } = results.score();
-        let (version, commit) = (&results.version, &results.commit);
+        let (version, commit) = (&results.version, results.commits());
         table += &format!("| {version} | {tests} | {kafka} | {tidemark} | {commit} |\n");
         for test in results.differences() {
             let why = reasons.get(&(name.to_string(), test.to_string())).map_or("", String::as_str);

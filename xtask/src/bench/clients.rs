@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 /// The time that the traffic runs before a measurement, in which the clients connect and fill their buffers.
-const RAMP_SECONDS: f64 = 1.0;
+pub(super) const RAMP_SECONDS: f64 = 1.0;
 
 /// One run of traffic.
 #[derive(Clone, Copy)]
@@ -61,26 +61,25 @@ impl Clients {
             return Process::spawn(command, "librdkafka", programs)?.measure(cluster);
         }
         // After a failure the process is dropped, and the next run starts another.
-        let mut java = self.java.take().map_or_else(|| spawn_java(programs), Ok)?;
-        let stdin = java.child.stdin.as_mut().expect("stdin is a pipe");
-        writeln!(stdin, "{options} --catch-up {}", u8::from(catch_up)).map_err(|_| java.failure())?;
-        let sample = java.measure(cluster)?;
+        let mut java = self.java.take().map_or_else(|| spawn_java("Traffic.java", programs), Ok)?;
+        let sample = java.run(&format!("{options} --catch-up {}", u8::from(catch_up)), cluster)?;
         self.java = Some(java);
         Ok(sample)
     }
 }
 
-fn spawn_java(programs: &Programs) -> Result<Process, String> {
+/// Starts a program of `tests/bench/java`.
+pub(super) fn spawn_java(source: &str, programs: &Programs) -> Result<Process, String> {
     let jars = programs.java_client.as_ref().ok_or("the Java client needs a JDK (17 or later) and Maven")?;
     let mut command = Command::new("java");
     // The parallel collector has no concurrent threads that would compete with the brokers.
     command.args(["-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "-cp", jars]);
-    command.arg(cargo::root().join("tests/bench/java/Traffic.java"));
+    command.arg(cargo::root().join("tests/bench/java").join(source));
     Process::spawn(command, "java", programs)
 }
 
 /// A client process. Dropping it kills the process.
-struct Process {
+pub(super) struct Process {
     child: Child,
     stdout: BufReader<ChildStdout>,
     name: &'static str,
@@ -95,6 +94,13 @@ impl Process {
         let mut child = child.map_err(|why| format!("{name}: {why}"))?;
         let stdout = BufReader::new(child.stdout.take().expect("stdout is a pipe"));
         Ok(Process { child, stdout, name, stderr_path })
+    }
+
+    /// Measures one run of a program that reads the options of each run from its standard input.
+    pub(super) fn run(&mut self, options: &str, cluster: &Cluster) -> Result<Sample, String> {
+        let stdin = self.child.stdin.as_mut().expect("stdin is a pipe");
+        writeln!(stdin, "{options}").map_err(|_| self.failure())?;
+        self.measure(cluster)
     }
 
     /// Reads the output of one run, and adds the usage of the brokers and the client to its result.

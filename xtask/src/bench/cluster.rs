@@ -200,7 +200,12 @@ impl Cluster {
 
     /// Restarts the node that the sample names as `victim` if the run killed it, and waits until all
     /// nodes have joined.
-    fn recover(&mut self, sample: &Sample, killed: bool, programs: &Programs) -> Result<(), String> {
+    pub(super) fn recover(
+        &mut self,
+        sample: &Sample,
+        killed: bool,
+        programs: &Programs,
+    ) -> Result<(), String> {
         let victim = sample.0["victim"].as_u64().ok_or("the result names no victim")? as usize;
         let node = &mut self.nodes[victim - 1];
         if killed {

@@ -108,6 +108,7 @@ impl Options {
             let nodes = match workload.kind {
                 Kind::Brokers(count) => vec![count / self.divisor() as usize],
                 Kind::ManyPartitions => vec![1],
+                Kind::Transactions(_) | Kind::CoordinatorKilled => vec![3],
                 _ => self.nodes.map_or(vec![1, 3], |nodes| vec![nodes]),
             };
             for nodes in nodes {
@@ -122,7 +123,9 @@ impl Options {
 
     fn runs(&self, workload: &Workload, system: System) -> bool {
         let is_selected = self.names_all_of(workload) || (self.has_name(TARGETS) && workload.is_target);
-        let is_default = system == System::Tidemark || matches!(workload.kind, Kind::Traffic(_));
+        let is_default = system == System::Tidemark
+            || matches!(workload.kind, Kind::Traffic(_))
+            || (system == System::Kafka && workload.kind.has_transactions());
         // Hundreds of JVMs do not fit on one machine.
         let is_possible = !(system == System::Kafka && matches!(workload.kind, Kind::Brokers(_)));
         is_selected && is_possible && self.measures(system) && (is_default || !self.systems.is_empty())

@@ -61,7 +61,8 @@ fn options_narrow_a_workload() {
 #[test]
 fn targets_select_only_the_cases_that_a_verdict_needs() {
     let (ours, theirs) = (cases("targets", System::Tidemark), cases("targets", System::Kafka));
-    assert_eq!(theirs.len(), 4 * 2 * 3, "{theirs:?}");
+    assert_eq!(theirs.len(), 4 * 2 * 3 + 3, "{theirs:?}");
+    assert!(theirs.contains(&("transactions-50", 3, 3)), "{theirs:?}");
     for case in [("idle-partitions", 3, 10_000), ("brokers-500", 500, 2000), ("many-partitions", 1, 100_000)]
     {
         assert!(ours.contains(&case), "{case:?}");

@@ -61,11 +61,12 @@ impl Results {
         }
     }
 
-    pub(super) fn add_warm_up(&mut self, system: System, nodes: usize, rates: &[f64]) {
+    pub(super) fn add_warm_up(&mut self, system: System, nodes: usize, metric: Metric, rates: &[f64]) {
         let end = if steady::state(rates) == WarmUp::Steady { "steady" } else { "**not steady**" };
         let rates: Vec<String> = rates.iter().map(|rate| number(*rate)).collect();
         let (system, nodes) = (system.label(), nodes_label(nodes));
-        let sentence = format!("Warm-up of {system} on {nodes}, MB/s: {}; {end}.", rates.join(", "));
+        let sentence =
+            format!("Warm-up of {system} on {nodes}, {}: {}; {end}.", metric.label(), rates.join(", "));
         println!("{sentence}");
         self.warm_ups.push(sentence);
     }

@@ -52,6 +52,8 @@ impl Sample {
             Metric::Threads => self.number("threads"),
             Metric::Fenced => self.number("fenced"),
             Metric::Late => self.number("late"),
+            Metric::Commits => Some(self.number("commits")? / self.number("seconds")?),
+            Metric::Resumed => self.number("resumed_ms"),
         }
     }
 }
@@ -99,6 +101,10 @@ pub(super) enum Metric {
     Fenced,
     /// The records that were still unacknowledged when a latency run ended.
     Late,
+    /// Committed transactions per second.
+    Commits,
+    /// Time from the kill until a transaction that began after it is committed.
+    Resumed,
 }
 
 impl Metric {
@@ -130,12 +136,17 @@ impl Metric {
             Metric::Threads => "threads per broker",
             Metric::Fenced => "brokers fenced",
             Metric::Late => "unacknowledged records",
+            Metric::Commits => "commits/s",
+            Metric::Resumed => "kill to next commit, ms",
         }
     }
 
     /// Whether higher is better.
     pub(super) fn rate(self) -> bool {
-        matches!(self, Metric::Megabytes | Metric::Thousands | Metric::Consumed | Metric::CatchUp)
+        matches!(
+            self,
+            Metric::Megabytes | Metric::Thousands | Metric::Consumed | Metric::CatchUp | Metric::Commits
+        )
     }
 }
 

@@ -84,6 +84,7 @@ pub(super) fn table(results: &Results, all: bool) -> Vec<Line> {
     let mut targets = Targets { results, all: Vec::new() };
     targets.rates();
     targets.latencies();
+    targets.transactions();
     targets.idle_partitions();
     targets.large_batches();
     targets.scale();
@@ -154,6 +155,22 @@ impl Targets<'_> {
                 self.add(&subject, "p99 over that without fsync", Limit::AtMost(1.5), &ratios);
             }
         }
+    }
+
+    fn transactions(&mut self) {
+        let subject = "transactions, 1 / 50 producers";
+        for (quantity, limit, metric) in [
+            ("commits over Kafka's", Limit::AtLeast(1.5), Metric::Commits),
+            ("p99 over Kafka's", Limit::AtMost(1.0), Metric::P99),
+        ] {
+            let ratios = ["transactions-1", "transactions-50"].map(|row| {
+                let figure = |system| self.figure(row, 3, 3, system, metric);
+                divide(figure(System::Tidemark), figure(System::Kafka))
+            });
+            self.add(subject, quantity, limit, &ratios);
+        }
+        let resumed = self.figure("coordinator-killed", 3, 3, System::Tidemark, Metric::Resumed);
+        self.add("coordinator-killed", Metric::Resumed.label(), Limit::AtMost(1000.0), &[resumed]);
     }
 
     fn idle_partitions(&mut self) {

@@ -93,3 +93,15 @@ fn idle_load_of_zero_counts_as_one_tick() {
     }
     assert_eq!(verdicts(&results), ["900.00: met", "11.00: missed", "9.00: met", "5.00: met"]);
 }
+
+#[test]
+fn transactions_are_compared_with_kafka_and_must_resume_within_a_second() {
+    let mut results = Results::default();
+    let run = |commits, p99| sample(json!({ "seconds": 2.0, "commits": commits, "p99_ms": p99 }));
+    for (row, commits) in [("transactions-1", 300), ("transactions-50", 280)] {
+        results.add(case(row, 3, 3), System::Tidemark, run(commits, 5.0));
+        results.add(case(row, 3, 3), System::Kafka, run(200, 10.0));
+    }
+    results.add(case("coordinator-killed", 3, 3), System::Tidemark, sample(json!({ "resumed_ms": 1001.0 })));
+    assert_eq!(verdicts(&results), ["1.50 / 1.40: missed", "0.50 / 0.50: met", "1001.00: missed"]);
+}

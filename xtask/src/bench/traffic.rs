@@ -25,7 +25,7 @@ const IDLE_PARTITIONS_RUNS: usize = 3;
 /// The duration of the writes before a catch-up read, as a multiple of the duration of a run.
 const BACKLOG_FACTOR: u64 = 2;
 /// The longest wait for an idle machine before a run. Three idle JVMs may never become idle enough.
-const QUIET_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const QUIET_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest wait for the background work that follows the creation or deletion of a topic.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(30);
 /// From this number of partitions on, brokers are still busy when a topic's first records are acknowledged.
@@ -97,7 +97,7 @@ impl Runner<'_> {
             while steady::state(&rates) == WarmUp::Rising {
                 rates.push(self.run(round)?.metric(Metric::Megabytes).unwrap_or(0.0));
             }
-            self.results.add_warm_up(self.system, cases[0].nodes, &rates);
+            self.results.add_warm_up(self.system, cases[0].nodes, Metric::Megabytes, &rates);
         }
         self.delete(topic)
     }

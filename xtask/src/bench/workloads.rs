@@ -64,10 +64,20 @@ pub(super) enum Kind {
     Traffic(Traffic),
     /// [`JAVA`] on a small topic, before and after the case's partitions are created in another topic.
     IdlePartitions,
+    /// This many Java producers commit transactions of ten records at the maximum rate, on three nodes.
+    Transactions(u64),
+    /// One such producer, whose transaction coordinator is killed.
+    CoordinatorKilled,
     /// This many idle broker processes.
     Brokers(usize),
     /// One node with a limit on open files: its restart, memory and idle CPU.
     ManyPartitions,
+}
+
+impl Kind {
+    pub(super) fn has_transactions(self) -> bool {
+        matches!(self, Kind::Transactions(_) | Kind::CoordinatorKilled)
+    }
 }
 
 /// One row of the workloads.
@@ -107,8 +117,13 @@ impl Case {
         match self.workload.kind {
             Kind::Traffic(traffic) => Some(traffic.library),
             Kind::IdlePartitions => Some(JAVA.library),
+            Kind::Transactions(_) | Kind::CoordinatorKilled => Some(Library::Java),
             Kind::Brokers(_) | Kind::ManyPartitions => None,
         }
+    }
+
+    pub(super) fn has_transactions(&self) -> bool {
+        self.workload.kind.has_transactions()
     }
 
     pub(super) fn metrics(&self) -> &'static [Metric] {
@@ -118,6 +133,8 @@ impl Case {
             Kind::Traffic(_) if self.rate > 0 => &[Megabytes, Median, P99, BrokerCost, Threads],
             Kind::Traffic(Traffic { consumers: 1.., .. }) => &[Megabytes, Consumed, BrokerCost, Threads],
             Kind::Traffic(_) | Kind::IdlePartitions => &[Megabytes, BrokerCost, Threads],
+            Kind::Transactions(_) => &[Commits, Median, P99, BrokerLoad],
+            Kind::CoordinatorKilled => &[Resumed],
             Kind::Brokers(_) => &[BrokerLoad, Fenced, Resident, Threads],
             Kind::ManyPartitions => &[LedStopped, ResidentPeak, Resident, BrokerLoad, Threads],
         }
@@ -154,6 +171,9 @@ pub(super) const WORKLOADS: &[Workload] = &[
     row("consumers-java", Kind::Traffic(Traffic { consumers: 3, ..JAVA }), &[100]),
     row("consumers-librdkafka", Kind::Traffic(Traffic { consumers: 3, ..LIBRDKAFKA }), &[100]),
     row("catch-up", Kind::Traffic(Traffic { consumers: 1, catch_up: true, ..JAVA }), &[100]).at(&[5000]),
+    row("transactions-1", Kind::Transactions(1), &[3]).target(),
+    row("transactions-50", Kind::Transactions(50), &[3]).target(),
+    row("coordinator-killed", Kind::CoordinatorKilled, &[3]).target(),
     row("idle-partitions", Kind::IdlePartitions, &[10_000]).target(),
     row("brokers-200", Kind::Brokers(200), &[2000]).target(),
     row("brokers-500", Kind::Brokers(500), &[2000]).target(),

@@ -9,6 +9,7 @@ mod configs;
 mod fetch;
 mod groups;
 mod produce;
+mod transactions;
 
 use crate::case::Step;
 use proptest::prelude::*;
@@ -29,6 +30,7 @@ const AREAS: &[Area] = &[
     ("admin", admin::case),
     ("cluster", cluster::case),
     ("groups", groups::case),
+    ("transactions", transactions::case),
 ];
 
 /// The broker versions and configs that the generators use.
@@ -65,6 +67,13 @@ impl Catalog {
         let version = proptest::option::of(min.max(*versions.start())..=*versions.end());
         (version, body)
             .prop_map(move |(version, body)| vec![Step { version, ..Step::new(api, body) }])
+            .boxed()
+    }
+
+    /// One request at any version up to `max`.
+    fn request_until(&self, api: &'static str, max: i16, body: Json) -> Steps {
+        (*self.versions[api].start()..=max, body)
+            .prop_map(move |(version, body)| vec![Step { version: Some(version), ..Step::new(api, body) }])
             .boxed()
     }
 }

@@ -8,8 +8,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The features that Tidemark does not have.
-const FEATURES: &[&str] =
-    &["group.version", "kraft.version", "share.version", "streams.version", "transaction.version"];
+const FEATURES: &[&str] = &["group.version", "kraft.version", "share.version", "streams.version"];
 
 pub const KNOWN: &[Known] = &[
     response("missing-apis", |d| {

@@ -2,6 +2,7 @@
 
 mod node;
 mod normalize;
+mod producers;
 mod symbols;
 
 pub use node::Node;
@@ -118,6 +119,7 @@ impl Session<'_> {
                     self.node.group_barrier()?;
                 }
             }
+            Effect::Transaction => self.node.transaction_barrier(&self.symbols.transactional_ids())?,
             Effect::Group | Effect::Rebalance => self.collect_waiting(index)?,
         }
         std::thread::sleep(self.run.pace.pause);

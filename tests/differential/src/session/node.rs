@@ -23,7 +23,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Connects, creates the marker topic, and waits until the group coordinator is loaded.
+    /// Connects, creates the marker topic, and waits until the coordinators are loaded.
     pub fn prepare(address: &str, applies_metadata_late: bool, now: i64) -> Result<Node, String> {
         let mut node = Node {
             address: address.to_owned(),
@@ -41,6 +41,10 @@ impl Node {
         node.until("the group coordinator", |node| {
             node.call("FindCoordinator", 3, &json!({"Key": node.marker}))?;
             node.group_barrier()
+        })?;
+        node.until("the transaction coordinator", |node| {
+            node.call("FindCoordinator", 3, &json!({"Key": node.marker, "KeyType": 1}))?;
+            Ok(node.call("InitProducerId", 4, &json!({"TransactionalId": node.marker}))?["ErrorCode"] == 0)
         })?;
         node.until("producer ids", |node| Ok(node.call("InitProducerId", 4, &json!({}))?["ErrorCode"] == 0))?;
         let dirs = node.call("DescribeLogDirs", 2, &json!({"Topics": []}))?;
@@ -100,13 +104,27 @@ impl Node {
         Ok(self.call("OffsetCommit", 8, &commit)?["Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
     }
 
+    /// Returns when the markers of these transactional ids are written.
+    pub fn transaction_barrier(&mut self, ids: &[String]) -> Result<(), String> {
+        self.until("transaction markers", |node| {
+            let described = node.call("DescribeTransactions", 0, &json!({"TransactionalIds": ids}))?;
+            let mut states = find_all(&described, "TransactionState").into_iter().filter_map(Value::as_str);
+            Ok(!states.any(|state| state.starts_with("Prepare")))
+        })
+    }
+
     /// The names and ids of all topics.
     pub fn topics(&mut self) -> Result<Value, String> {
         self.call("Metadata", 12, &json!({"Topics": null}))
     }
 
-    /// Removes the topics, groups, quotas and broker configs that a case has created.
+    /// Removes the topics, groups, quotas and broker configs that a case has created, and aborts its
+    /// transactions.
     pub fn clean_up(&mut self, steps: &[Step], symbols: &Symbols) -> Result<(), String> {
+        for id in symbols.transactional_ids() {
+            self.call("InitProducerId", 4, &json!({"TransactionalId": id}))?;
+            self.transaction_barrier(&[id])?;
+        }
         for group in symbols.names_in(steps, "GroupId") {
             let described = self.call("DescribeGroups", 5, &json!({"Groups": [group]}))?;
             let known = symbols.member_ids.iter().map(|(id, _)| json!(id));

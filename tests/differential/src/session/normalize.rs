@@ -53,6 +53,7 @@ const KEYS: &[&str] = &[
     "Topic",
     "TopicName",
     "TopicId",
+    "TransactionalId",
     "User",
 ];
 
@@ -110,6 +111,9 @@ impl Normalizer<'_> {
         let keyed: Vec<(String, Value)> = items.map(|item| (key(&item), item)).collect();
         // Topics, groups and quotas of the test itself and of earlier cases.
         let mut keyed: Vec<_> = keyed.into_iter().filter(|(key, _)| !key.contains(RESERVED)).collect();
+        if (self.api, name) == ("DescribeTransactions", "Partitions") {
+            keyed.sort_by_key(|(_, partition)| partition.as_i64());
+        }
         if ORDERED.contains(&(self.api, name)) || keyed.iter().all(|(key, _)| key.is_empty()) {
             return keyed.into_iter().map(|(_, item)| item).collect();
         }
@@ -156,6 +160,11 @@ impl Normalizer<'_> {
     fn number(&self, name: &str, number: i64) -> Value {
         if name.ends_with("ErrorCode") {
             return json!(error_name(number));
+        }
+        if matches!(name, "ProducerId" | "producer_id")
+            && let Some(placeholder) = self.symbols.producers.placeholder(number)
+        {
+            return json!(placeholder);
         }
         if (self.api, name) == ("InitProducerId", "ProducerId") && number >= 0 {
             return json!("(set)");

@@ -7,11 +7,13 @@
 //! | a topic name in `TopicId` | the topic's id; by default the id of the topic in `Name` or `Topic` |
 //! | `$member` and a suffix | the member id that the coordinator last gave to this client; empty without one |
 //! | `$generation` | the last generation in a JoinGroup response |
+//! | `$producer0`, `$epoch0`, `$sequence0` | the state of a transactional producer (`producers.rs`) |
 //! | `$session` | the last fetch session id |
 //! | `$log_dir` | the broker's log directory |
 //! | an object in `Records` | a record batch (`batch/mod.rs`) |
 //! | `subscribe:` and topics in `Metadata` | a subscription of the consumer protocol |
 
+use super::producers::Producers;
 use crate::batch;
 use crate::case::{Step, elements, find_all};
 use crate::codec::{ZERO_UUID, hex};
@@ -37,6 +39,8 @@ pub struct Symbols {
     pub topic_ids: Vec<(String, String)>,
     /// Every member id in this case, with its placeholder, oldest first.
     pub member_ids: Vec<(String, String)>,
+    /// The transactional producers.
+    pub producers: Producers,
     current_members: BTreeMap<String, String>,
     generation: i64,
     session: i64,
@@ -73,7 +77,8 @@ impl Symbols {
                 items.iter().map(|item| self.resolve_field(field, version, item)).collect()
             }
             Value::Object(_) if field.ty == "records" => {
-                json!(hex(&batch::encode(&self.resolve_times(value), self.start + DEFAULT_TIMESTAMP)))
+                let batch = self.producers.resolve_batch(value);
+                json!(hex(&batch::encode(&self.resolve_times(&batch), self.start + DEFAULT_TIMESTAMP)))
             }
             Value::Object(_) => self.resolve(&field.fields, version, value),
             Value::String(text) => self.resolve_text(&field.ty, text),
@@ -82,6 +87,9 @@ impl Symbols {
     }
 
     fn resolve_text(&mut self, ty: &str, text: &str) -> Value {
+        if let Some(number) = self.producers.resolve(text) {
+            return json!(number);
+        }
         let named = text.replace('~', &self.prefix);
         match (ty, text) {
             ("uuid", _) => json!(self.topic_id(&named)),
@@ -135,6 +143,7 @@ impl Symbols {
     /// Records the ids that a response assigns, as a client does.
     pub fn learn(&mut self, step: &Step, response: &Value) {
         self.learn_topics(response);
+        self.producers.learn(step, response);
         if let Some(session) = response["SessionId"].as_i64().filter(|session| *session != 0) {
             self.session = session;
         }
@@ -159,6 +168,11 @@ impl Symbols {
             }
             self.current_members.insert(client, id.to_owned());
         }
+    }
+
+    /// The transactional ids that have a producer id.
+    pub fn transactional_ids(&self) -> Vec<String> {
+        self.producers.transactional_ids().map(|id| id.replace('~', &self.prefix)).collect()
     }
 
     /// The resolved values of the field `name` in all steps.
