@@ -158,6 +158,11 @@ impl TransactionsDistribution {
             ("log.segment.delete.delay.ms", Range(1, 2_000)),
             ("log.cleaner.backoff.ms", Range(200, 1_000)),
         ];
+        // Otherwise two brokers wait for a third for longer than most scenarios last.
+        if scenario.topology.brokers.len() == 2 {
+            configs.push(("transaction.state.log.replication.factor", Range(2, 2)));
+            configs.push(("offsets.topic.replication.factor", Range(2, 2)));
+        }
         if own.chance(self.id_expiry_percent * PERCENT) {
             configs.push(("transactional.id.expiration.ms", Range(500, 5_000)));
             configs.push(("transaction.remove.expired.transaction.cleanup.interval.ms", Range(100, 1_000)));
