@@ -12,10 +12,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 /// Maximum topics and partitions in one request. A partition entry takes a few bytes in the request but
-/// hundreds in memory, so a large request could use many times its reservation. No client comes close, since
-/// a broker serves fewer partitions. Exceeding the limit closes the connection, because not every API has a
+/// hundreds in memory, so a large request could use many times its reservation. The limit is above the
+/// size of the largest fetch session. Exceeding the limit closes the connection, because not every API has a
 /// top-level error code.
-pub(super) const ENTRIES_MAX: usize = 100_000;
+pub(super) const ENTRIES_MAX: usize = 250_000;
 
 /// The type of a listener, which determines the APIs that it supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

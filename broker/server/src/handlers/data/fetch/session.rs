@@ -30,6 +30,10 @@ use tokio::sync::mpsc;
 /// Maximum partitions in a session. A larger session is closed, and its client must send full fetches.
 pub const PARTITIONS_MAX: usize = 200_000;
 
+/// Maximum fetches per refresh period that read idle partitions. The others involve only the shards of the
+/// active partitions.
+const REFRESH_STEPS: u32 = 20;
+
 /// The first epoch of a session. The epoch also wraps around to this value.
 const INITIAL_EPOCH: i32 = 1;
 
@@ -239,6 +243,10 @@ impl FetchSession {
     ) -> Vec<(TopicName, FetchPartition)> {
         self.receive_changes();
         let (until, mut cursor) = self.refreshed.unwrap_or((now, 0));
+        if now.since(until) < period / REFRESH_STEPS {
+            self.refreshed = Some((until, cursor));
+            return self.take_activated(slots);
+        }
         let each = (period / self.len().max(1) as u32).max(Duration::from_nanos(1));
         let due = (now.since(until).as_nanos() / each.as_nanos()).min(self.len() as u128) as usize;
         let in_turn = self.partitions.range(cursor..).chain(self.partitions.range(..cursor));

@@ -262,6 +262,20 @@ fn idle_partitions_are_refreshed_in_turn() {
 }
 
 #[test]
+fn few_fetches_of_a_large_session_refresh_idle_partitions() {
+    let listed: Vec<_> = (0..1000).map(|index| ("a", index, 0)).collect();
+    let partitions = named(&mut request(0, 0, &listed));
+    let mut session = FetchSession::begin(9, false, partitions);
+    session.begin_fetch();
+    let _watchers = session.take_watchers(|_| true);
+    for index in 0..1000 {
+        session.record_response(&topic("a"), &data(index, 0, b""), true);
+    }
+    let refreshed = (0..=1000).map(|ms| session.further_partitions(0, Instant(ms * 1_000_000), PERIOD).len());
+    assert_eq!(refreshed.filter(|count| *count > 0).collect::<Vec<_>>(), [50; 20]);
+}
+
+#[test]
 fn partition_without_a_watcher_or_with_an_error_stays_active() {
     let mut session = new_session();
     let _watchers = session.take_watchers(|slot| slot == 1);
