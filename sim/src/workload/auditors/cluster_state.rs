@@ -52,6 +52,10 @@ async fn metadata(client: &Client, session: &mut Session, broker: i32) -> Option
         let name = topic.name?;
         for partition in topic.partitions {
             let (index, replicas) = (partition.partition_index, partition.replica_nodes);
+            // No broker lists the groups of such a partition.
+            if partition.leader_id < 0 && name == "__consumer_offsets" {
+                return Some(Err(format!("{name}-{index} has no leader")));
+            }
             if partition.leader_id >= 0 && partition.isr_nodes.len() < replicas.len() {
                 return Some(Err(format!(
                     "{name}-{index} has the replicas {replicas:?}, but the ISR {:?}",
