@@ -29,6 +29,10 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use tracing::{Level, enabled, error, info, warn};
 
+/// With thousands of partitions, glibc's allocator takes an eighth of a busy broker's time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     abort_on_panic();
     let arguments = match Arguments::read() {
