@@ -11,7 +11,7 @@
 //! receives, appends and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
-//! remain. `docs/benchmarks.md` is updated row by row, and rows that were not measured keep their lines.
+//! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
 
 mod broker;
 mod charts;
@@ -28,6 +28,7 @@ mod rows;
 mod run;
 mod sample;
 mod scale;
+mod setup;
 mod steady;
 mod summary;
 mod svg;
@@ -41,7 +42,9 @@ use crate::{Outcome, cargo};
 use clients::Clients;
 use kafka::Kafka;
 use options::{DISK_COSTS, Options};
+use page::Page;
 use results::{Results, nodes_label};
+use setup::Setup;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Instant;
@@ -61,8 +64,8 @@ struct Programs {
     java_client: Option<String>,
     /// The directory for the brokers' data.
     scratch: PathBuf,
-    /// The commit that the broker was built from.
-    commit: String,
+    /// The machine, and the versions of the programs.
+    setup: Setup,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
@@ -107,7 +110,7 @@ fn measure_workloads(options: &Options, programs: &Programs, results: &mut Resul
                 println!("{why}");
                 results.fail_remaining(&cases, system, &why);
             }
-            summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+            write_report(options, programs, results)?;
         }
     }
     drop(clients);
@@ -120,7 +123,7 @@ fn measure_workloads(options: &Options, programs: &Programs, results: &mut Resul
             println!("{why}");
             results.fail_remaining(&cases, system, &why);
         }
-        summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+        write_report(options, programs, results)?;
     }
     drop(client);
     for &system in &systems {
@@ -129,7 +132,7 @@ fn measure_workloads(options: &Options, programs: &Programs, results: &mut Resul
             for _ in 0..options.pairs.map_or(1, NonZeroUsize::get) {
                 results.add(case, system, scale::measure(case, system, options, programs));
             }
-            summary::write_report(&report_dir(), results, &workloads_setup(options, programs))?;
+            write_report(options, programs, results)?;
         }
     }
     Ok(())
@@ -146,10 +149,10 @@ fn measure_paired_rows(
         println!("\n── {} ──", row.name);
         match run::row(row, programs, pairs, options.divisor()) {
             Ok(measured) => {
-                let lines = report::lines(row, &measured, &programs.commit);
+                let lines = report::lines(row, &measured, &programs.setup.commit);
                 print!("{}", report::terminal(&lines));
                 if options.publishes_rows() {
-                    page::record(row.name, &lines, &setup(programs))?;
+                    summary::publish_row(&cargo::root(), row, &measured, &programs.setup)?;
                 }
                 results.paired.push((row.name, measured));
             }
@@ -162,9 +165,9 @@ fn measure_paired_rows(
     Ok(failed)
 }
 
-/// Prints the workloads and the targets, and writes them to the report and, for a complete run, to the docs.
+/// Prints the workloads and the targets, and writes them to the report and to each page that is complete.
 fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outcome {
-    let verdicts = targets::table(results, options.has_all_targets());
+    let verdicts = targets::table(results, &options.complete_pages());
     for (title, table) in [("workloads", results.table()), ("targets", verdicts)] {
         if table.len() > 1 {
             print!("\n── {title} ──\n{}", report::aligned(&table));
@@ -173,35 +176,32 @@ fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outco
     if results.runs.is_empty() {
         return Ok(());
     }
-    let setup = workloads_setup(options, programs);
-    summary::write_report(&report_dir(), results, &setup)?;
+    write_report(options, programs, results)?;
     println!("\nThe report and its charts are in {}.", report_dir().display());
-    if options.publishes_workloads() && programs.kafka.is_some() {
-        summary::publish(results, &setup)?;
+    // Every page needs Kafka's jars, at least for the Java client.
+    if programs.java_client.is_some() {
+        for page in Page::WORKLOADS.into_iter().filter(|page| options.publishes(*page)) {
+            summary::publish(&cargo::root(), page, results, &programs.setup)?;
+            println!("Updated {}.", page.path());
+        }
     }
     Ok(())
+}
+
+fn write_report(options: &Options, programs: &Programs, results: &Results) -> Outcome {
+    summary::write_report(&report_dir(), results, &options.complete_pages(), &programs.setup)
 }
 
 fn report_dir() -> PathBuf {
     cargo::target_dir().join("bench-report")
 }
 
-/// Describes the machine and the Kafka version for the results table.
-fn setup(programs: &Programs) -> String {
-    let machine = machine::description(&cargo::target_dir());
-    match &programs.kafka {
-        Some(kafka) => format!("{machine}; Apache Kafka {}", kafka.version),
-        None => format!("{machine}; without Apache Kafka"),
-    }
-}
-
-fn workloads_setup(options: &Options, programs: &Programs) -> String {
-    format!("{}; commit {}; runs of {} s.", setup(programs), programs.commit, options.seconds())
-}
-
 /// Builds the broker and the load generator unless they are given, and locates Apache Kafka.
 fn prepare(options: &Options) -> Result<Programs, String> {
-    let commit = if options.binary.is_some() { "unknown".to_string() } else { report::commit() };
+    let commit = match &options.binary {
+        Some(_) => options.commit.as_deref().unwrap_or("unknown").to_string(),
+        None => report::commit(),
+    };
     let existing = |path: &PathBuf| path.canonicalize().map_err(|why| format!("{}: {why}", path.display()));
     let baseline = options.baseline.as_ref().filter(|_| options.measures(System::Baseline));
     let baseline = baseline.map(existing).transpose()?;
@@ -219,8 +219,15 @@ fn prepare(options: &Options) -> Result<Programs, String> {
         );
     }
     let java_client = kafka.as_ref().map(Kafka::class_path);
+    let setup = Setup {
+        machine: machine::description(&cargo::target_dir()),
+        kafka_version: kafka.as_ref().map(|kafka| kafka.version.clone()),
+        commit,
+        baseline_commit: options.baseline_commit.clone(),
+        seconds: options.seconds(),
+    };
     let kafka = kafka.filter(|_| options.measures(System::Kafka));
-    Ok(Programs { tidemark, baseline, generator, kafka, java_client, scratch, commit })
+    Ok(Programs { tidemark, baseline, generator, kafka, java_client, scratch, setup })
 }
 
 /// Builds a package's release binary.

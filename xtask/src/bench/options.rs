@@ -1,5 +1,6 @@
 //! The command line of `cargo xtask bench`, and the rows that it selects.
 
+use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, System, WORKLOADS, Workload};
 use crate::arguments;
@@ -15,7 +16,7 @@ pub(super) const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
 const TARGETS: &str = "targets";
 /// The group of [`TARGETS`] and all other workloads.
 const ALL_WORKLOADS: &str = "workloads";
-/// The paired rows of both groups.
+/// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
 /// The number of pairs for [`LARGE_BATCH_ROWS`] in a group.
@@ -23,7 +24,7 @@ const GROUP_PAIRS: usize = 3;
 /// The most partitions for which the targets state a rate or a latency.
 const TARGET_PARTITIONS_MAX: u64 = 1000;
 
-/// Compares the release binary with Apache Kafka, and updates docs/benchmarks.md and the README.
+/// Compares the release binary with Apache Kafka, and updates docs/benchmarks and the README.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", args_override_self = true)]
 pub(super) struct Options {
@@ -49,15 +50,24 @@ pub(super) struct Options {
     /// Run the workloads only on one node, or only on three
     #[arg(long, value_parser = PossibleValuesParser::new(["1", "3"]).try_map(|word| word.parse::<usize>()))]
     nodes: Option<usize>,
+    /// Run only those cases of the selected workloads that the targets need
+    #[arg(long)]
+    targets_only: bool,
     /// Duration of each run of a workload [default: 4, or 1 with --quick]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: Option<u64>,
     /// A prebuilt broker to measure, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(super) binary: Option<PathBuf>,
+    /// The commit of --binary. With it, the results of a prebuilt broker go into the docs
+    #[arg(long, value_name = "NAME", requires = "binary", value_parser = commit_name)]
+    pub(super) commit: Option<String>,
     /// Another build of the broker to measure for comparison
     #[arg(long, value_name = "FILE")]
     pub(super) baseline: Option<PathBuf>,
+    /// The commit of --baseline, for the setup line
+    #[arg(long, value_name = "NAME", requires = "baseline", value_parser = commit_name)]
+    pub(super) baseline_commit: Option<String>,
     /// A prebuilt tidemark-bench, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(super) generator: Option<PathBuf>,
@@ -65,7 +75,16 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    PossibleValuesParser::new([TARGETS, ALL_WORKLOADS].into_iter().chain(rows).chain(DISK_COSTS))
+    let groups = [TARGETS, ALL_WORKLOADS].into_iter().chain(Page::WORKLOADS.map(Page::name));
+    PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
+}
+
+/// Accepts a name that fits in a cell of a Markdown table.
+fn commit_name(word: &str) -> Result<String, &'static str> {
+    if word.is_empty() || word.contains(|c: char| c.is_whitespace() || c == '|') {
+        return Err("expected one word without |");
+    }
+    Ok(word.to_string())
 }
 
 impl Options {
@@ -122,20 +141,22 @@ impl Options {
     }
 
     fn runs(&self, workload: &Workload, system: System) -> bool {
-        let is_selected = self.names_all_of(workload) || (self.has_name(TARGETS) && workload.is_target);
         let is_default = system == System::Tidemark
             || matches!(workload.kind, Kind::Traffic(_))
             || (system == System::Kafka && workload.kind.has_transactions());
         // Hundreds of JVMs do not fit on one machine.
         let is_possible = !(system == System::Kafka && matches!(workload.kind, Kind::Brokers(_)));
-        is_selected && is_possible && self.measures(system) && (is_default || !self.systems.is_empty())
+        self.selects(workload)
+            && is_possible
+            && self.measures(system)
+            && (is_default || !self.systems.is_empty())
     }
 
     fn partitions_of(&self, workload: &Workload) -> Vec<u64> {
         let mut counts = self.partitions.clone();
         if counts.is_empty() {
             counts.extend(workload.partitions);
-            if matches!(workload.kind, Kind::Traffic(_)) && !self.names_all_of(workload) {
+            if matches!(workload.kind, Kind::Traffic(_)) && !self.selects_all_of(workload) {
                 counts.retain(|count| *count <= TARGET_PARTITIONS_MAX);
             }
             let large = counts.iter_mut().filter(|count| **count > TARGET_PARTITIONS_MAX);
@@ -150,13 +171,39 @@ impl Options {
         self.names.iter().any(|given| given == name)
     }
 
-    /// Whether the names select all cases of a workload, and not only those that the targets need.
-    fn names_all_of(&self, workload: &Workload) -> bool {
-        self.names.is_empty() || self.has_name(ALL_WORKLOADS) || self.has_name(workload.name)
+    /// Whether the names include a workload, other than through [`TARGETS`].
+    fn names_workload(&self, workload: &Workload) -> bool {
+        let names = [ALL_WORKLOADS, workload.kind.page().name(), workload.name];
+        self.names.is_empty() || names.into_iter().any(|name| self.has_name(name))
+    }
+
+    /// Whether all cases of a workload are selected, and not only those that the targets need.
+    fn selects_all_of(&self, workload: &Workload) -> bool {
+        self.names_workload(workload) && !self.targets_only
+    }
+
+    fn selects(&self, workload: &Workload) -> bool {
+        self.selects_all_of(workload)
+            || (workload.is_target && (self.has_name(TARGETS) || self.names_workload(workload)))
+    }
+
+    /// Whether the names select every row that the targets of a page need.
+    fn completes(&self, page: Page) -> bool {
+        if page == Page::Paired {
+            return self.has_all_targets() || LARGE_BATCH_ROWS.into_iter().all(|row| self.has_name(row));
+        }
+        let mut needed =
+            WORKLOADS.iter().filter(|workload| workload.is_target && workload.kind.page() == page);
+        needed.all(|workload| self.selects(workload))
+    }
+
+    /// The pages for whose targets the names select every row.
+    pub(super) fn complete_pages(&self) -> Vec<Page> {
+        Page::ALL.into_iter().filter(|page| self.completes(*page)).collect()
     }
 
     /// Whether the names select every row that the targets need.
-    pub(super) fn has_all_targets(&self) -> bool {
+    fn has_all_targets(&self) -> bool {
         self.names.is_empty() || self.has_name(TARGETS) || self.has_name(ALL_WORKLOADS)
     }
 
@@ -178,15 +225,16 @@ impl Options {
         self.seconds.unwrap_or(if self.quick { 1 } else { 4 })
     }
 
-    /// Whether the paired rows go into the docs. The commit of a prebuilt broker is unknown.
+    /// Whether the paired rows go into the docs, which need the commit of the broker.
     pub(super) fn publishes_rows(&self) -> bool {
-        !self.quick && self.binary.is_none() && self.systems.is_empty()
+        !self.quick && (self.binary.is_none() || self.commit.is_some()) && self.systems.is_empty()
     }
 
-    /// Whether the workloads go into the docs. They replace their whole section, so the run must be complete.
-    pub(super) fn publishes_workloads(&self) -> bool {
-        let is_narrowed = self.no_peer || !self.partitions.is_empty() || self.nodes.is_some();
-        self.publishes_rows() && self.has_all_targets() && !is_narrowed
+    /// Whether a page of workloads is rewritten. It loses all earlier results, so the run must be complete.
+    pub(super) fn publishes(&self, page: Page) -> bool {
+        let lacks_kafka = self.no_peer && page != Page::Scale;
+        let has_default_sizes = self.partitions.is_empty() && self.nodes.is_none();
+        self.publishes_rows() && self.completes(page) && has_default_sizes && !lacks_kafka
     }
 }
 

@@ -39,6 +39,11 @@ fn invalid_arguments_are_rejected() {
         "--partitions 0",
         "--seconds 0",
         "--systems baseline",
+        "paired",
+        "--commit abc",
+        "--binary b --commit=",
+        "--binary b --commit a|b",
+        "--baseline-commit abc",
     ] {
         assert!(names(line).is_err(), "{line}");
     }
@@ -79,12 +84,60 @@ fn kafka_runs_the_scale_rows_on_request_but_never_hundreds_of_brokers() {
 }
 
 #[test]
-fn only_a_complete_run_of_this_commit_publishes_the_workloads() {
+fn groups_of_the_pages_divide_the_workloads_and_have_no_paired_row() {
+    for system in System::ALL {
+        let groups = ["traffic", "transactions", "scale"];
+        let parts = groups.map(|group| cases(&format!("{group} --baseline old"), system));
+        assert_eq!(parts.concat(), cases("workloads --baseline old", system), "{system:?}");
+    }
+    assert!(names("traffic scale transactions").unwrap().is_empty());
+    assert!(cases("scale", System::Kafka).is_empty());
+    let rows = [("transactions-1", 3, 3), ("transactions-50", 3, 3), ("coordinator-killed", 3, 3)];
+    assert_eq!(cases("transactions", System::Kafka), rows);
+}
+
+#[test]
+fn targets_only_leaves_the_cases_that_a_verdict_needs() {
+    let line = "traffic scale transactions --targets-only";
+    assert_eq!(cases(line, System::Tidemark), cases("targets", System::Tidemark));
+    assert_eq!(cases("traffic --targets-only", System::Tidemark).len(), 4 * 2 * 3);
+}
+
+fn published(line: &str) -> Vec<Page> {
+    let options = parse(line).unwrap();
+    Page::WORKLOADS.into_iter().filter(|page| options.publishes(*page)).collect()
+}
+
+#[test]
+fn page_is_published_when_all_its_target_rows_are_selected() {
     for line in ["", "targets", "workloads --seconds 10 --baseline old"] {
-        assert!(parse(line).unwrap().publishes_workloads(), "{line}");
+        assert_eq!(published(line), Page::WORKLOADS, "{line}");
     }
-    for option in ["--quick", "--no-peer", "--binary b", "--nodes 1", "--partitions 3", "--systems kafka"] {
-        assert!(!parse(&format!("targets {option}")).unwrap().publishes_workloads(), "{option}");
+    for page in Page::WORKLOADS {
+        assert_eq!(published(page.name()), [page]);
+        assert_eq!(parse(page.name()).unwrap().complete_pages(), [page]);
     }
-    assert!(!parse("keyed-java").unwrap().publishes_workloads());
+    assert_eq!(published("traffic --targets-only"), [Page::Traffic]);
+    assert_eq!(
+        published("keyed-java transactions-1 transactions-50 coordinator-killed"),
+        [Page::Transactions]
+    );
+    assert!(published("transactions-1 transactions-50 idle-partitions keyed-java").is_empty());
+    assert_eq!(parse(&LARGE_BATCH_ROWS.join(" ")).unwrap().complete_pages(), [Page::Paired]);
+}
+
+#[test]
+fn narrowed_run_publishes_no_workload_but_scale_needs_no_kafka_broker() {
+    for option in ["--quick", "--binary b", "--nodes 1", "--partitions 3", "--systems kafka"] {
+        assert!(published(&format!("targets {option}")).is_empty(), "{option}");
+    }
+    assert_eq!(published("targets --no-peer"), [Page::Scale]);
+}
+
+#[test]
+fn prebuilt_broker_publishes_only_with_its_commit() {
+    assert!(!parse("start --binary b").unwrap().publishes_rows());
+    assert!(parse("start --binary b --commit abc").unwrap().publishes_rows());
+    assert_eq!(published("scale --binary b --commit abc"), [Page::Scale]);
+    assert!(published("scale --binary b --commit abc --quick").is_empty());
 }

@@ -1,22 +1,55 @@
-//! Reads and writes the results tables of `docs/benchmarks.md`, and the README's summary of them.
+//! Reads and writes the results in the pages of `docs/benchmarks`, and the README's summary of them.
 //!
-//! Rows can be measured separately, so each line keeps its own setup: the machine and the Kafka version.
+//! A page of workloads comes from one command and has one setup line. Paired rows can be measured separately,
+//! so each of their lines and verdicts keeps its own setup.
 
 use super::report::{HEAD, Line, markdown};
 use super::rows::ROWS;
 use super::sample::Metric;
-use crate::{Outcome, cargo};
+use super::targets;
+use crate::Outcome;
 use std::fs;
+use std::path::Path;
 
-/// The page with all results.
-const PAGE: &str = "docs/benchmarks.md";
+/// A page of results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Page {
+    Traffic,
+    Scale,
+    Transactions,
+    Paired,
+}
+
+impl Page {
+    pub(super) const ALL: [Page; 4] = [Page::Traffic, Page::Scale, Page::Transactions, Page::Paired];
+    pub(super) const WORKLOADS: [Page; 3] = [Page::Traffic, Page::Scale, Page::Transactions];
+
+    /// The stem of the file. For a page of workloads, it is also the name of their group.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Page::Traffic => "traffic",
+            Page::Scale => "scale",
+            Page::Transactions => "transactions",
+            Page::Paired => "paired",
+        }
+    }
+
+    /// The path from the root of the checkout.
+    pub(super) fn path(self) -> String {
+        format!("docs/benchmarks/{}.md", self.name())
+    }
+}
+
 const README: &str = "README.md";
 
-/// The markers around the generated part of both pages.
+/// The marker before the paired rows, and before the generated part of the README.
 const BEGIN: &str = "<!-- cargo xtask bench writes from here -->";
-const END: &str = "<!-- to here -->";
-/// The marker before the workloads in [`PAGE`], which also end at [`END`].
+/// The marker before the results in a page of workloads.
 const WORKLOADS_BEGIN: &str = "<!-- cargo xtask bench writes the workloads from here -->";
+/// The marker before the verdicts on the paired rows.
+const VERDICTS_BEGIN: &str = "<!-- cargo xtask bench writes the verdicts from here -->";
+/// The marker after each generated part.
+const END: &str = "<!-- to here -->";
 /// The start of the line that describes the setup of the workloads.
 pub(super) const WORKLOADS_SETUP: &str = "Setup of the workloads: ";
 
@@ -55,26 +88,35 @@ impl Entry {
     }
 }
 
-/// Replaces the lines of `row` in the page, and updates the README.
-pub(super) fn record(row: &str, lines: &[Line], setup: &str) -> Outcome {
-    let page = with_row(&read(PAGE)?, row, lines, setup)?;
-    write(PAGE, &page)?;
-    write(README, &with_headlines(&read(README)?, &page)?)
+/// Replaces the lines of a paired row, and updates the README.
+pub(super) fn record_row(root: &Path, row: &str, lines: &[Line], setup: &str) -> Outcome {
+    update(root, &Page::Paired.path(), |page| with_row(page, row, lines, setup))?;
+    update_readme(root)
 }
 
-/// Replaces the workloads in the page, and updates the README.
-pub(super) fn record_workloads(section: &str) -> Outcome {
-    let page = with_generated(&read(PAGE)?, WORKLOADS_BEGIN, section)?;
-    write(PAGE, &page)?;
-    write(README, &with_headlines(&read(README)?, &page)?)
+/// Replaces these verdicts on the paired rows.
+pub(super) fn record_verdicts(root: &Path, lines: &[Line], setup: &str) -> Outcome {
+    update(root, &Page::Paired.path(), |page| with_verdicts(page, lines, setup))
 }
 
-fn read(name: &str) -> Result<String, String> {
-    fs::read_to_string(cargo::root().join(name)).map_err(|error| format!("{name}: {error}"))
+/// Replaces the results in a page of workloads, and updates the README.
+pub(super) fn record_workloads(root: &Path, page: Page, section: &str) -> Outcome {
+    update(root, &page.path(), |text| with_generated(text, WORKLOADS_BEGIN, section))?;
+    update_readme(root)
 }
 
-fn write(name: &str, text: &str) -> Outcome {
-    fs::write(cargo::root().join(name), text).map_err(|error| format!("{name}: {error}"))
+fn update_readme(root: &Path) -> Outcome {
+    let (traffic, paired) = (read(root, &Page::Traffic.path())?, read(root, &Page::Paired.path())?);
+    update(root, README, |readme| with_headlines(readme, &traffic, &paired))
+}
+
+fn read(root: &Path, name: &str) -> Result<String, String> {
+    fs::read_to_string(root.join(name)).map_err(|error| format!("{name}: {error}"))
+}
+
+fn update(root: &Path, name: &str, change: impl FnOnce(&str) -> Result<String, String>) -> Outcome {
+    let text = change(&read(root, name)?).map_err(|why| format!("cannot update {name}: {why}"))?;
+    fs::write(root.join(name), text).map_err(|error| format!("{name}: {error}"))
 }
 
 /// Splits a page into the text before, between and after the markers.
@@ -89,8 +131,9 @@ fn with_generated(text: &str, begin: &str, generated: &str) -> Result<String, St
     Ok(format!("{before}{begin}\n\n{generated}\n{END}{after}"))
 }
 
-fn parse(page: &str) -> Result<Vec<Entry>, String> {
-    let (_, generated, _) = split(page, BEGIN)?;
+/// Parses the [`table`] with the columns `head` that follows the marker `begin`.
+fn parse(page: &str, begin: &str, head: &[&str]) -> Result<Vec<Entry>, String> {
+    let (_, generated, _) = split(page, begin)?;
     let table = generated.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
     // The first line is the header. The rule below it has no spaces.
     let entry = |line: &str| {
@@ -98,9 +141,9 @@ fn parse(page: &str) -> Result<Vec<Entry>, String> {
         let prefix = format!("- Setup {number}: ");
         let setup = generated.lines().find_map(|line| line.strip_prefix(&prefix))?.to_string();
         let cells: Line = cells.split(" | ").map(str::to_string).collect();
-        (cells.len() == HEAD.len()).then_some(Entry { cells, setup })
+        (cells.len() == head.len()).then_some(Entry { cells, setup })
     };
-    table.skip(1).map(|line| entry(line).ok_or_else(|| format!("{PAGE}: invalid line: {line}"))).collect()
+    table.skip(1).map(|line| entry(line).ok_or_else(|| format!("invalid line: {line}"))).collect()
 }
 
 /// Formats a table whose last column numbers the distinct setups, followed by the list of those setups.
@@ -123,27 +166,41 @@ fn table(head: &[&str], entries: &[Entry]) -> String {
 
 /// The page with new lines for `row`. The other rows keep their lines and their setups.
 fn with_row(page: &str, row: &str, lines: &[Line], setup: &str) -> Result<String, String> {
-    let mut entries = parse(page)?;
+    let mut entries = parse(page, BEGIN, HEAD)?;
     entries.retain(|entry| entry.cell("row") != row);
     entries.extend(lines.iter().map(|cells| Entry { cells: cells.clone(), setup: setup.to_string() }));
     entries.sort_by_key(|entry| ROWS.iter().position(|row| row.name == entry.cell("row")));
     with_generated(page, BEGIN, &table(HEAD, &entries))
 }
 
-/// The README with the medians of [`HEADLINES`] from `page`.
-fn with_headlines(readme: &str, page: &str) -> Result<String, String> {
-    let entries = parse(page)?;
+/// The page with new verdicts. The other targets keep their verdicts and their setups.
+fn with_verdicts(page: &str, lines: &[Line], setup: &str) -> Result<String, String> {
+    let mut entries = parse(page, VERDICTS_BEGIN, targets::HEAD)?;
+    for cells in lines {
+        let new = Entry { cells: cells.clone(), setup: setup.to_string() };
+        // The case and the quantity identify a target.
+        match entries.iter_mut().find(|entry| entry.cells[..2] == cells[..2]) {
+            Some(old) => *old = new,
+            None => entries.push(new),
+        }
+    }
+    with_generated(page, VERDICTS_BEGIN, &table(targets::HEAD, &entries))
+}
+
+/// The README with [`WORKLOAD_HEADLINES`] from the page `traffic`, and [`HEADLINES`] from the page `paired`.
+fn with_headlines(readme: &str, traffic: &str, paired: &str) -> Result<String, String> {
+    let entries = parse(paired, BEGIN, HEAD)?;
     let mut headlines = Vec::new();
     for (description, row, metric) in HEADLINES {
         let label = metric.label();
         let entry = entries.iter().find(|entry| entry.cell("row") == *row && entry.cell("metric") == label);
-        let entry = entry.ok_or_else(|| format!("{PAGE} has no line for {row}, {label}"))?;
+        let entry = entry.ok_or_else(|| format!("{} has no line for {row}, {label}", Page::Paired.path()))?;
         let (ours, theirs) = (entry.median("Tidemark"), entry.median("Apache Kafka"));
         let cells = [*description, entry.cell("mode"), ours, theirs, entry.cell("commit")];
         headlines.push(Entry { cells: cells.map(str::to_string).to_vec(), setup: entry.setup.clone() });
     }
     let paired = table(&["metric", "mode", "Tidemark", "Apache Kafka", "commit"], &headlines);
-    with_generated(readme, BEGIN, &(workload_headlines(page)? + &paired))
+    with_generated(readme, BEGIN, &(workload_headlines(traffic)? + &paired))
 }
 
 /// The README's table of [`WORKLOAD_HEADLINES`] from `page`. It is empty if the page has no workloads.

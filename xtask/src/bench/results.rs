@@ -1,5 +1,6 @@
 //! Collects the results of the workloads, and formats them as a table with a column for each system.
 
+use super::page::Page;
 use super::report::{Line, number, ratio};
 use super::run::Measured;
 use super::sample::{Metric, Sample, Spread};
@@ -16,11 +17,12 @@ pub(super) struct Results {
     pub(super) runs: Vec<Run>,
     /// The paired rows, by name.
     pub(super) paired: Vec<(&'static str, Measured)>,
-    /// One sentence for each warm-up.
-    pub(super) warm_ups: Vec<String>,
+    /// One sentence for each warm-up, and the page that shows it.
+    pub(super) warm_ups: Vec<(Page, String)>,
 }
 
 /// One run of a case on a system.
+#[derive(Clone)]
 pub(super) struct Run {
     pub(super) case: Case,
     pub(super) system: System,
@@ -61,14 +63,24 @@ impl Results {
         }
     }
 
-    pub(super) fn add_warm_up(&mut self, system: System, nodes: usize, metric: Metric, rates: &[f64]) {
+    /// Adds the warm-up of a cluster, whose first case is `case`.
+    pub(super) fn add_warm_up(&mut self, system: System, case: &Case, metric: Metric, rates: &[f64]) {
         let end = if steady::state(rates) == WarmUp::Steady { "steady" } else { "**not steady**" };
         let rates: Vec<String> = rates.iter().map(|rate| number(*rate)).collect();
-        let (system, nodes) = (system.label(), nodes_label(nodes));
+        let (system, nodes) = (system.label(), nodes_label(case.nodes));
         let sentence =
             format!("Warm-up of {system} on {nodes}, {}: {}; {end}.", metric.label(), rates.join(", "));
         println!("{sentence}");
-        self.warm_ups.push(sentence);
+        self.warm_ups.push((case.workload.kind.page(), sentence));
+    }
+
+    /// The runs and the warm-ups of one page of workloads.
+    pub(super) fn of_page(&self, page: Page) -> Results {
+        Results {
+            runs: self.runs.iter().filter(|run| run.case.workload.kind.page() == page).cloned().collect(),
+            paired: Vec::new(),
+            warm_ups: self.warm_ups.iter().filter(|(of, _)| *of == page).cloned().collect(),
+        }
     }
 
     fn outcomes(&self, case: &Case, system: System) -> impl Iterator<Item = &Result<Sample, String>> {
@@ -144,7 +156,7 @@ impl Results {
                 case.partitions
             ))
         });
-        self.warm_ups.iter().cloned().chain(failures).collect()
+        self.warm_ups.iter().map(|(_, sentence)| sentence.clone()).chain(failures).collect()
     }
 }
 

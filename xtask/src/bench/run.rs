@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 
 /// A row's runs.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Measured {
     pub(super) tidemark: Vec<Sample>,
     pub(super) kafka: Vec<Sample>,

@@ -1,12 +1,16 @@
 //! The performance targets, and whether the results of one command meet them.
 
 use super::options::LARGE_BATCH_ROWS;
+use super::page::Page;
 use super::report::Line;
 use super::results::{Figure, Results, nodes_label};
 use super::run::Measured;
 use super::sample::{Metric, Sample, Spread};
 use super::workloads::{Case, System, WORKLOADS};
 use std::fmt;
+
+/// The columns of the verdicts.
+pub(super) const HEAD: &[&str] = &["case", "quantity", "target", "measured", "verdict"];
 
 /// The partition counts of the targets for rates and latencies.
 const PARTITIONS: [u64; 3] = [3, 100, 1000];
@@ -79,19 +83,33 @@ impl Target {
     }
 }
 
-/// The header and a line for each target. Unless `all` is set, it leaves out targets without any figure.
-pub(super) fn table(results: &Results, all: bool) -> Vec<Line> {
+/// The header, and a line for each target that has a figure or belongs to a page in `complete`.
+pub(super) fn table(results: &Results, complete: &[Page]) -> Vec<Line> {
+    let mut table = vec![HEAD.iter().map(|column| column.to_string()).collect()];
+    for page in Page::ALL {
+        let is_listed = |target: &&Target| {
+            complete.contains(&page) || target.figures.iter().any(|figure| *figure != Figure::Missing)
+        };
+        table.extend(of_page(results, page).iter().filter(is_listed).map(Target::line));
+    }
+    table
+}
+
+fn of_page(results: &Results, page: Page) -> Vec<Target> {
     let mut targets = Targets { results, all: Vec::new() };
-    targets.rates();
-    targets.latencies();
-    targets.transactions();
-    targets.idle_partitions();
-    targets.large_batches();
-    targets.scale();
-    let has_figure = |target: &&Target| target.figures.iter().any(|figure| *figure != Figure::Missing);
-    let lines = targets.all.iter().filter(|target| all || has_figure(target)).map(Target::line);
-    let head = ["case", "quantity", "target", "measured", "verdict"].map(str::to_string).to_vec();
-    std::iter::once(head).chain(lines).collect()
+    match page {
+        Page::Traffic => {
+            targets.rates();
+            targets.latencies();
+        }
+        Page::Scale => {
+            targets.idle_partitions();
+            targets.scale();
+        }
+        Page::Transactions => targets.transactions(),
+        Page::Paired => targets.large_batches(),
+    }
+    targets.all
 }
 
 /// Divides Tidemark's figure by another. A failure of the other system is not Tidemark's.

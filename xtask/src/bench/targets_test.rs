@@ -6,7 +6,7 @@ use serde_json::json;
 
 /// The figures and the verdict of each target that has a figure.
 fn verdicts(results: &Results) -> Vec<String> {
-    table(results, false)[1..].iter().map(|line| line[3..].join(": ")).collect()
+    table(results, &[])[1..].iter().map(|line| line[3..].join(": ")).collect()
 }
 
 /// Results of `keyed-java` on one node, where Kafka has 100 MB/s at 2 s/GB.
@@ -21,9 +21,9 @@ fn keyed(ours: &[Result<Sample, String>]) -> Results {
 
 #[test]
 fn no_target_is_met_without_results() {
-    let all = table(&Results::default(), true);
+    let all = table(&Results::default(), &Page::ALL);
     assert!(all.len() > 1 && all[1..].iter().all(|line| line[4] == "not measured"), "{all:?}");
-    assert_eq!(table(&Results::default(), false).len(), 1);
+    assert_eq!(table(&Results::default(), &[]).len(), 1);
 }
 
 #[test]

@@ -97,7 +97,7 @@ impl Runner<'_> {
             while steady::state(&rates) == WarmUp::Rising {
                 rates.push(self.run(round)?.metric(Metric::Megabytes).unwrap_or(0.0));
             }
-            self.results.add_warm_up(self.system, cases[0].nodes, Metric::Megabytes, &rates);
+            self.results.add_warm_up(self.system, &cases[0], Metric::Megabytes, &rates);
         }
         self.delete(topic)
     }

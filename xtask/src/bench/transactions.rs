@@ -46,7 +46,7 @@ pub(super) fn measure(
             let round = client.run(WARM_UP, first.partitions, ROUND_SECONDS, &cluster, programs)?;
             rates.push(round.metric(Metric::Commits).unwrap_or(0.0));
         }
-        results.add_warm_up(system, first.nodes, Metric::Commits, &rates);
+        results.add_warm_up(system, &first, Metric::Commits, &rates);
     }
     // The kills are last in the table of workloads. They leave the leaders unbalanced and a broker cold.
     for case in cases {

@@ -3,6 +3,7 @@
 //! A paired row (`rows.rs`) starts its own brokers. The workloads share one cluster per system and size.
 
 use super::broker::Implementation;
+use super::page::Page;
 use super::rows::Mode;
 use super::sample::Metric;
 
@@ -75,15 +76,24 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    /// The page that has the results.
+    pub(super) fn page(self) -> Page {
+        match self {
+            Kind::Traffic(_) => Page::Traffic,
+            Kind::IdlePartitions | Kind::Brokers(_) | Kind::ManyPartitions => Page::Scale,
+            Kind::Transactions(_) | Kind::CoordinatorKilled => Page::Transactions,
+        }
+    }
+
     pub(super) fn has_transactions(self) -> bool {
-        matches!(self, Kind::Transactions(_) | Kind::CoordinatorKilled)
+        self.page() == Page::Transactions
     }
 }
 
 /// One row of the workloads.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Workload {
-    /// The name on the command line and in `docs/benchmarks.md`.
+    /// The name on the command line and in `docs/benchmarks`.
     pub(super) name: &'static str,
     pub(super) kind: Kind,
     /// The default partition counts.
