@@ -1,6 +1,6 @@
 //! Cluster scenarios that random steps rarely reach: leader stability, and the speed of a failover.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Message};
 use crate::{Input, Quorum, RoleName};
 use model::time::Duration;
 use model::{Instant, LeaderEpoch};
@@ -233,5 +233,26 @@ fn records_of_an_earlier_epoch_are_not_committed_by_counting_replicas() {
         cluster.restart(third);
         run(&mut cluster, Duration::from_secs(10));
         cluster.heal();
+    }
+}
+
+#[test]
+fn observer_backs_off_while_a_voter_names_a_leader_that_is_down() {
+    const OBSERVER: usize = 3;
+    for seed in 0..20 {
+        let (mut cluster, leader) = cluster_with_leader(3, seed);
+        cluster.crash(leader, 100);
+        cluster.crash((leader + 1) % 3, 100);
+        run(&mut cluster, Duration::from_secs(15));
+        let (until, mut requests) = (cluster.now + Duration::from_secs(30), 0);
+        while cluster.now < until {
+            while let Some(message) = cluster.network.pop_front() {
+                requests += usize::from(matches!(message, Message::Request { from: OBSERVER, .. }));
+                cluster.arrive(message);
+            }
+            let next = cluster.next_deadline().expect("the replicas keep searching");
+            cluster.wait_until(next.max(cluster.now + Duration::from_micros(100)));
+        }
+        assert!((1..=150).contains(&requests), "seed {seed}: {requests} requests in 30 s");
     }
 }

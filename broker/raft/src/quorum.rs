@@ -405,7 +405,8 @@ impl Quorum {
             return self.now + backoff;
         }
         let since = *self.retrying_since.get_or_insert(self.now);
-        self.now + controller_backoff(backoff, self.now.since(since))
+        let pause = controller_backoff(backoff, self.now.since(since));
+        self.now + (pause - jitter((pause - backoff) / 2, self.random))
     }
 
     /// Retries request `id` after the backoff.

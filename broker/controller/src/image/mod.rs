@@ -114,6 +114,11 @@ impl ClusterImage {
         self.brokers.values()
     }
 
+    /// The number of registered brokers.
+    pub fn broker_count(&self) -> usize {
+        self.brokers.len()
+    }
+
     /// A registered broker.
     pub fn broker(&self, id: BrokerId) -> Option<&Arc<Broker>> {
         self.brokers.get(&id)

@@ -82,7 +82,9 @@ impl Quorum {
             _ => return,
         }
         // Retry after the backoff, unless a branch below decides otherwise.
-        self.set_fetching(FetchState::NotBefore(self.now + self.config.timeouts.backoff));
+        let backoff = self.config.timeouts.backoff;
+        let at = if body.is_err() { self.retry_time(backoff) } else { self.now + backoff };
+        self.set_fetching(FetchState::NotBefore(at));
         match body {
             Ok(ResponseBody::Records(records)) => self.handle_records(records, effects),
             Ok(ResponseBody::Diverging(theirs)) => {
@@ -243,13 +245,15 @@ impl Quorum {
     /// about the same time, and a split vote costs an election timeout. So each voter leaves every voter with
     /// a lower ID enough time for an election.
     fn on_leader_down(&mut self) {
+        // An observer then searches for a leader, and the voters may name the same one again.
+        let search_at = self.retry_time(Duration::ZERO);
         if let Role::Follower(follower) = &mut self.role {
             let before = |voter: &ReplicaKey| voter.id < self.config.me.id && voter.id != follower.leader;
             let before = self.config.voters.iter().filter(before).count() as u32;
             let backoff = self.config.timeouts.backoff;
             let deadline = self.now + backoff * (3 * before) + jitter(backoff, self.random);
             follower.leader_alive = false;
-            follower.deadline = follower.deadline.min(deadline);
+            follower.deadline = follower.deadline.min(deadline.max(search_at));
         }
     }
 

@@ -4,6 +4,7 @@
 //! (`controller_writes`), and then fsyncs all new records at once so that they can commit. Nothing is written
 //! after a log directory failure.
 
+use super::cluster_size::ClusterSize;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
 use super::failure_detector::LivenessAlert;
@@ -342,6 +343,7 @@ impl<R: Runtime> KraftDriver<R> {
             self.process(Input::Synced { end }).await?;
         }
         self.publish_leadership();
+        self.peers.set_cluster_size(ClusterSize(self.controller.committed().broker_count()));
         Ok(())
     }
 

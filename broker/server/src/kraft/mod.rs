@@ -14,6 +14,7 @@
 //! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts
 //!   the tasks.
 
+mod cluster_size;
 pub(crate) mod committed_image;
 mod controller_writes;
 mod driver;

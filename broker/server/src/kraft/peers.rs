@@ -5,6 +5,7 @@
 //! BeginQuorumEpoch and EndQuorumEpoch must not wait behind it. A request that finds its queue full fails:
 //! the quorum sends each voter one request at a time, so that voter is hanging.
 
+use super::cluster_size::ClusterSize;
 use super::driver::QuorumEvent;
 use super::failure_detector::LivenessAlert;
 use super::failure_detector::probe::{ProbeResult, probe_node};
@@ -18,6 +19,8 @@ use protocol::ErrorCode;
 use raft::{Failure, ReplicaKey, Request, RequestId, Response};
 use runtime::Runtime;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use sync::Snapshot;
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
@@ -42,6 +45,7 @@ pub struct QuorumMembers {
 /// The request queues of the other voters.
 pub(super) struct Peers {
     queues: BTreeMap<BrokerId, PeerQueues>,
+    cluster_size: Arc<Snapshot<ClusterSize>>,
 }
 
 struct PeerQueues {
@@ -62,6 +66,7 @@ impl Peers {
         alerts: &mpsc::Sender<LivenessAlert>,
     ) -> Peers {
         let me = replicas.local.me.id;
+        let cluster_size: Arc<Snapshot<ClusterSize>> = Arc::default();
         let start = |id: BrokerId, at: &NodeEndpoint, kind: &str| {
             let (sender, requests) = mpsc::channel(QUEUE_MAX);
             let peer = PeerConnection {
@@ -73,6 +78,8 @@ impl Peers {
                 to: ReplicaKey { id, directory: None },
                 timeout,
                 warning: ClusterIdWarning::default(),
+                cluster_size: cluster_size.clone(),
+                is_observer: !replicas.voters.contains_key(&me),
             };
             rt.spawn_detached("peer", peer.run(requests, events.clone()));
             sender
@@ -81,7 +88,14 @@ impl Peers {
         let queues = others.map(|(id, at)| {
             (*id, PeerQueues { fetches: start(*id, at, "fetch"), others: start(*id, at, "vote") })
         });
-        Peers { queues: queues.collect() }
+        Peers { queues: queues.collect(), cluster_size }
+    }
+
+    /// Updates the number of registered brokers.
+    pub(super) fn set_cluster_size(&self, size: ClusterSize) {
+        if *self.cluster_size.load() != size {
+            self.cluster_size.publish(size);
+        }
     }
 
     /// Queues a request to a voter. Unless that fails, the result arrives later as an event.
@@ -105,6 +119,8 @@ struct PeerConnection<R: Runtime> {
     to: ReplicaKey,
     timeout: Duration,
     warning: ClusterIdWarning,
+    cluster_size: Arc<Snapshot<ClusterSize>>,
+    is_observer: bool,
 }
 
 /// Rate limiter for the warning that a voter belongs to another cluster. That error is permanent, and is the
@@ -128,7 +144,14 @@ impl ClusterIdWarning {
 
 impl<R: Runtime> PeerConnection<R> {
     async fn run(mut self, mut requests: mpsc::Receiver<OutboundRequest>, events: mpsc::Sender<QuorumEvent>) {
+        let mut next_fetch_at = Instant::default();
         while let Some((id, request)) = requests.recv().await {
+            if self.is_observer && matches!(request, Request::Fetch(_)) {
+                if self.rt.now() < next_fetch_at {
+                    self.rt.sleep_until(next_fetch_at).await;
+                }
+                next_fetch_at = self.rt.now() + self.cluster_size.load().observer_fetch_interval();
+            }
             let outcome = match self.send(&request).await {
                 Ok(response) => QuorumEvent::Response(id, response),
                 Err(failure) => QuorumEvent::Failure(id, failure),
@@ -140,7 +163,7 @@ impl<R: Runtime> PeerConnection<R> {
     }
 
     async fn send(&mut self, request: &Request) -> Result<Response, Failure> {
-        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning } = self;
+        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning, .. } = self;
         let deadline = link.deadline(*timeout);
         let response = match request {
             Request::Vote(vote) => {
@@ -164,7 +187,7 @@ impl<R: Runtime> PeerConnection<R> {
             }
             Request::Fetch(fetch) => {
                 let make = |version| Some(wire::fetch::request(local, version, fetch));
-                let due = rt.now() + fetch.wait + SUSPECT_AFTER;
+                let due = rt.now() + fetch.wait + SUSPECT_AFTER + self.cluster_size.load().probe_delay();
                 let (version, response) = tokio::select! { biased;
                     result = link.call(wire::fetch::VERSIONS, deadline + fetch.wait, make) => result.map_err(to_failure)?,
                     failure = wait_until_unresponsive(rt, probe_client, due) => {
