@@ -358,19 +358,21 @@ impl<R: Runtime> ReplicaFetcher<R> {
                     found: ReplicatedPayload::OutOfRange,
                 }),
                 None => {
-                    self.back_off(key, requested, 0);
+                    self.back_off(key, requested);
                     None
                 }
             },
             code => {
                 debug!(partition = %key, %code, "fetch failed for a partition; will retry");
-                self.back_off(key, requested, 0);
+                self.back_off(key, requested);
                 None
             }
         }
     }
 
-    fn back_off(&mut self, key: PartitionKey, position: FetchPosition, failures: u32) {
+    /// Backs off exponentially: a full disk stays full, and a leader needs seconds to open thousands of logs.
+    fn back_off(&mut self, key: PartitionKey, position: FetchPosition) {
+        let failures = self.session_state.record_failure(key, position);
         self.session_state.delay(key, position, self.rt.now() + backoff(failures));
     }
 
@@ -428,12 +430,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 match next {
                     FetchContinuation::From(position) => self.session_state.assign(key, position),
                     FetchContinuation::Same => self.session_state.assign(key, position),
-                    FetchContinuation::Again => {
-                        // Back off exponentially: a full disk stays full, and the leader would resend the
-                        // same data fifty times a second.
-                        let times = self.session_state.append_failed(key, position);
-                        self.back_off(key, position, times);
-                    }
+                    FetchContinuation::Again => self.back_off(key, position),
                     // The shard sends, or has sent, a new assignment.
                     FetchContinuation::Later => {}
                     FetchContinuation::Stop => self.session_state.remove(key),

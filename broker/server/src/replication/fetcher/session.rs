@@ -46,8 +46,8 @@ pub struct FollowerSession {
     processing_small: usize,
     /// Partitions that are backing off, with the end of the backoff.
     delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
-    /// Position and count of a partition's consecutive failed appends. Each failure doubles the backoff.
-    append_failed: BTreeMap<PartitionKey, (FetchPosition, u32)>,
+    /// Position and count of a partition's failed fetches and appends. Each failure doubles the backoff.
+    failures: BTreeMap<PartitionKey, (FetchPosition, u32)>,
     /// Positions in the leader's session, with the number of the request that sent each.
     session: BTreeMap<PartitionKey, (FetchPosition, u64)>,
     id: i32,
@@ -60,8 +60,8 @@ impl FollowerSession {
     /// Sets the position to fetch a partition from.
     pub fn assign(&mut self, key: PartitionKey, position: FetchPosition) {
         self.delayed.remove(&key);
-        if self.append_failed.get(&key).is_some_and(|(append_failed, _)| *append_failed != position) {
-            self.append_failed.remove(&key);
+        if self.failures.get(&key).is_some_and(|(failed_at, _)| *failed_at != position) {
+            self.failures.remove(&key);
         }
         self.set(key, Some(position));
     }
@@ -70,14 +70,15 @@ impl FollowerSession {
     pub fn remove(&mut self, key: PartitionKey) {
         self.set(key, None);
         self.delayed.remove(&key);
-        self.append_failed.remove(&key);
+        self.failures.remove(&key);
     }
 
-    /// Records a failed append at `position`. Returns the number of consecutive failures before this one.
-    pub fn append_failed(&mut self, key: PartitionKey, position: FetchPosition) -> u32 {
-        let (append_failed, times) = self.append_failed.entry(key).or_insert((position, 0));
-        if *append_failed != position {
-            (*append_failed, *times) = (position, 0);
+    /// Records a failed fetch or append at `position`. Returns the number of consecutive failures before this
+    /// one.
+    pub fn record_failure(&mut self, key: PartitionKey, position: FetchPosition) -> u32 {
+        let (failed_at, times) = self.failures.entry(key).or_insert((position, 0));
+        if *failed_at != position {
+            (*failed_at, *times) = (position, 0);
         }
         *times += 1;
         *times - 1

@@ -73,7 +73,7 @@ fn delayed_partition_leaves_session_until_backoff_ends() {
 #[test]
 fn append_failures_are_counted_until_the_position_changes() {
     let mut state = begun();
-    let fail_append = |state: &mut FollowerSession, from| state.append_failed(key(1), at(from));
+    let fail_append = |state: &mut FollowerSession, from| state.record_failure(key(1), at(from));
     assert_eq!(
         [fail_append(&mut state, 5), fail_append(&mut state, 5), fail_append(&mut state, 5)],
         [0, 1, 2]

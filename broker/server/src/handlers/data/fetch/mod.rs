@@ -357,15 +357,16 @@ async fn serve(
             woken = wait_for_change(context, session_action.session(), (threshold, watched), deadline) => Some(woken),
             () = next_fetch_arrived(&mut preempted) => None,
         };
+        // Only a response makes the partitions idle, so a superseded fetch also responds with them.
+        if let Some(unchanged) = unchanged.filter(|_| woken != Some(Wake::Retry)) {
+            break unchanged;
+        }
         if woken.is_none()
             && let SessionAction::Continue(session) = session_action
         {
             // The partitions stay active, so the response to the next fetch has their changes.
             let response = FetchResponse { session_id: session.id(), ..FetchResponse::default() };
             return (encode(&request_ctx, &response, Vec::new()), Some(session));
-        }
-        if let Some(unchanged) = unchanged.filter(|_| woken == Some(Wake::Respond)) {
-            break unchanged;
         }
         may_wait = woken == Some(Wake::Retry) && context.now() < deadline;
     };
