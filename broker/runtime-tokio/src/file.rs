@@ -12,6 +12,7 @@ use std::io::{IoSlice, IoSliceMut};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 
 /// Maximum size of a write that runs on the calling worker, in bytes. Larger ones go to the blocking pool.
 ///
@@ -37,6 +38,9 @@ const INLINE_READ_BYTES_MAX: usize = 2 << 20;
 /// Distance between the bytes whose presence in the page cache stands for a whole range. It is the kernel's
 /// default readahead.
 const CACHE_PROBE_STEP: usize = 128 << 10;
+
+/// The blocking threads that reads may use. If they used all, the journal's fsync would wait behind them.
+const READ_THREADS: usize = 8;
 
 /// Parts per `pwritev`: the kernel's UIO_MAXIOV.
 const PARTS_MAX: usize = 1024;
@@ -80,6 +84,20 @@ impl TokioFile {
         join_blocking(self.open.handle.spawn_blocking(move || call(&open))).await
     }
 
+    /// Runs a read on a blocking thread, once fewer than [`READ_THREADS`] others are running.
+    async fn blocking_read(
+        &self,
+        read: impl FnOnce(&OpenFile) -> Result<Bytes, DiskError> + Send + 'static,
+    ) -> Result<Bytes, DiskError> {
+        static READS: Semaphore = Semaphore::const_new(READ_THREADS);
+        let permit = READS.acquire().await.expect("the semaphore is never closed");
+        self.blocking(move |open| {
+            let _permit = permit;
+            read(open)
+        })
+        .await
+    }
+
     /// Syncs on the calling thread.
     pub(crate) fn sync_blocking(&self) -> Result<(), DiskError> {
         self.open.sync()
@@ -106,7 +124,7 @@ impl File for TokioFile {
     async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
         if len > INLINE_READ_BYTES_MAX {
             return self
-                .blocking(move |open| {
+                .blocking_read(move |open| {
                     open.read_rest(offset, open.buffers.take(open.bounded(offset, len)?), 0)
                 })
                 .await;
@@ -115,7 +133,7 @@ impl File for TokioFile {
         match self.open.read_cached(offset, len)? {
             CachedRead::Complete(bytes) => Ok(bytes),
             CachedRead::Partial(buffer, got) => {
-                self.blocking(move |open| open.read_rest(offset, buffer, got)).await
+                self.blocking_read(move |open| open.read_rest(offset, buffer, got)).await
             }
         }
     }

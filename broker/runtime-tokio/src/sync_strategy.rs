@@ -39,8 +39,8 @@ pub enum Strategy {
     FileSystem,
 }
 
-/// The threads that all group commits of a process share. The other half of the blocking threads stays free
-/// for the journal, the metadata log and reads.
+/// The threads that all group commits of a process share. Reads use at most a quarter of the blocking
+/// threads, so the rest stays free for the journal, the metadata log and directory operations.
 pub(crate) const SYNC_THREADS: usize = 16;
 
 /// Minimum number of files for which `syncfs` saves more than the check of the dirty page cache costs.

@@ -66,7 +66,8 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// The command for a library's client, given its Python and its Java source file. An error names the missing option.
+    /// The command for a library's client, given its Python and its Java source file. An error names the
+    /// missing option.
     fn command(
         &self,
         library: Library,

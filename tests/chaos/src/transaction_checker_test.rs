@@ -3,8 +3,8 @@
 use super::*;
 use serde_json::json;
 
-/// Input `a` and `b` is committed, `x` is aborted, and `y` has an unknown outcome. The first attempt to process
-/// the input is aborted.
+/// Input `a` and `b` is committed, `x` is aborted, and `y` has an unknown outcome. The first attempt to
+/// process the input is aborted.
 const CORRECT: &str = "write in1 a b; commit in1; read a 0; committed in1; write in2 x; aborted in2; \
      write in3 y; commit in3; write out1 1:a 2:b; commit out1; aborted out1; \
      write out2 3:a 4:b; commit out2; committed out2; \

@@ -254,7 +254,7 @@ const BROKER: &[(&str, &str)] = &[
     (
         "tidemark.recovery.point.bytes",
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \
-         roughly bounds the data per shard to recover at startup.",
+         roughly bounds the data per shard to recover at startup, besides that in the journal.",
     ),
     ("tidemark.response.memory.bytes", "Memory for responses that clients have not read yet. Followers have a separate budget of the same \
      size."),

@@ -5,7 +5,7 @@
 //! connection over a per-IP limit is closed (`max.connections.per.ip` and its overrides, the
 //! `connection_creation_rate` quota). All of these are dynamic and apply to new connections. As in Kafka,
 //! controller listeners are exempt from all of them, and a dedicated inter-broker listener is exempt from the
-//! broker-wide ones.
+//! broker-wide ones. Every listener is also limited by its share of the file descriptors (`fd_budget`).
 
 use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
 use super::{connection, connection_quota};

@@ -37,7 +37,7 @@ impl FdBudget {
         let shared = limit - RESERVE.min(limit / 2);
         let half = u32::try_from(shared / 2).unwrap_or(u32::MAX).max(1);
         let connections_max = connections_wanted.min(half);
-        let controllers_max = if has_quorum { (connections_max / 4).max(CONTROLLERS_MIN) } else { 0 };
+        let controllers_max = if has_quorum { (half / 4).max(CONTROLLERS_MIN) } else { 0 };
         let segment_files_max =
             shared.saturating_sub(u64::from(connections_max) + u64::from(controllers_max));
         FdBudget { limit, connections_max, controllers_max, segment_files_max }

@@ -22,8 +22,13 @@ fn segments_get_descriptors_that_connections_do_not_need() {
     assert_eq!((shared(100).connections_max, shared(100).segment_files_max), (100, 668));
     assert_eq!(
         FdBudget::new(1024, 100, true).segment_files_max,
-        604,
+        572,
         "the controller listener has its own share"
+    );
+    assert_eq!(
+        FdBudget::new(20_000, 100, true).controllers_max,
+        2468,
+        "it does not depend on max.connections"
     );
 }
 

@@ -63,7 +63,8 @@ impl Client<'_> {
         self.catalog.request_until("AddPartitionsToTxn", 3, body)
     }
 
-    /// Writes one record to a partition of `~a`, usually after adding the partition if the protocol needs that.
+    /// Writes one record to a partition of `~a`, usually after adding the partition if the protocol needs
+    /// that.
     fn produce(&self, index: i32) -> Steps {
         let batch = object! {
             records: one(object! {}),
