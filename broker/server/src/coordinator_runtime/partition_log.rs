@@ -25,6 +25,7 @@ use records::batch::{BatchBuilder, BatchHeader, Compression, split};
 use runtime::{Acks, Runtime};
 use std::future::Future;
 use std::pin::Pin;
+use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error};
 
@@ -74,16 +75,20 @@ impl SentTxnBatch {
     pub(super) async fn appended(mut self) -> Result<(Bytes, PendingAppend), ErrorCode> {
         let _ = self.applied.await;
         // The shard sends a rejection before it reports the request as applied.
-        if let Ok(produced) = self.result.try_recv() {
-            if let [Produced { result: Err(rejected), .. }] = &produced[..]
-                && rejected.appended.is_none()
-                && !LOG_FAILURES.contains(&rejected.code)
-            {
-                return Err(rejected.code);
-            }
+        let received = self.result.try_recv();
+        // A receiver that has returned a result or `Closed` panics when it is polled, so replace it.
+        if !matches!(received, Err(TryRecvError::Empty)) {
             let (done, result) = oneshot::channel();
-            let _ = done.send(produced);
             self.result = result;
+            if let Ok(produced) = received {
+                if let [Produced { result: Err(rejected), .. }] = &produced[..]
+                    && rejected.appended.is_none()
+                    && !LOG_FAILURES.contains(&rejected.code)
+                {
+                    return Err(rejected.code);
+                }
+                let _ = done.send(produced);
+            }
         }
         Ok((self.batch, PendingAppend { records: self.records, source: CommitSource::Shard(self.result) }))
     }

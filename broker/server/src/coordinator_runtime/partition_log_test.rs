@@ -1,4 +1,4 @@
-//! Tests for the coordinator's leadership check.
+//! Tests for the coordinator's leadership check, and for a shard that stops during an append.
 
 use super::*;
 use model::{PartitionIndex, TopicId, Uuid};
@@ -27,4 +27,17 @@ fn replaced_leader_learns_of_it_from_the_shard() {
     assert_eq!(leads(Ok(Listing::Known(None))), Poll::Ready(true));
     assert_eq!(leads(Err(ErrorCode::FencedLeaderEpoch)), Poll::Ready(false));
     assert_eq!(leads(Err(ErrorCode::NotLeaderOrFollower)), Poll::Ready(false));
+}
+
+#[test]
+fn transactional_batch_that_a_stopped_shard_dropped_has_no_result() {
+    let (applied, result) = (oneshot::channel().1, oneshot::channel().1);
+    let sent = SentTxnBatch { batch: Bytes::new(), records: 1, applied, result };
+    let mut context = Context::from_waker(Waker::noop());
+    let Poll::Ready(Ok((_, append))) = pin!(sent.appended()).poll(&mut context) else {
+        panic!("a stopped shard rejects no producer");
+    };
+    let CommitSource::Shard(result) = append.source else { panic!("the shard reports the commit") };
+    // `committed` polls this receiver, and turns its error into a reload.
+    assert!(matches!(pin!(result).poll(&mut context), Poll::Ready(Err(_))));
 }
