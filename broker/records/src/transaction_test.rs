@@ -51,8 +51,13 @@ fn both_versions_and_tombstones_match_kafka() {
         ..prepared()
     };
     assert_encoding(&record(empty.clone()), 0, Some(EMPTY_V0));
-    let tagged = TransactionValue { last_producer_epoch: Some(1), client_version: 2, ..empty };
+    let tagged = TransactionValue { last_producer_epoch: Some(1), ..empty };
     assert_eq!(record(tagged).encode(0).unwrap().1, Some(bytes(EMPTY_V0)), "version 0 has no tagged fields");
+}
+
+#[test]
+fn transaction_that_ended_with_an_epoch_bump_keeps_its_tagged_fields_at_level_0() {
+    assert_encoding(&record(prepared()), 0, Some(PREPARE_V1));
 }
 
 #[test]
