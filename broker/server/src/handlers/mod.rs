@@ -80,6 +80,7 @@ fn dispatch<'a>(
         return Ok(serve_on_controller(context, api, request));
     }
     if !connection.is_follower
+        && !request_quota::is_exempt(api.key, version)
         && let Some(account) = ClientQuota::of(context, &request.context, QuotaType::Request)
     {
         return Ok(Box::pin(request_quota::serve(context, connection, account, api, request)));

@@ -7,8 +7,9 @@
 //! ```
 //!
 //! Only busy time counts, not waiting. Reading the request does not count, because the client ID is unknown
-//! until then. Work in other tasks does not count either, except the shards' appends. Followers and requests
-//! without a response are not charged. For a client without this quota, the clock is not read.
+//! until then. Work in other tasks does not count either, except the shards' appends. Followers, the
+//! brokers' requests for transactions, and requests without a response are not charged. For a client without
+//! this quota, the clock is not read.
 
 use super::api_spec::ApiSpec;
 use super::common::client_quota::ClientQuota;
@@ -18,7 +19,14 @@ use super::parsed_request::Request;
 use crate::context::Context;
 use crate::handlers::common::client_quota::RequestMeter;
 use model::time::Duration;
+use protocol::ApiKey;
 use std::sync::Arc;
+
+/// Whether brokers send this request for the transactions of all producers. Throttling it would delay
+/// producers that are within their own quotas.
+pub(super) fn is_exempt(api: ApiKey, version: i16) -> bool {
+    api == ApiKey::WriteTxnMarkers || (api == ApiKey::AddPartitionsToTxn && version >= 4)
+}
 
 /// Serves a request from a client that has a request quota.
 pub(super) async fn serve(

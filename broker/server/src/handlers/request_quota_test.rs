@@ -1,4 +1,4 @@
-//! Tests for measuring thread time.
+//! Tests for measuring thread time, and for the exempt requests.
 
 use super::*;
 use model::Instant;
@@ -30,4 +30,12 @@ fn measure(is_enabled: bool) -> Duration {
 fn polling_time_counts_and_waiting_time_does_not() {
     assert_eq!(measure(true), Duration::from_nanos(15));
     assert_eq!(measure(false), Duration::ZERO);
+}
+
+#[test]
+fn transaction_requests_of_brokers_are_exempt_and_those_of_producers_are_not() {
+    assert!(is_exempt(ApiKey::WriteTxnMarkers, 1));
+    assert!(is_exempt(ApiKey::AddPartitionsToTxn, 4));
+    assert!(!is_exempt(ApiKey::AddPartitionsToTxn, 3));
+    assert!(!is_exempt(ApiKey::EndTxn, 5));
 }
