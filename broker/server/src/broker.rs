@@ -45,7 +45,7 @@ use runtime::{Event, Listener, OfflineReason, Runtime};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::{Budget, Snapshot};
-use tokio::sync::{Semaphore, SetOnce, mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, SetOnce, mpsc, oneshot};
 use tracing::{info, warn};
 
 /// Maximum wait, after a log directory failure, for the replicas to be marked as possibly incomplete.
@@ -68,6 +68,8 @@ pub struct Broker<R: Runtime> {
     acceptors: Vec<Acceptors<R>>,
     /// Set to close all connections at once.
     force_close: Arc<SetOnce<()>>,
+    /// Stops the transaction coordinators.
+    stop_transactions: Arc<Notify>,
     checkpoints: Checkpoints,
     journal: Journal,
     dir_failure: LogDirFailure,
@@ -179,7 +181,13 @@ impl<R: Runtime> Broker<R> {
             request_settings.clone(),
             RuntimeAdapter(rt.clone()),
         ));
-        transactions.start(&rt, &settings, calendar, context.shards.clone(), local_marker_writer(&context));
+        let stop_transactions = transactions.start(
+            &rt,
+            &settings,
+            calendar,
+            context.shards.clone(),
+            local_marker_writer(&context),
+        );
         let membership =
             ControllerRegistrar::of(rt.clone(), &settings, handle.clone(), published.clone(), &replicas);
         if let Some(membership) = membership {
@@ -194,6 +202,7 @@ impl<R: Runtime> Broker<R> {
             context,
             acceptors: Vec::new(),
             force_close: Arc::new(SetOnce::new()),
+            stop_transactions,
             checkpoints,
             journal,
             dir_failure,
@@ -353,6 +362,8 @@ impl<R: Runtime> Broker<R> {
                 }
             }
         }
+        // The next coordinator writes the markers that are still missing.
+        self.stop_transactions.notify_one();
         let mut closed = self.context.metadata.stop().await;
         tokio::select! { biased;
             () = self.context.metadata.stop_applying() => {}

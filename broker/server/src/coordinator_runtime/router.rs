@@ -117,6 +117,11 @@ impl<Request, Response> Router<Request, Response> {
         }
         self.routes.publish(routes);
     }
+
+    /// Closes all inboxes, which stops the coordinators. Only the task that calls `reconcile` may call this.
+    pub fn close(&self) {
+        self.routes.publish(Routes { partitions: 0, led: BTreeMap::new() });
+    }
 }
 
 async fn enqueue<Request, Response>(
@@ -126,3 +131,7 @@ async fn enqueue<Request, Response>(
     let (responder, response) = oneshot::channel();
     PendingResponse(sender.send(QueuedRequest { request, responder }).await.is_ok().then_some(response))
 }
+
+#[cfg(test)]
+#[path = "router_test.rs"]
+mod tests;

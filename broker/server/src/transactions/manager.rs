@@ -52,7 +52,8 @@ impl TransactionManager {
         AddPartitionsClient::start(rt, settings, self.watch.clone(), self.coordinators())
     }
 
-    /// Starts the task.
+    /// Starts the task. A notification on the returned value stops it, with its coordinators and their marker
+    /// tasks.
     pub fn start<R: Runtime>(
         self,
         rt: &R,
@@ -60,7 +61,7 @@ impl TransactionManager {
         retention_clock: RetentionClock,
         shards: Shards,
         local: LocalMarkerWriter,
-    ) {
+    ) -> Arc<Notify> {
         let TransactionManager { watch, published, coordinators } = self;
         let sender =
             Arc::new(MarkerSender::start(rt, broker, watch.clone(), local, coordinators.stats.clone()));
@@ -72,9 +73,14 @@ impl TransactionManager {
             retention_clock,
         };
         let (me, rt) = (broker.node_id, rt.clone());
+        let stop = Arc::<Notify>::default();
+        let stopped = stop.clone();
         rt.clone().spawn_detached("transactions", async move {
             loop {
-                published.notified().await;
+                tokio::select! { biased;
+                    () = stopped.notified() => break,
+                    () = published.notified() => {}
+                }
                 coordinators.router.reconcile(&watch.image.load(), me, |partition, epoch, inbox| {
                     let log = OffsetsLog::new(shards.clone(), partition, epoch, Compression::None);
                     let coordinator = TransactionCoordinator::new(
@@ -89,6 +95,8 @@ impl TransactionManager {
                 });
                 watch.changed.notify_waiters();
             }
+            coordinators.router.close();
         });
+        stop
     }
 }
