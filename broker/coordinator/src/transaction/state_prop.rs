@@ -127,9 +127,16 @@ impl Model {
             Operation::End { producer: sender, commit, protocol } => {
                 let bump = i16::from(protocol == Protocol::EpochBump);
                 let values = self.fixture.log[..end].iter().filter_map(|record| record.value.as_ref());
+                // As in Kafka, a classic EndTxn with the result of a bump counts as a retry. If the bump gave
+                // the producer a new id, the decision has the old id and the reserved epoch.
+                let rotated = self.ends.iter().find(|(old, (_, new))| {
+                    protocol == Protocol::Classic && *new == sender && old.id != sender.id
+                });
+                let rotated = rotated.map(|(old, _)| (old.id, i16::MAX));
                 let mut decisions = values.filter(|value| {
+                    let decided = (value.producer_id, value.producer_epoch);
                     value.state.is_completing()
-                        && (value.producer_id, value.producer_epoch) == (sender.id, sender.epoch + bump)
+                        && (decided == (sender.id, sender.epoch + bump) || Some(decided) == rotated)
                 });
                 assert!(
                     decisions.any(|value| transitions::is_committed(value) == Some(commit)),
