@@ -334,13 +334,7 @@ fn fetch_offsets(by_id: &GroupMap, token: Token, fetch: &FetchOffsets, context: 
     let persisted = by_id.get(&fetch.group).map_or(&empty, |group| &group.persisted);
     let before = context.uncommitted.before(&fetch.group).filter(|_| !fetch.stable);
     let respond_now = before.is_some();
-    let offsets = persisted.fetch(fetch, &before.unwrap_or_default());
-    let unstable = if fetch.stable { persisted.unstable(&offsets) } else { BTreeSet::new() };
-    let offsets = if unstable.is_empty() {
-        GroupResponse::Offsets(Ok(offsets))
-    } else {
-        GroupResponse::UnstableOffsets { offsets, unstable }
-    };
+    let offsets = GroupResponse::Offsets(Ok(persisted.fetch(fetch, &before.unwrap_or_default())));
     if respond_now { context.respond(token, offsets) } else { context.respond_after_commit(token, offsets) }
 }
 

@@ -101,14 +101,6 @@ pub enum GroupResponse {
     Surveyed(Vec<GroupSummary>),
     /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), GroupError>),
-    /// Response to a `Fetch` that requires stable offsets, if open transactions have offsets for some of its
-    /// partitions (KIP-447).
-    UnstableOffsets {
-        /// The committed offsets, as in `Offsets`.
-        offsets: Offsets,
-        /// The partitions of `offsets` that get UNSTABLE_OFFSET_COMMIT instead of their offset.
-        unstable: BTreeSet<(String, PartitionIndex)>,
-    },
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.

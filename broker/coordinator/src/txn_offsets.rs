@@ -6,10 +6,10 @@
 
 use crate::classic::group::{Group, State};
 use crate::offsets::{COMMIT_BYTES_MAX, commit_bytes, is_metadata_too_large, offset_value};
-use crate::{Commit, GroupError, Groups, Member};
-use model::{ProducerId, Timestamp};
+use crate::{Commit, GroupError, Groups, Member, Offsets};
+use model::{PartitionIndex, ProducerId, Timestamp};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Estimated bytes of a pending offset's structures, besides its strings.
 const PENDING_OFFSET_BYTES: usize = 512;
@@ -33,6 +33,13 @@ pub(crate) struct OpenTransaction {
 }
 
 impl Groups {
+    /// The partitions of `offsets` for which an open transaction has an offset in `group`. A `Fetch` that
+    /// requires stable offsets must fail for them (KIP-447). Call this directly after `handle` has returned
+    /// `offsets`.
+    pub fn unstable(&self, group: &str, offsets: &Offsets) -> BTreeSet<(String, PartitionIndex)> {
+        self.by_id.get(group).map_or(BTreeSet::new(), |group| group.persisted.unstable(offsets))
+    }
+
     /// Decides on a TxnOffsetCommit request of `producer`. The caller appends the records, and passes each to
     /// [`Groups::replay_pending`] if the log accepts them.
     pub fn decide_txn_commit(

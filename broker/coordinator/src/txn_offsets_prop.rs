@@ -219,11 +219,8 @@ impl Harness {
         let topics = Some(vec![("t".to_owned(), TOPIC, vec![PartitionIndex(partition)])]);
         let fetch = FetchOffsets { group: group.into(), member: None, topics, stable };
         let response = self.request(GroupRequest::Fetch(fetch));
-        let (offsets, unstable) = match response.answer {
-            GroupResponse::Offsets(Ok(offsets)) => (offsets, false),
-            GroupResponse::UnstableOffsets { offsets, .. } => (offsets, true),
-            other => panic!("{other:?}"),
-        };
+        let GroupResponse::Offsets(Ok(offsets)) = &response.answer else { panic!("{:?}", response.answer) };
+        let unstable = stable && !self.groups.unstable(group, offsets).is_empty();
         (response.when, (offsets[0].1[0].1.as_ref().map(|found| found.offset.0), unstable))
     }
 
@@ -235,8 +232,7 @@ impl Harness {
         for (group, partition) in keys() {
             let latest = model(&self.log, group, partition);
             assert_eq!(self.fetch(group, partition, true), (When::Committed, latest));
-            let (when, (offset, unstable)) = self.fetch(group, partition, false);
-            assert!(!unstable, "only a fetch that requires stable offsets fails");
+            let (when, (offset, _)) = self.fetch(group, partition, false);
             if when == When::Committed {
                 assert!(self.committed < self.inherited, "only inherited records make a fetch wait");
                 assert_eq!(offset, latest.0);

@@ -29,8 +29,12 @@ fn fetch(fixture: &mut Fixture, stable: bool) -> Result<Option<i64>, GroupError>
     let topics = Some(vec![("t".to_owned(), TopicId(Uuid::ZERO), vec![PartitionIndex(0)])]);
     match fixture.call(GroupRequest::Fetch(FetchOffsets { group: "g".into(), member: None, topics, stable }))
     {
+        GroupResponse::Offsets(Ok(offsets))
+            if stable && !fixture.groups.unstable("g", &offsets).is_empty() =>
+        {
+            Err(GroupError::UnstableOffsetCommit)
+        }
         GroupResponse::Offsets(Ok(offsets)) => Ok(offsets[0].1[0].1.as_ref().map(|found| found.offset.0)),
-        GroupResponse::UnstableOffsets { .. } => Err(GroupError::UnstableOffsetCommit),
         other => panic!("{other:?}"),
     }
 }

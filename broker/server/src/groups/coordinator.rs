@@ -3,7 +3,7 @@
 use super::deleted_topics;
 use super::loader::{self, GroupLoader};
 use super::memory::{GroupMemory, Sender, Share};
-use super::request::{Request, TxnCommit};
+use super::request::{CoordinatorResponse, Request, TxnCommit};
 use crate::coordinator_runtime::{
     Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
@@ -64,7 +64,7 @@ impl<R: Runtime> GroupCoordinator<R> {
 
 impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     type Request = Request;
-    type Response = GroupResponse;
+    type Response = CoordinatorResponse;
     type Loader = GroupLoader;
     type State = GroupState;
 
@@ -72,7 +72,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         GroupLoader::new(self.partition, Groups::new(self.settings.clone()))
     }
 
-    fn loaded(&mut self, loader: GroupLoader, time: Time) -> (GroupState, Output<GroupResponse>) {
+    fn loaded(&mut self, loader: GroupLoader, time: Time) -> (GroupState, Output<CoordinatorResponse>) {
         let mut state = GroupState { groups: loader.finish(), memory: Share::new(self.memory.clone()) };
         self.check_topics(&state.groups, time.now);
         let effects = state.groups.loaded(time.now, time.wall);
@@ -108,7 +108,12 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
 
     /// Removes the offsets of deleted topics, before a client commits offsets for a new topic of the same
     /// name.
-    fn apply_deferred(&mut self, state: &mut GroupState, token: Token, time: Time) -> Output<GroupResponse> {
+    fn apply_deferred(
+        &mut self,
+        state: &mut GroupState,
+        token: Token,
+        time: Time,
+    ) -> Output<CoordinatorResponse> {
         if time.now >= self.next_topic_check {
             self.check_topics(&state.groups, time.now);
         }
@@ -126,20 +131,30 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         token: Token,
         request: Request,
         time: Time,
-    ) -> Output<GroupResponse> {
+    ) -> Output<CoordinatorResponse> {
         let Request::Group(request) = request else { unreachable!("`txn_write` takes all other requests") };
         let random_id = Uuid::from_random_bits(self.rt.draw(), self.rt.draw());
         let sender = Sender::of(&request);
         if sender.is_some() {
             state.memory.update(&mut state.groups);
         }
+        let stable_group = match &request {
+            GroupRequest::Fetch(fetch) if fetch.stable => Some(fetch.group.clone()),
+            _ => None,
+        };
         let effects =
             state.groups.handle(::coordinator::Token(token), request, time.now, time.wall, random_id);
         if let Some(sender) = sender {
             state.memory.update(&mut state.groups);
             state.memory.report(&sender, &effects, time.now);
         }
-        output(effects)
+        let mut output = output(effects);
+        for (_, _, response) in &mut output.responses {
+            if let (Some(group), GroupResponse::Offsets(Ok(offsets))) = (&stable_group, &response.body) {
+                response.unstable = state.groups.unstable(group, offsets);
+            }
+        }
+        output
     }
 
     fn txn_write(
@@ -147,13 +162,13 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state: &mut GroupState,
         request: Request,
         time: Time,
-    ) -> Result<TxnWrite<GroupResponse>, Request> {
+    ) -> Result<TxnWrite<CoordinatorResponse>, Request> {
         match request {
             Request::Group(_) => Err(request),
             Request::TxnCommit(commit) => Ok(state.decide_txn_commit(commit, time)),
             Request::Marker { marker, transaction_version } => Ok(TxnWrite {
                 batch: Some(TxnBatch::Marker { marker, transaction_version }),
-                response: GroupResponse::Committed(Vec::new()),
+                response: GroupResponse::Committed(Vec::new()).into(),
             }),
         }
     }
@@ -171,7 +186,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.next_deadline().map(|deadline| deadline.min(self.next_topic_check))
     }
 
-    fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<GroupResponse> {
+    fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<CoordinatorResponse> {
         let effects = state.groups.tick(time.now, time.wall);
         state.memory.update(&mut state.groups);
         output(effects)
@@ -181,13 +196,13 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.committed(records);
     }
 
-    fn needs_current_leader(response: &GroupResponse) -> bool {
-        matches!(response, GroupResponse::Offsets(_) | GroupResponse::UnstableOffsets { .. })
+    fn needs_current_leader(response: &CoordinatorResponse) -> bool {
+        matches!(response.body, GroupResponse::Offsets(_))
     }
 }
 
 impl GroupState {
-    fn decide_txn_commit(&mut self, request: TxnCommit, time: Time) -> TxnWrite<GroupResponse> {
+    fn decide_txn_commit(&mut self, request: TxnCommit, time: Time) -> TxnWrite<CoordinatorResponse> {
         let TxnCommit { commit, producer_id, producer_epoch, check } = request;
         self.memory.update(&mut self.groups);
         let decision = self.groups.decide_txn_commit(producer_id, &commit, time.wall);
@@ -201,7 +216,7 @@ impl GroupState {
             check,
             records,
         });
-        TxnWrite { batch, response: GroupResponse::Committed(decision.results) }
+        TxnWrite { batch, response: GroupResponse::Committed(decision.results).into() }
     }
 }
 
@@ -209,13 +224,13 @@ fn encode(record: &GroupRecord) -> (Bytes, Option<Bytes>) {
     record.encode().expect("the core generates only records that it can encode")
 }
 
-fn output(effects: Effects) -> Output<GroupResponse> {
+fn output(effects: Effects) -> Output<CoordinatorResponse> {
     let responses = effects.answers.into_iter().map(|response_result| {
         let release = match response_result.when {
             When::Now => Release::Now,
             When::Committed => Release::OnCommit,
         };
-        (response_result.token.0, release, response_result.answer)
+        (response_result.token.0, release, response_result.answer.into())
     });
     Output { records: effects.records.iter().map(encode).collect(), responses: responses.collect() }
 }

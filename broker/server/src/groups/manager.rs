@@ -3,11 +3,11 @@
 use super::coordinator::GroupCoordinator;
 use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
-use super::request::{Request, TxnCommit};
+use super::request::{CoordinatorResponse, Request, TxnCommit};
 use super::{OFFSETS_TOPIC, partition_of};
 use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
 use crate::shard::handle::Shards;
-use ::coordinator::{GroupRequest, GroupResponse, Topics};
+use ::coordinator::{GroupRequest, Topics};
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -23,7 +23,7 @@ use tokio::sync::Notify;
 #[derive(Clone)]
 pub struct Coordinators {
     memory: Arc<GroupMemory>,
-    router: Arc<Router<Request, GroupResponse>>,
+    router: Arc<Router<Request, CoordinatorResponse>>,
 }
 
 impl Coordinators {
@@ -33,13 +33,13 @@ impl Coordinators {
     }
 
     /// Sends a request to the coordinator of `group`.
-    pub async fn send(&self, group: &str, request: GroupRequest) -> PendingResponse<GroupResponse> {
+    pub async fn send(&self, group: &str, request: GroupRequest) -> PendingResponse<CoordinatorResponse> {
         self.router.send(|partitions| partition_of(group, partitions), Request::Group(request)).await
     }
 
     /// Sends a transaction's offsets to the coordinator of their group. The response is `Committed`, or the
     /// shard's error if it rejects the producer.
-    pub async fn commit_in_transaction(&self, request: TxnCommit) -> PendingResponse<GroupResponse> {
+    pub async fn commit_in_transaction(&self, request: TxnCommit) -> PendingResponse<CoordinatorResponse> {
         let group = request.commit.group.clone();
         self.router.send(|partitions| partition_of(&group, partitions), Request::TxnCommit(request)).await
     }
@@ -52,12 +52,12 @@ impl Coordinators {
         partition: PartitionIndex,
         marker: TransactionMarker,
         transaction_version: i8,
-    ) -> PendingResponse<GroupResponse> {
+    ) -> PendingResponse<CoordinatorResponse> {
         self.router.send(|_| partition.0, Request::Marker { marker, transaction_version }).await
     }
 
     /// Sends a request to every coordinator.
-    pub async fn broadcast(&self, request: &GroupRequest) -> Vec<PendingResponse<GroupResponse>> {
+    pub async fn broadcast(&self, request: &GroupRequest) -> Vec<PendingResponse<CoordinatorResponse>> {
         self.router.broadcast(&Request::Group(request.clone())).await
     }
 }
@@ -122,7 +122,7 @@ impl<R: Runtime> Manager<R> {
         &self,
         partition: PartitionKey,
         epoch: LeaderEpoch,
-        inbox: Inbox<Request, GroupResponse>,
+        inbox: Inbox<Request, CoordinatorResponse>,
     ) {
         let groups = &self.settings.groups;
         let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");

@@ -11,7 +11,7 @@ mod memory;
 mod request;
 
 pub use manager::{Coordinators, start};
-pub use request::TxnCommit;
+pub use request::{CoordinatorResponse, TxnCommit};
 
 use ::coordinator::Settings;
 use model::RetentionClock;

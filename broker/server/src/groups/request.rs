@@ -1,9 +1,10 @@
-//! The requests that a group coordinator's event loop receives.
+//! The requests that a group coordinator's event loop receives, and its responses.
 
 use crate::shard::messages::TransactionCheck;
-use ::coordinator::{Commit, GroupRequest};
-use model::ProducerId;
+use ::coordinator::{Commit, GroupRequest, GroupResponse};
+use model::{PartitionIndex, ProducerId};
 use records::control::TransactionMarker;
+use std::collections::BTreeSet;
 
 /// A request to a group coordinator.
 #[derive(Clone)]
@@ -27,4 +28,19 @@ pub struct TxnCommit {
     pub producer_epoch: i16,
     /// The result of verifying that the group's partition is in the transaction.
     pub check: TransactionCheck,
+}
+
+/// A response of a group coordinator.
+pub struct CoordinatorResponse {
+    /// The core's response.
+    pub body: GroupResponse,
+    /// The partitions that get UNSTABLE_OFFSET_COMMIT instead of their offset. Empty unless the request is a
+    /// `Fetch` that requires stable offsets.
+    pub unstable: BTreeSet<(String, PartitionIndex)>,
+}
+
+impl From<GroupResponse> for CoordinatorResponse {
+    fn from(body: GroupResponse) -> CoordinatorResponse {
+        CoordinatorResponse { body, unstable: BTreeSet::new() }
+    }
 }

@@ -48,7 +48,8 @@ pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> Strin
     let mut groups = Vec::new();
     for pending in context.coordinators.broadcast(&GroupRequest::Survey).await {
         // Skip coordinators that have stopped or are still loading.
-        if let Ok(GroupResponse::Surveyed(surveyed)) = pending.response().await {
+        if let Ok(GroupResponse::Surveyed(surveyed)) = pending.response().await.map(|response| response.body)
+        {
             groups.extend(surveyed);
         }
     }

@@ -15,6 +15,7 @@
 
 use super::{error_codes, routing};
 use crate::context::Context;
+use crate::groups::CoordinatorResponse;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use controller::ClusterImage;
 use coordinator::{CommittedOffset, FetchOffsets, GroupRequest, GroupResponse, Offsets};
@@ -66,13 +67,12 @@ pub(crate) async fn apply(
         let mut groups = Vec::with_capacity(pending.len());
         for (requested, pending) in pending {
             let mut unstable_partitions = BTreeSet::new();
-            let found = match routing::result(&context, pending).await {
-                Ok(GroupResponse::Offsets(offsets)) => offsets.map_err(error_codes::group),
-                Ok(GroupResponse::UnstableOffsets { offsets, unstable }) => {
+            let found = match routing::response(&context, pending).await {
+                Ok(CoordinatorResponse { body: GroupResponse::Offsets(offsets), unstable }) => {
                     unstable_partitions = unstable;
-                    Ok(offsets)
+                    offsets.map_err(error_codes::group)
                 }
-                Ok(other) => routing::unexpected_response(&other),
+                Ok(other) => routing::unexpected_response(&other.body),
                 // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE as fatal here, although the
                 // coordinator is only slow.
                 Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),

@@ -3,6 +3,7 @@
 
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
+use crate::groups::CoordinatorResponse;
 use crate::handlers::common::{Outcome, RequestContext, encode};
 use coordinator::{GroupRequest, GroupResponse};
 use protocol::{ErrorCode, Response};
@@ -30,11 +31,19 @@ pub(crate) async fn submit<T: Response>(
     }))
 }
 
-/// Waits for the coordinator's response. On shutdown, members that wait for a rebalance get NOT_COORDINATOR.
+/// As [`response`], but returns only the core's response.
 pub(crate) async fn result(
     context: &Context,
-    pending: PendingResponse<coordinator::GroupResponse>,
+    pending: PendingResponse<CoordinatorResponse>,
 ) -> Result<GroupResponse, ErrorCode> {
+    response(context, pending).await.map(|response| response.body)
+}
+
+/// Waits for the coordinator's response. On shutdown, members that wait for a rebalance get NOT_COORDINATOR.
+pub(crate) async fn response(
+    context: &Context,
+    pending: PendingResponse<CoordinatorResponse>,
+) -> Result<CoordinatorResponse, ErrorCode> {
     tokio::select! { biased;
         result = pending.response() => result,
         () = context.closing() => Err(ErrorCode::NotCoordinator),
