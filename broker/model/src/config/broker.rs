@@ -7,7 +7,7 @@ use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
 use super::security;
 use super::topic::TopicConfig;
-use super::transactions::TransactionSettings;
+use super::transactions::{DEFAULT_IF_INVALID, TransactionSettings};
 use super::value::{ConfigError, Value};
 use crate::{BrokerId, ClusterId};
 use std::collections::BTreeMap;
@@ -248,6 +248,9 @@ impl BrokerSettings {
                             notices.push(Notice::WithoutEffect(name.clone()));
                         }
                         given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
+                    }
+                    Err(_) if DEFAULT_IF_INVALID.contains(&name.as_str()) => {
+                        notices.push(Notice::KafkaOnly(name.clone()));
                     }
                     Err(error) => errors.push(error),
                 },

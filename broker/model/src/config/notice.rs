@@ -2,6 +2,7 @@
 
 use super::entry::{Lookup, Scope, lookup};
 use super::kafka_names;
+use super::transactions::DEFAULT_IF_INVALID;
 use std::fmt;
 
 /// A setting that has no effect.
@@ -19,7 +20,8 @@ pub enum Notice {
         /// The broker config that supplies its default, if any.
         default: Option<&'static str>,
     },
-    /// Kafka has it, Tidemark does not; it is ignored.
+    /// Kafka has it, Tidemark does not; it is ignored. Also a transaction setting whose invalid value is
+    /// ignored.
     KafkaOnly(String),
     /// The config is accepted but has no effect.
     WithoutEffect(String),
@@ -45,6 +47,9 @@ impl Notice {
             Notice::Former(_) => "ignoring settings that Kafka has removed",
             Notice::OfTopics { .. } => {
                 "ignoring topic-level settings (set the broker config in parentheses instead)"
+            }
+            Notice::KafkaOnly(name) if DEFAULT_IF_INVALID.contains(&name.as_str()) => {
+                "using the default for settings whose value is invalid"
             }
             Notice::KafkaOnly(_) => "ignoring unsupported Kafka settings",
             Notice::WithoutEffect(_) => "accepted settings that have no effect",

@@ -2,6 +2,21 @@
 
 use super::broker::StaticConfigs;
 
+/// Settings that c6f19e4 ignored, whatever their value. A node that started with an invalid value must still
+/// start, so it warns and uses the default.
+pub(super) const DEFAULT_IF_INVALID: [&str; 10] = [
+    "add.partitions.to.txn.retry.backoff.max.ms",
+    "add.partitions.to.txn.retry.backoff.ms",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+    "transaction.max.timeout.ms",
+    "transaction.partition.verification.enable",
+    "transaction.remove.expired.transaction.cleanup.interval.ms",
+    "transaction.state.log.load.buffer.size",
+    "transaction.state.log.num.partitions",
+    "transaction.state.log.segment.bytes",
+    "transactional.id.expiration.ms",
+];
+
 /// Settings for the transaction coordinator and its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionSettings {
@@ -48,3 +63,7 @@ impl TransactionSettings {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "transactions_test.rs"]
+mod tests;
