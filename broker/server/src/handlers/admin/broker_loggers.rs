@@ -44,6 +44,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.replication",
     "tidemark_server.shard",
     "tidemark_server.storage",
+    "tidemark_server.transactions",
 ];
 
 /// All names that a request may use.
