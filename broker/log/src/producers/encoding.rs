@@ -9,6 +9,9 @@
 //! Kafka stores only the last batch of each producer, so after a restart it may not recognize a retry of an
 //! earlier batch. Tidemark writes the earlier batches as additional entries of the same producer, before the
 //! last one. Kafka's reader keeps the last entry.
+//!
+//! The last entry has the producer's timestamp. If that is a marker's, the last batch has two entries, and the
+//! first has the batch's own timestamp.
 
 use super::{BATCHES_MAX, BatchMetadata, Producer, Producers};
 use bytes::Bytes;
@@ -28,8 +31,9 @@ pub(super) fn encode(table: &Producers) -> Bytes {
     let mut count = 0i32;
     for (id, producer) in table.iter() {
         let (last, earlier) = match producer.batches.split_last() {
-            Some((last, earlier)) => {
-                (Some(BatchMetadata { timestamp: producer.timestamp, ..*last }), earlier)
+            Some((last, earlier)) if last.timestamp == producer.timestamp => (Some(*last), earlier),
+            Some((last, _)) => {
+                (Some(BatchMetadata { timestamp: producer.timestamp, ..*last }), &producer.batches[..])
             }
             None => (None, &[][..]),
         };
@@ -79,10 +83,15 @@ pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
         let last = producer.batches.first().copied();
         if let (Some(before), Some(last)) = (producers.remove(&id), last)
             && before.epoch == producer.epoch
-            && before.last_offset() < last.first_offset()
         {
-            (producer.batches, producer.run) = (before.batches, before.run);
-            producer.cache_batch(last);
+            let is_repeated =
+                (before.last_offset(), before.last_sequence()) == (last.last_offset, last.last_sequence);
+            if is_repeated || before.last_offset() < last.first_offset() {
+                (producer.batches, producer.run) = (before.batches, before.run);
+                if !is_repeated {
+                    producer.cache_batch(last);
+                }
+            }
         }
         producers.insert(id, producer);
     }

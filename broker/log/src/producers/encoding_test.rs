@@ -135,3 +135,12 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn last_batch_keeps_its_timestamp_after_a_marker() {
+    let mut producer = Producer { epoch: 0, timestamp: Timestamp(9), ..Producer::default() };
+    producer.cache_batch(kept(0, 0, 0, 1));
+    producer.cache_batch(kept(1, 1, 0, 2));
+    let table = Producers::from_snapshot([(ProducerId(7), producer.clone())].into(), Offset(3));
+    assert_eq!(decode(&encode(&table), Offset(3)).unwrap().get(ProducerId(7)), Some(&producer));
+}
