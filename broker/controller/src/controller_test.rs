@@ -88,7 +88,7 @@ fn later_leader_writes_nothing_unless_transaction_is_open() {
     assert_eq!(records[0], MetadataRecord::AbortTransaction(abort));
     assert_eq!(records[1..], Fixture::new().log.into_iter().map(|(_, record)| record).collect::<Vec<_>>());
     fixture.controller.appended(Offset(3), &records).unwrap();
-    fixture.controller.committed_to(Offset(9));
+    fixture.controller.committed_to(Offset(3 + records.len() as i64));
     assert!(
         fixture.controller.committed().is_bootstrapped()
             && fixture.controller.committed().transaction().is_none()
