@@ -176,8 +176,8 @@ impl TransactionRecord {
     /// Encodes the key and value of a log record for a cluster at `transaction_version`. Fails only if a
     /// string exceeds 32767 bytes.
     ///
-    /// Producers keep bumping their epochs for a while after a downgrade to level 0. Their records have version
-    /// 1, because a new coordinator needs the tagged fields to recognize a retried EndTxn.
+    /// Producers keep bumping their epochs for a while after a downgrade to level 0. Their records have
+    /// version 1, because a new coordinator needs the tagged fields to recognize a retried EndTxn.
     pub fn encode(&self, transaction_version: i16) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         let key = TransactionLogKey { transactional_id: self.transactional_id.clone() };
         let value = self.value.as_ref().map(|value| {

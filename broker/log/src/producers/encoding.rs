@@ -10,8 +10,8 @@
 //! earlier batch. Tidemark writes the earlier batches as additional entries of the same producer, before the
 //! last one. Kafka's reader keeps the last entry.
 //!
-//! The last entry has the producer's timestamp. If that is a marker's, the last batch has two entries, and the
-//! first has the batch's own timestamp.
+//! The last entry has the producer's timestamp. If that is a marker's, the last batch has two entries, and
+//! the first has the batch's own timestamp.
 
 use super::{BATCHES_MAX, BatchMetadata, Producer, Producers};
 use bytes::Bytes;
