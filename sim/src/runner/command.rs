@@ -106,8 +106,12 @@ fn summary(name: &str, sum: &Totals) -> String {
 }
 
 fn print(arguments: Arguments) -> Result<(), String> {
-    let seed = arguments.seed.ok_or("missing --seed S")?;
-    println!("{}", Source::named(&arguments.name)?.sample(seed)?.to_json());
+    let scenario = if arguments.name.ends_with(".json") {
+        regressions::read(Path::new(&arguments.name))?
+    } else {
+        Source::named(&arguments.name)?.sample(arguments.seed.ok_or("missing --seed S")?)?
+    };
+    println!("{}", scenario.to_json());
     Ok(())
 }
 

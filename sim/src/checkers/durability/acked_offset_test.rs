@@ -26,3 +26,13 @@ fn reading_same_offset_twice_passes() {
         .read("c2", 0, &[(0, 1)], 1)
         .assert_violations(&[]);
 }
+
+#[test]
+fn duplicate_is_reported_if_unclean_elections_are_enabled_but_none_has_happened() {
+    HistoryBuilder::topic(true)
+        .unclean()
+        .acked(1, &[1], -1)
+        .read("c1", 0, &[(0, 1), (1, 1)], 2)
+        .assert_violations(&["acked_offset"]);
+}
+

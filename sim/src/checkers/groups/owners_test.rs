@@ -1,7 +1,7 @@
 //! Tests that `owners` reports partitions with two owners, and commits by former owners.
 
 use crate::checkers::support::history_builder::{HistoryBuilder, assignment, commit};
-use crate::history::{Call, Reply, Step};
+use crate::history::{Call, Note, Reply, Step};
 
 fn done() -> Step {
     Step::Ok { reply: Reply::Done }
@@ -50,3 +50,12 @@ fn commit_after_leaving_group_is_reported() {
     let left = HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done()).done("m1", leave, done());
     left.done("m1", commit(1, 0), done()).assert_violations(&["owners"]);
 }
+
+#[test]
+fn only_a_group_without_offsets_may_repeat_a_generation_in_the_read_back() {
+    let assigned = || HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
+    for (builder, expected) in [(assigned(), &[][..]), (assigned().done("m1", commit(1, 0), done()), &["owners"])] {
+        builder.note(Note::ReadAll { round: 1 }).done("m2", assignment(1, &[0]), done()).assert_violations(expected);
+    }
+}
+

@@ -44,6 +44,12 @@ impl HistoryBuilder {
         HistoryBuilder::with(Checkers::of_simulation(&Expected { budget, voters: 3, calm, sound }))
     }
 
+    /// Enables unclean leader elections.
+    pub(crate) fn unclean(mut self) -> HistoryBuilder {
+        self.checkers.allow_unclean_elections();
+        self
+    }
+
     /// Creates topic `t`.
     pub fn created(mut self, durable: bool, replicas: i16) -> HistoryBuilder {
         self.checkers.learn(TOPIC, "t");
