@@ -337,6 +337,8 @@ impl Checkers {
             without_events(transactions::exactly_once::ExactlyOnce::default()),
             without_events(transactions::unique_records::UniqueRecords),
             without_events(transactions::read_cycles::ReadCycles::default()),
+            with_events(transactions::producer_errors::ProducerErrors::default()),
+            with_events(transactions::decided_markers::DecidedMarkers::default()),
         ]);
         all
     }

@@ -294,7 +294,8 @@ impl Chaos {
 
     /// The combined faults on a broker's links.
     fn link_faults(&self, broker: &Broker) -> BrokerLinks {
-        let healthy = Link { inbound: false, outbound: false, params: self.link };
+        let healthy =
+            Link { inbound: false, outbound: false, params: self.link, delayed_responses: Vec::new() };
         let mut links = BrokerLinks { all: healthy.clone(), brokers: healthy };
         for ActiveFault { action, .. } in self.active_at(broker) {
             match action {
@@ -322,6 +323,7 @@ impl Chaos {
         let params = (link.params != self.link).then_some(link.params);
         for (from, to, blocked) in [(other, own, link.inbound), (own, other, link.outbound)] {
             net.set_link(from, to, params);
+            net.set_delayed_responses(from, to, &link.delayed_responses);
             if blocked { net.block(from, to) } else { net.unblock(from, to) }
         }
     }
@@ -341,6 +343,8 @@ struct Link {
     /// Whether outbound traffic is blocked.
     outbound: bool,
     params: LinkParams,
+    /// API keys, each with the delay of its responses in milliseconds.
+    delayed_responses: Vec<(i16, u64)>,
 }
 
 impl Link {
@@ -355,6 +359,7 @@ impl Link {
                 self.params.latency.max_us += ms * 1000;
                 self.params.latency.tail_us += ms * 1000;
             }
+            LinkFault::DelayResponses { api_key, ms } => self.delayed_responses.push((api_key, ms)),
             LinkFault::Breaks => self.params.breaks = true,
             LinkFault::Reset | LinkFault::Forget => {}
         }
@@ -373,7 +378,13 @@ impl Link {
         params.latency.min_us += other.params.latency.min_us - healthy.latency.min_us;
         params.latency.max_us += other.params.latency.max_us - healthy.latency.max_us;
         params.latency.tail_us += other.params.latency.tail_us - healthy.latency.tail_us;
-        Link { inbound: self.inbound || other.inbound, outbound: self.outbound || other.outbound, params }
+        let delayed_responses = [&self.delayed_responses[..], &other.delayed_responses].concat();
+        Link {
+            inbound: self.inbound || other.inbound,
+            outbound: self.outbound || other.outbound,
+            params,
+            delayed_responses,
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The state of one connection: two ends, and a pipe in each direction.
 
+use super::last_request::LastRequest;
 use crate::runtime::{Key, NodeId};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -17,6 +18,7 @@ pub(super) struct Connection {
     pub(super) handshake: Handshake,
     /// Whether a middlebox has dropped its state for the connection, which blocks both directions.
     pub(super) forgotten: bool,
+    pub(super) last_request: LastRequest,
 }
 
 /// The progress of the TCP handshake.
@@ -111,6 +113,7 @@ impl Connection {
             pipes: [Pipe::default(), Pipe::default()],
             handshake: Handshake::Dialling { tries: 0, retry: None, waker: None },
             forgotten: false,
+            last_request: LastRequest::default(),
         }
     }
 

@@ -30,6 +30,11 @@ impl NetControl {
         self.world.shared.lock().link(from, to).params = params;
     }
 
+    /// Sets the API keys whose responses from `from` to `to` are delayed, each with its milliseconds.
+    pub(crate) fn set_delayed_responses(&self, from: NodeId, to: NodeId, delays: &[(i16, u64)]) {
+        self.world.shared.lock().link(from, to).delayed_responses = delays.to_vec();
+    }
+
     /// The effective parameters of one direction of a link.
     pub fn link(&self, from: NodeId, to: NodeId) -> LinkParams {
         self.world.shared.lock().link_params(from, to)

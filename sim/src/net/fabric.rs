@@ -30,6 +30,8 @@ pub(super) struct Link {
     pub(super) blocked: bool,
     /// The traffic that is blocked even if `blocked` is not set, once for each caller that blocked it.
     pub(super) filters: Vec<Traffic>,
+    /// API keys whose responses are delayed, each with the delay in milliseconds.
+    pub(super) delayed_responses: Vec<(i16, u64)>,
     /// Decides latency and loss on this link, and nothing else.
     pub(super) wire: Stream,
     /// Decides the size of partial reads and writes over this link.
@@ -119,6 +121,7 @@ impl State {
                 params: None,
                 blocked: false,
                 filters: Vec::new(),
+                delayed_responses: Vec::new(),
                 wire: Stream::new(seed, &format!("wire/{pair}")),
                 calls: Stream::new(seed, &format!("calls/{pair}")),
                 busy_until: 0,

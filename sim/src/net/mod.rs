@@ -13,6 +13,7 @@ mod connections;
 mod control;
 mod dial;
 mod fabric;
+mod last_request;
 mod listener;
 mod params;
 mod stream;

@@ -145,6 +145,9 @@ impl Socket {
         state.tap(id, side, Transfer::Written { from: own, to: peer, data: &data });
         let connection = state.net.connections.get_mut(id).expect("owned by this stream");
         connection.pipes[side].outstanding += max_bytes;
+        if side == 0 {
+            connection.last_request.written(&data);
+        }
         while !data.is_empty() {
             let segment = data.split_to(data.len().min(SEGMENT_BYTES));
             state.send(id, side, Segment::Data(segment));

@@ -34,11 +34,14 @@ impl State {
         let (from, to, port) = self.route(id, side);
         let params = self.link_params(from, to);
         let now = self.queue.now();
+        let responds_to = self.net.connections[id].last_request.api_key.filter(|_| side == 1);
         let link = self.link(from, to);
         if link.drops(port, side) || link.wire.chance(params.loss_ppm) {
             return None;
         }
         let mut wait = params.latency.sample(&mut link.wire);
+        let delays = link.delayed_responses.iter().filter(|(api_key, _)| Some(*api_key) == responds_to);
+        wait += delays.map(|(_, ms)| ms * 1_000_000).max().unwrap_or(0);
         if params.bandwidth > 0 {
             let start = link.busy_until.max(now);
             let takes = u128::from(bytes as u64) * 1_000_000_000 / u128::from(params.bandwidth);

@@ -4,6 +4,7 @@
 //! The recorder never calls the world while it holds its own lock, because the world calls the recorder with
 //! each record.
 
+mod leader_appends;
 mod quorum_leaders;
 pub(crate) mod triggers;
 
@@ -19,6 +20,7 @@ use crate::scenario::{EventKind, Fault};
 use crate::timeline::Timeline;
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use ::runtime::Event;
+use leader_appends::LeaderAppends;
 use model::{Offset, PartitionKey, TopicId, Uuid};
 use quorum_leaders::QuorumLeaders;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +38,7 @@ struct Inner {
     checkers: Checkers,
     triggers: Triggers,
     quorum_leaders: QuorumLeaders,
+    leader_appends: LeaderAppends,
     hasher: TraceHasher,
     timeline: Option<Timeline>,
     brokers: BTreeMap<NodeId, i32>,
@@ -91,6 +94,7 @@ impl Recorder {
             checkers,
             triggers,
             quorum_leaders: QuorumLeaders::default(),
+            leader_appends: LeaderAppends::default(),
             hasher: TraceHasher::default(),
             timeline,
             brokers: BTreeMap::new(),
@@ -239,6 +243,7 @@ impl Recorder {
     pub fn learn(&self, id: TopicId, name: &str) {
         let mut inner = self.lock();
         inner.checkers.learn(id, name);
+        inner.leader_appends.learn(id, name);
         if let Some(timeline) = &mut inner.timeline {
             timeline.learn(id, name);
         }
@@ -300,6 +305,7 @@ impl Recorder {
         {
             let mut inner = self.lock();
             (now, &observed).hash(&mut inner.hasher);
+            inner.leader_appends.observe(&observed);
             if let Some(timeline) = &mut inner.timeline {
                 timeline.transactional(now, client, &observed);
             }
@@ -415,10 +421,15 @@ impl Inner {
                 }
                 self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
                 self.show_violations();
+                let also = self.leader_appends.event(broker, event);
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = record.at_nanos.saturating_sub(self.chaos_began) / 1_000_000;
-                        return self.triggers.event(broker, kind, at_ms);
+                        let mut due = self.triggers.event(broker, kind, at_ms);
+                        due.extend(
+                            also.into_iter().flat_map(|kind| self.triggers.event(broker, kind, at_ms)),
+                        );
+                        return due;
                     }
                     _ => return Vec::new(),
                 }

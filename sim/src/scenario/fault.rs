@@ -108,6 +108,12 @@ pub enum EventKind {
     Trimmed,
     /// A log was compacted.
     Cleaned,
+    /// A leader appended to a topic with transactions.
+    TransactionAppended,
+    /// A group coordinator appended to `__consumer_offsets`.
+    OffsetsAppended,
+    /// A transaction coordinator made the first append to `__transaction_state` since a client sent a commit.
+    CommitAppended,
 }
 
 impl EventKind {
@@ -269,4 +275,11 @@ pub enum LinkFault {
     Breaks,
     /// A middlebox silently drops all traffic on the existing connections.
     Forget,
+    /// The responses of one API are delayed, so that requests on other connections overtake them.
+    DelayResponses {
+        /// The API key of the requests.
+        api_key: i16,
+        /// The delay, in milliseconds.
+        ms: u64,
+    },
 }

@@ -147,6 +147,8 @@ enum ActionDistribution {
     LosePeers { ppm: Range, for_ms: Range },
     /// Like `delay`, but only between brokers. Client connections are unaffected.
     DelayPeers { ms: Range, for_ms: Range },
+    /// Delays the responses with this API key between the broker and other brokers by `ms`.
+    DelayPeerResponses { api_key: i16, ms: Range, for_ms: Range },
     /// Like `reset`, but only between brokers. Client connections are unaffected.
     ResetPeers {},
     /// Connections with other brokers can be established, but are reset by their first data.
@@ -363,6 +365,9 @@ impl ActionDistribution {
                 peers(LinkFault::Loss(log(ppm) as u32), log(for_ms))
             }
             ActionDistribution::DelayPeers { ms, for_ms } => peers(LinkFault::Delay(log(ms)), log(for_ms)),
+            ActionDistribution::DelayPeerResponses { api_key, ms, for_ms } => {
+                peers(LinkFault::DelayResponses { api_key: *api_key, ms: log(ms) }, log(for_ms))
+            }
             ActionDistribution::ResetPeers {} => peers(LinkFault::Reset, 0),
             ActionDistribution::BreakPeers { for_ms } => peers(LinkFault::Breaks, log(for_ms)),
             ActionDistribution::ForgetPeers {} => peers(LinkFault::Forget, 0),

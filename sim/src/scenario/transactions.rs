@@ -36,10 +36,12 @@ pub struct Transactions {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum TransactionalClient {
-    /// Runs transactions with raw requests.
+    /// Runs transactions.
     Producer(TransactionalProducer),
     /// Fetches from leaders and followers, mostly with `read_committed`.
     Consumer,
+    /// Reads one partition with the `read_committed` consumer of `broker/client`.
+    LibraryConsumer,
     /// Writes records outside any transaction.
     PlainProducer {
         /// The producer number in its record values.
@@ -76,6 +78,9 @@ pub struct TransactionalProducer {
     pub stall_percent: u32,
     /// Percentage of requests that arrive late, on a connection that it has given up.
     pub late_percent: u32,
+    /// Whether it uses `broker/client` instead of raw requests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub library: bool,
 }
 
 /// The input of a read-process-write producer.
@@ -100,7 +105,10 @@ pub(super) struct TransactionsDistribution {
     pipelines: Range,
     /// Percentage of writers and pipelines with a second producer, which competes with the first.
     zombie_percent: u32,
+    /// Percentage of producers that use `broker/client`.
+    library_percent: u32,
     consumers: Range,
+    library_consumers: Range,
     plain_producers: Range,
     deleters: Range,
     reassigners: Range,
@@ -125,7 +133,9 @@ impl Default for TransactionsDistribution {
             writers: Range(1, 3),
             pipelines: Range(0, 2),
             zombie_percent: 40,
+            library_percent: 20,
             consumers: Range(1, 2),
+            library_consumers: Range(0, 1),
             plain_producers: Range(0, 1),
             deleters: Range(0, 1),
             reassigners: Range(0, 0),
@@ -163,7 +173,8 @@ impl TransactionsDistribution {
             configs.push(("transaction.state.log.replication.factor", Range(2, 2)));
             configs.push(("offsets.topic.replication.factor", Range(2, 2)));
         }
-        if own.chance(self.id_expiry_percent * PERCENT) {
+        let ids_expire = own.chance(self.id_expiry_percent * PERCENT);
+        if ids_expire {
             configs.push(("transactional.id.expiration.ms", Range(500, 5_000)));
             configs.push(("transaction.remove.expired.transaction.cleanup.interval.ms", Range(100, 1_000)));
         }
@@ -175,13 +186,14 @@ impl TransactionsDistribution {
             let value = range.sample_log(own).to_string();
             scenario.knobs.configs.entry(key.to_string()).or_insert(value);
         }
-        let mut clients = self.producers(topics[0].partitions, stream);
+        let mut clients = self.producers(topics[0].partitions, ids_expire, stream);
         let own = &mut stream("transactions/clients");
         let plain = TransactionalClient::PlainProducer { number: NUMBERS_FROM };
         let movable = u64::from(scenario.topology.brokers.len() > 1);
         let upgrade_ms = scenario.duration_ms / 4;
         for (prefix, count, gap_ms, client) in [
             ("tc", self.consumers.sample(own), Range(30, 300), TransactionalClient::Consumer),
+            ("tl", self.library_consumers.sample(own), Range(30, 300), TransactionalClient::LibraryConsumer),
             ("tp", self.plain_producers.sample(own).min(1), Range(100, 1_000), plain),
             ("td", self.deleters.sample(own), Range(500, 3_000), TransactionalClient::Deleter),
             (
@@ -201,7 +213,12 @@ impl TransactionsDistribution {
     }
 
     /// The producers of the writers, then those of the pipelines.
-    fn producers(&self, partitions: i32, stream: &dyn Fn(&str) -> Stream) -> Vec<ClientSpec> {
+    fn producers(
+        &self,
+        partitions: i32,
+        ids_expire: bool,
+        stream: &dyn Fn(&str) -> Stream,
+    ) -> Vec<ClientSpec> {
         let counts = &mut stream("transactions/producers");
         let (writers, pipelines) = (self.writers.sample(counts), self.pipelines.sample(counts));
         let names = (1..=writers).map(|n| (format!("tw{n}"), false));
@@ -217,7 +234,11 @@ impl TransactionsDistribution {
                 if own.chance(self.zombie_percent * PERCENT) { &["a", "b"] } else { &[""] };
             for client in suffixes.iter().map(|suffix| format!("{name}{suffix}")) {
                 let joins = input.as_ref().is_some_and(|input| input.joins);
-                let is_late = own.chance(self.late_percent * PERCENT);
+                // Once the ID has expired, nothing fences a producer. The library may then get a new producer ID
+                // unnoticed, and the application would keep an input position that its rival has passed.
+                let needs_fencing = has_input && !joins && suffixes.len() > 1;
+                let library = own.chance(self.library_percent * PERCENT) && !(ids_expire && needs_fencing);
+                let is_late = own.chance(self.late_percent * PERCENT) && !library;
                 let producer = TransactionalProducer {
                     number: NUMBERS_FROM + 1 + clients.len() as u32,
                     id: format!("id-{}", if joins { &client } else { &name }),
@@ -228,6 +249,7 @@ impl TransactionsDistribution {
                     abort_percent: [0, 10, 30, 60][own.index(4)],
                     stall_percent: [0, 3, 10][own.index(3)],
                     late_percent: if is_late { Range(2, 30).sample_log(own) as u32 } else { 0 },
+                    library,
                 };
                 clients.push(spec(
                     client,

@@ -33,6 +33,16 @@ fn producers_of_a_group_share_an_id_unless_they_join() {
 }
 
 #[test]
+fn library_runs_no_pipeline_that_only_an_expiring_id_fences() {
+    let table = "[transactions]\nzombie_percent = 100\nlibrary_percent = 100\nid_expiry_percent = 100";
+    for seed in 0..20 {
+        for producer in sample(table, seed).transactional_producers() {
+            assert_eq!(producer.library, producer.input.as_ref().is_none_or(|input| input.joins));
+        }
+    }
+}
+
+#[test]
 fn transactional_clients_need_their_topics() {
     let scenario = Scenario { transactions: None, ..sample("[transactions]", 1) };
     assert!(scenario.validate().expect_err("invalid").contains("need the topics"));

@@ -232,6 +232,7 @@ impl Edits<'_> {
         self.replace("abort_percent", of!(abort_percent), [0]);
         self.replace("stall_percent", of!(stall_percent), [0]);
         self.replace("late_percent", of!(late_percent), [0]);
+        self.replace("library", of!(library), [false]);
     }
 
     fn transactions(&mut self) {

@@ -192,6 +192,12 @@ impl HistoryBuilder {
         self.seen(&Seen::Audited(&Audited { client: "auditor", began, what }))
     }
 
+    /// Registers the name of a topic ID.
+    pub(crate) fn named(mut self, id: TopicId, name: &str) -> HistoryBuilder {
+        self.checkers.learn(id, name);
+        self
+    }
+
     /// Changes the conditions of the run.
     pub(crate) fn under(mut self, change: impl FnOnce(&mut Conditions)) -> HistoryBuilder {
         change(self.checkers.conditions());

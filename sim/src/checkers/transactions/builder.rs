@@ -7,10 +7,16 @@ use crate::checkers::TopicPartition;
 use crate::checkers::audits::Observation;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Value;
+use model::{PartitionIndex, PartitionKey, TopicId, Uuid};
 
 /// Partition 0 of a topic.
 pub(super) fn place(topic: &str) -> TopicPartition {
     (topic.into(), 0)
+}
+
+/// Partition 0 of a topic, whose ID depends on the length of its name.
+pub(super) fn key(topic: &str) -> PartitionKey {
+    PartitionKey { topic: TopicId(Uuid([topic.len() as u8; 16])), index: PartitionIndex(0) }
 }
 
 pub(super) fn name(n: u32) -> Name {

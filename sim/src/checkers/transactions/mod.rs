@@ -8,16 +8,19 @@ pub(crate) mod atomicity;
 #[cfg(test)]
 mod builder;
 pub(crate) mod committed_reads;
+pub(crate) mod decided_markers;
 pub(crate) mod exactly_once;
 pub(crate) mod fencing;
 mod observed;
+pub(crate) mod producer_errors;
 pub(crate) mod read_cycles;
 pub(crate) mod stable_offsets;
 pub(crate) mod tracker;
 pub(crate) mod unique_records;
 
 pub(crate) use observed::{
-    Batch, BatchKind, Log, Name, Observed, Processed, ProducerEpoch, Read, ReadAs, Unsequenced, key_of,
+    Batch, BatchKind, Log, Name, Observed, Processed, ProducerEpoch, Read, ReadAs, STATE_TOPIC, StateRecord,
+    Unsequenced, key_of,
 };
 
 use super::Seen;

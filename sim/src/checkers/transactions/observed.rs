@@ -2,7 +2,11 @@
 
 use crate::checkers::TopicPartition;
 use crate::history::Value;
+use protocol::{ApiKey, ErrorCode};
 use std::fmt;
+
+/// The topic of the transaction coordinators.
+pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 
 /// Names a transaction by its client's producer number and a counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -47,6 +51,17 @@ pub(crate) enum Observed {
     Accepted { transaction: Name, api: &'static str },
     /// The coordinator acknowledged a commit.
     Committed(Name),
+    /// One attempt of InitProducerId is about to be sent. It may name the producer's current epoch (KIP-360).
+    InitRequested { id: String, timeout_ms: u64, names_epoch: bool },
+    /// One such attempt got a response.
+    InitResponded { id: String, names_epoch: bool },
+    /// A broker returned a fatal error, although the producer had followed the protocol. PRODUCER_FENCED also
+    /// stands for INVALID_PRODUCER_EPOCH.
+    Rejected { producer: ProducerEpoch, api: ApiKey, code: ErrorCode, place: Option<TopicPartition> },
+    /// The producer learned that its commit has failed, and that the transaction is not committed.
+    NotCommitted(Name, String),
+    /// The read-back has read a partition of `__transaction_state`.
+    StateLog(i32, Vec<StateRecord>),
     /// A consumer fetched records.
     Read(Read),
     /// ListOffsets returned a last stable offset.
@@ -62,6 +77,17 @@ pub(crate) enum Observed {
     ReadBackEnded,
     /// The read-back stopped waiting for what this text describes.
     Unfinished(String),
+}
+
+/// A record of `__transaction_state`.
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct StateRecord {
+    pub(crate) offset: i64,
+    pub(crate) id: String,
+    /// `None` in a tombstone.
+    pub(crate) producer: Option<ProducerEpoch>,
+    /// Whether the state is PrepareCommit or PrepareAbort.
+    pub(crate) is_decision: bool,
 }
 
 /// The input of a transaction.
@@ -188,6 +214,15 @@ impl fmt::Display for Observed {
             Observed::Responded(transaction, request) => write!(f, "{transaction}: {request:?} response"),
             Observed::Accepted { transaction, api } => write!(f, "{transaction}: {api} accepted"),
             Observed::Committed(transaction) => write!(f, "{transaction} is committed"),
+            Observed::InitRequested { id, .. } => write!(f, "{id}: InitProducerId request"),
+            Observed::InitResponded { id, .. } => write!(f, "{id}: InitProducerId response"),
+            Observed::Rejected { producer, api, code, .. } => {
+                write!(f, "{api:?} with {producer} failed: {code:?}")
+            }
+            Observed::NotCommitted(transaction, why) => write!(f, "{transaction} is not committed: {why}"),
+            Observed::StateLog(index, records) => {
+                write!(f, "{STATE_TOPIC}-{index} has {} records", records.len())
+            }
             Observed::Read(Read { from, next, ends, records, .. }) => {
                 write!(f, "read {subject} from {from} to {next}")?;
                 if let Some((stable, high_watermark)) = ends {

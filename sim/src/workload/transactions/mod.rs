@@ -3,11 +3,14 @@
 
 pub(super) mod consumer;
 pub(super) mod input;
+mod late_marker;
+mod library;
 mod producer;
 mod read_back;
 pub(super) mod requests;
 pub(super) mod router;
 mod setup;
+mod state_log;
 
 pub(crate) use producer::leave_unfinished;
 pub(crate) use read_back::read_back;
@@ -34,8 +37,10 @@ const CANCELS_PERCENT: u32 = 10;
 /// Runs a client whose context has the transactional topics.
 pub(super) async fn run(mut client: Client, kind: TransactionalClient) {
     match kind {
+        TransactionalClient::Producer(spec) if spec.library => library::produce(client, spec).await,
         TransactionalClient::Producer(spec) => producer::run(client, spec).await,
         TransactionalClient::Consumer => consumer::run(client).await,
+        TransactionalClient::LibraryConsumer => library::consume(client).await,
         TransactionalClient::PlainProducer { number } => write_plain_records(client, number).await,
         TransactionalClient::Deleter => {
             let retained = client.context.topics.iter().filter(|topic| topic.name == RETAINED);

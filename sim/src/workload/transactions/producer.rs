@@ -2,27 +2,35 @@
 //!
 //! Like a stock client, it commits only if all its writes were acknowledged, and it gets a new epoch after
 //! any request with an unknown outcome. Unlike one, it may write to a partition that it has not added, and
-//! continue after it was fenced.
+//! continue after it was fenced. In the new protocol, a batch may overtake the one before it, and the marker of
+//! the previous transaction may arrive again.
 
-use super::batch_of;
 use super::input::Pipeline;
 use super::requests::{self, Identity};
 use super::router::{Failure, Router, Target};
 use super::setup::transaction_version;
+use super::{batch_of, late_marker};
 use crate::checkers::TopicPartition;
 use crate::checkers::transactions::{Name, Observed, Processed, ProducerEpoch};
 use crate::history::Value;
 use crate::scenario::transactions::{LATEST_VERSION, TransactionalProducer};
 use crate::workload::Client;
 use client::single;
+use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Mean time before a fenced producer starts again.
-const RESTART_MS: u64 = 1_500;
+pub(super) const RESTART_MS: u64 = 1_500;
 /// Percentage of transactions after which the producer starts again without a reason.
-const RESTART_PERCENT: u32 = 4;
+pub(super) const RESTART_PERCENT: u32 = 4;
 /// Percentage of writes of the old protocol that omit AddPartitionsToTxn or AddOffsetsToTxn.
 const UNADDED_PERCENT: u32 = 4;
+/// Percentage of transactions with an unanswered request that InitProducerId aborts instead of EndTxn.
+const ABORT_BY_INIT_PERCENT: u32 = 40;
+/// Percentage of writes of the new protocol whose second batch arrives first.
+const OVERTAKE_PERCENT: u32 = 30;
+/// Percentage of writes of the new protocol after which the previous marker arrives again.
+const LATE_MARKER_PERCENT: u32 = 30;
 /// The producer numbers of the harness's own transactions begin here.
 const HARNESS_NUMBERS_FROM: u32 = 3_900;
 
@@ -35,6 +43,8 @@ struct Producer {
     epoch: Option<ProducerEpoch>,
     /// The next sequence number of each partition in that epoch.
     sequences: BTreeMap<TopicPartition, i32>,
+    /// The partitions whose marker has that epoch, and whether it commits.
+    markers: BTreeMap<TopicPartition, bool>,
     /// The numbers of records and of transactions so far.
     values: u64,
     transactions: u64,
@@ -45,6 +55,8 @@ struct Transaction {
     name: Name,
     identity: Identity,
     added: BTreeSet<TopicPartition>,
+    /// Whether a write has failed, so that the sequence numbers may have a gap.
+    has_failed: bool,
 }
 
 impl Transaction {
@@ -53,6 +65,24 @@ impl Transaction {
     fn omits_add(&self, client: &mut Client) -> bool {
         !self.added.is_empty() && client.percent(UNADDED_PERCENT)
     }
+}
+
+/// Reports a failure for which the checkers require a reason. INVALID_TXN_STATE needs none in the old protocol,
+/// in which this producer may omit a partition or end a transaction that has none.
+fn report_failure(
+    client: &Client,
+    router: &Router,
+    (producer, api, place): (ProducerEpoch, ApiKey, Option<TopicPartition>),
+    failure: Failure,
+) {
+    use ErrorCode::*;
+    let code = match failure {
+        Failure::Fenced => ProducerFenced,
+        Failure::Rejected(code @ (OutOfOrderSequenceNumber | InvalidProducerIdMapping)) => code,
+        Failure::Rejected(code @ (InvalidTxnState | TransactionAbortable)) if router.new_protocol => code,
+        _ => return,
+    };
+    client.report(Observed::Rejected { producer, api, code, place });
 }
 
 pub(super) async fn run(mut client: Client, spec: TransactionalProducer) {
@@ -80,6 +110,7 @@ pub(crate) async fn leave_unfinished(mut client: Client) {
             abort_percent: 0,
             stall_percent: 0,
             late_percent: 0,
+            library: false,
         };
         let Some(mut producer) = Producer::open(&mut client, spec).await else { return };
         if producer.init(&mut client).await.is_ok() {
@@ -101,6 +132,7 @@ impl Producer {
             spec,
             epoch: None,
             sequences: BTreeMap::new(),
+            markers: BTreeMap::new(),
             values: 0,
             transactions: 0,
         })
@@ -127,7 +159,11 @@ impl Producer {
         let current = self.epoch.take().filter(|_| client.percent(70));
         let (began, request) =
             (client.true_now(), requests::init(&self.spec.id, self.spec.timeout_ms, current));
-        let response = self.router.send(client, &self.coordinator, None, request).await?;
+        let response = self.router.send(client, &self.coordinator, None, request).await;
+        if let (Some(current), Err(failure)) = (current, &response) {
+            report_failure(client, &self.router, (current, ApiKey::InitProducerId, None), *failure);
+        }
+        let response = response?;
         self.adopt(
             client,
             began,
@@ -142,6 +178,7 @@ impl Producer {
         client.report_since(began, Observed::Granted { id: self.spec.id.clone(), producer, fences });
         self.epoch = Some(producer);
         self.sequences.clear();
+        self.markers.clear();
     }
 
     fn begin(&mut self, client: &Client) -> Transaction {
@@ -149,7 +186,7 @@ impl Producer {
         self.transactions += 1;
         let name = Name(Value { client: self.spec.number, counter: self.transactions });
         client.report(Observed::Began { transaction: name, id: id.clone(), producer });
-        Transaction { name, identity: Identity { id, producer }, added: BTreeSet::new() }
+        Transaction { name, identity: Identity { id, producer }, added: BTreeSet::new(), has_failed: false }
     }
 
     /// Returns whether the producer can continue in its epoch.
@@ -178,9 +215,13 @@ impl Producer {
                 (_, None) => Ok(()),
             };
             result = result.and(done);
+            transaction.has_failed = result.is_err();
             if stalls_at == Some(step) && !self.stall(client).await {
                 return Ok(false);
             }
+        }
+        if result == Err(Failure::Unanswered) && client.percent(ABORT_BY_INIT_PERCENT) {
+            return Ok(false);
         }
         let commit = match result {
             Ok(()) => !client.percent(self.spec.abort_percent),
@@ -244,7 +285,7 @@ impl Producer {
     async fn produce(
         &mut self,
         client: &mut Client,
-        Transaction { name, identity, .. }: &Transaction,
+        Transaction { name, identity, has_failed, .. }: &Transaction,
         place: TopicPartition,
         count: usize,
     ) -> Result<(), Failure> {
@@ -265,14 +306,31 @@ impl Producer {
             place: place.clone(),
             values: values.clone(),
         });
-        let began = client.true_now();
-        let responses = self.router.send_all(client, &Target::Leader(place), None, &requests).await?;
+        let (began, leader) = (client.true_now(), Target::Leader(place.clone()));
+        // In the old protocol, a leader that does not know the producer accepts any sequence number.
+        if self.router.new_protocol && requests.len() > 1 && client.percent(OVERTAKE_PERCENT) {
+            let second = &requests[1..2];
+            if self.router.attempt(client, &leader, None, second, &mut Vec::new()).await.is_none() {
+                self.router.forget(&leader);
+            }
+        }
+        let responses = self.router.send_all(client, &leader, None, &requests).await;
+        if let (Err(failure), false) = (&responses, has_failed) {
+            let request = (identity.producer, ApiKey::Produce, Some(place.clone()));
+            report_failure(client, &self.router, request, *failure);
+        }
+        let responses = responses?;
         for (values, response) in values.chunks(batch_records).zip(responses) {
             let base =
                 single::produced(&response).map(|produced| produced.base_offset).filter(|base| *base >= 0);
             client.report(Observed::Written { values: values.to_vec(), base });
         }
         client.report_since(began, Observed::Accepted { transaction: *name, api: "Produce" });
+        if let Some(commit) = self.markers.get(&place).copied()
+            && client.percent(LATE_MARKER_PERCENT)
+        {
+            late_marker::repeat(client, &mut self.router, place, identity.producer, commit).await;
+        }
         Ok(())
     }
 
@@ -295,7 +353,9 @@ impl Producer {
         let pipeline = self.pipeline.as_ref().expect("the transaction has an input");
         (request.member_id, request.generation_id_or_member_epoch) = pipeline.member();
         let (began, target) = (client.true_now(), Target::GroupCoordinator(group.clone()));
-        self.router.send(client, &target, Some(*name), request).await?;
+        let response = self.router.send(client, &target, Some(*name), request).await;
+        let request = (identity.producer, ApiKey::TxnOffsetCommit, None);
+        response.inspect_err(|failure| report_failure(client, &self.router, request, *failure))?;
         client.report_since(began, Observed::Accepted { transaction: *name, api: "TxnOffsetCommit" });
         Ok(())
     }
@@ -303,18 +363,28 @@ impl Producer {
     async fn end(
         &mut self,
         client: &mut Client,
-        Transaction { name, identity, .. }: &Transaction,
+        Transaction { name, identity, has_failed, .. }: &Transaction,
         commit: bool,
     ) -> Result<(), Failure> {
         let began = client.true_now();
-        let response = self.router.send(client, &self.coordinator, Some(*name), identity.end(commit)).await?;
+        let response = self.router.send(client, &self.coordinator, Some(*name), identity.end(commit)).await;
+        let response = response.inspect_err(|failure| {
+            report_failure(client, &self.router, (identity.producer, ApiKey::EndTxn, None), *failure);
+            if commit && *failure == Failure::Rejected(ErrorCode::InvalidTxnState) {
+                client.report(Observed::NotCommitted(*name, "EndTxn failed with InvalidTxnState".into()));
+            }
+        })?;
         if commit {
             client.report_since(began, Observed::Accepted { transaction: *name, api: "EndTxn" });
             client.report(Observed::Committed(*name));
         }
         if self.router.new_protocol {
             let producer = ProducerEpoch { id: response.producer_id, epoch: response.producer_epoch };
+            let written = std::mem::take(&mut self.sequences);
             self.adopt(client, began, producer, false);
+            if producer.id == identity.producer.id && !has_failed {
+                self.markers = written.into_keys().map(|place| (place, commit)).collect();
+            }
         }
         Ok(())
     }

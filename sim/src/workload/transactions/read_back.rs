@@ -4,6 +4,7 @@
 use super::consumer::{self, EARLIEST, LATEST};
 use super::input::fetch_final_offset;
 use super::router::{REQUEST_MS, Router};
+use super::state_log;
 use crate::checkers::transactions::{Batch, Log, Observed};
 use crate::history::COMPACTED;
 use crate::scenario::transactions::{Input, RETAINED};
@@ -49,6 +50,7 @@ async fn read_all(client: &mut Client, inputs: &[Input]) -> Result<(), String> {
     for addr in client.context.brokers.to_vec() {
         until_done!(client, has_no_transactions(client, addr));
     }
+    until_done!(client, state_log::read(client));
     for spec in client.context.topics.to_vec() {
         for place in (0..spec.partitions).map(|partition| (router.topic(&spec.name), partition)) {
             let (start, end, batches) = until_done!(client, read_log(client, place));

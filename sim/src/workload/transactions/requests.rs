@@ -1,7 +1,7 @@
 //! The requests of a transactional producer, and their versions in the two protocols of KIP-890.
 
 use crate::checkers::TopicPartition;
-use crate::checkers::transactions::{ProducerEpoch, Unsequenced};
+use crate::checkers::transactions::{Name, Observed, ProducerEpoch, Unsequenced};
 use bytes::Bytes;
 use client::single::{self, Topic};
 use model::{PartitionIndex, ProducerId};
@@ -35,9 +35,14 @@ pub(in crate::workload) trait Api: Request<Response: Send> + Send + Sync {
     /// The error code for the request's only partition or transaction; `None` if the response omits it.
     fn error(response: &Self::Response) -> Option<i16>;
 
-    fn unsequenced(&self) -> Option<Unsequenced> {
+    /// What the checkers learn before one attempt, and after its response.
+    fn attempt(&self, _: Option<Name>) -> Option<(Observed, Observed)> {
         None
     }
+}
+
+fn unsequenced(transaction: Option<Name>, kind: Unsequenced) -> Option<(Observed, Observed)> {
+    transaction.map(|name| (Observed::Requested(name, kind), Observed::Responded(name, kind)))
 }
 
 fn of_protocol(sampled: i16, new_protocol: bool, first_new: i16) -> i16 {
@@ -51,6 +56,15 @@ impl Api for InitProducerIdRequest {
 
     fn error(response: &Self::Response) -> Option<i16> {
         Some(response.error_code)
+    }
+
+    fn attempt(&self, _: Option<Name>) -> Option<(Observed, Observed)> {
+        let (id, names_epoch) = (self.transactional_id.clone()?, self.producer_id >= 0);
+        let timeout_ms = self.transaction_timeout_ms as u64;
+        Some((
+            Observed::InitRequested { id: id.clone(), timeout_ms, names_epoch },
+            Observed::InitResponded { id, names_epoch },
+        ))
     }
 }
 
@@ -95,8 +109,8 @@ impl Api for TxnOffsetCommitRequest {
         Some(response.topics.first()?.partitions.first()?.error_code)
     }
 
-    fn unsequenced(&self) -> Option<Unsequenced> {
-        Some(Unsequenced::Offsets)
+    fn attempt(&self, transaction: Option<Name>) -> Option<(Observed, Observed)> {
+        unsequenced(transaction, Unsequenced::Offsets)
     }
 }
 
@@ -109,8 +123,8 @@ impl Api for EndTxnRequest {
         Some(response.error_code)
     }
 
-    fn unsequenced(&self) -> Option<Unsequenced> {
-        Some(if self.committed { Unsequenced::Commit } else { Unsequenced::Abort })
+    fn attempt(&self, transaction: Option<Name>) -> Option<(Observed, Observed)> {
+        unsequenced(transaction, if self.committed { Unsequenced::Commit } else { Unsequenced::Abort })
     }
 }
 

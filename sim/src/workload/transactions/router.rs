@@ -1,17 +1,18 @@
 //! Sends requests to leaders and coordinators, retries them, and makes some of them arrive late.
 //!
 //! For a late request, the client gives up the connection as if the request had timed out. A task writes the
-//! request to that connection after a delay, while the client continues on a new one.
+//! request to that connection after a delay, while the client continues on a new one. Or the task writes it at
+//! once, and the client continues while the broker handles it.
 
 use super::requests::Api;
 use crate::checkers::TopicPartition;
-use crate::checkers::transactions::{Name, Observed};
+use crate::checkers::transactions::Name;
 use crate::runtime::SimTask;
 use crate::workload::{Client, Session, coordinators};
 use ::runtime::Runtime;
 use client::single::Topic;
 use model::time::Duration;
-use protocol::{ErrorCode, Request};
+use protocol::{ApiKey, ErrorCode, Request};
 use std::collections::BTreeMap;
 
 /// Timeout of one attempt.
@@ -22,7 +23,13 @@ const BACKOFF_MS_MAX: u64 = 400;
 /// A late request is delayed by up to two to this power microseconds.
 const DELAY_BITS_MAX: u64 = 21;
 /// Percentage of late requests that the client does not retry.
-const GIVE_UP_PERCENT: u32 = 30;
+const GIVE_UP_PERCENT: u32 = 40;
+/// Percentage of late requests that are sent at once, and the bits of the client's delay after them.
+const AT_ONCE_PERCENT: u32 = 50;
+const WAIT_BITS_MAX: u64 = 15;
+/// InitProducerId and TxnOffsetCommit are rare, so they are late this many times as often, up to a percentage.
+const RARE_FACTOR: u32 = 4;
+const RARE_PERCENT_MAX: u32 = 60;
 
 /// The receiver of a request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,7 +138,13 @@ impl Router {
         transaction: Option<Name>,
         requests: &[Q],
     ) -> Result<Vec<Q::Response>, Failure> {
-        if client.percent(self.late_percent) {
+        let late_percent = match Q::KEY {
+            ApiKey::InitProducerId | ApiKey::TxnOffsetCommit => {
+                (RARE_FACTOR * self.late_percent).min(RARE_PERCENT_MAX)
+            }
+            _ => self.late_percent,
+        };
+        if client.percent(late_percent) {
             self.send_late(client, target, transaction, requests[0].clone()).await;
             if client.percent(GIVE_UP_PERCENT) {
                 return Err(Failure::Unanswered);
@@ -159,7 +172,7 @@ impl Router {
     }
 
     /// Adds the responses before the first error, and returns that error. Returns `None` without a response.
-    async fn attempt<Q: Api>(
+    pub(super) async fn attempt<Q: Api>(
         &mut self,
         client: &mut Client,
         target: &Target,
@@ -171,15 +184,15 @@ impl Router {
         let session = self.session(client, target).await?;
         let (deadline, mut pending) = (client.after_ms(REQUEST_MS), Vec::new());
         for request in requests {
-            let watched = transaction.zip(request.unsequenced());
-            watched.iter().for_each(|(name, kind)| client.report(Observed::Requested(*name, *kind)));
+            let (requested, responded) = request.attempt(transaction).unzip();
+            requested.into_iter().for_each(|observed| client.report(observed));
             let version = request.version(session.version::<Q>(), new_protocol);
-            pending.push((watched, session.connection.post(version, request).ok()?));
+            pending.push((responded, session.connection.post(version, request).ok()?));
         }
         let mut first_error = ErrorCode::None;
-        for (watched, pending) in pending {
+        for (responded, pending) in pending {
             let response = pending.response(deadline).await.ok()?;
-            watched.iter().for_each(|(name, kind)| client.report(Observed::Responded(*name, *kind)));
+            responded.into_iter().for_each(|observed| client.report(observed));
             if first_error == ErrorCode::None {
                 first_error = Q::error(&response).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code);
                 responses.extend((first_error == ErrorCode::None).then_some(response));
@@ -198,24 +211,23 @@ impl Router {
         let _ = self.session(client, target).await;
         let Some(mut session) = self.sessions.remove(target) else { return };
         let version = request.version(session.version::<Q>(), self.new_protocol);
-        let bits = client.stream.between(7, DELAY_BITS_MAX);
-        let at = client.runtime.now() + Duration::from_micros(client.stream.below(1 << bits));
-        let watched = transaction.zip(request.unsequenced());
-        watched.iter().for_each(|(name, kind)| client.report(Observed::Requested(*name, *kind)));
+        let (now, at_once) = (client.runtime.now(), client.percent(AT_ONCE_PERCENT));
+        let bits = client.stream.between(7, if at_once { WAIT_BITS_MAX } else { DELAY_BITS_MAX });
+        let later = now + Duration::from_micros(client.stream.below(1 << bits));
+        let (at, continues_at) = if at_once { (now, later) } else { (later, now) };
+        let (requested, responded) = request.attempt(transaction).unzip();
+        requested.into_iter().for_each(|observed| client.report(observed));
         let (runtime, context, name) = (client.runtime.clone(), client.context.clone(), client.name.clone());
         self.late.retain(|task| !task.is_finished());
         self.late.push(client.runtime.spawn("late-request", async move {
             runtime.sleep_until(at).await;
             let deadline = at + Duration::from_millis(REQUEST_MS);
             let is_answered = session.connection.call(version, &request, deadline).await.is_ok();
-            if let Some((transaction, kind)) = watched.filter(|_| is_answered) {
-                context.hub.transactional(
-                    &name,
-                    context.world.now_nanos(),
-                    Observed::Responded(transaction, kind),
-                );
+            if let Some(responded) = responded.filter(|_| is_answered) {
+                context.hub.transactional(&name, context.world.now_nanos(), responded);
             }
         }));
+        client.runtime.sleep_until(continues_at).await;
     }
 
     /// Waits for the late requests.

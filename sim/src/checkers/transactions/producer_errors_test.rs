@@ -1,0 +1,62 @@
+//! Tests of the `producer_errors` checker.
+
+use super::super::Unsequenced;
+use super::super::builder::{epoch, key, name, place, run};
+use super::*;
+use crate::checkers::Audited;
+use crate::checkers::audits::Observation;
+use crate::checkers::support::history_builder::HistoryBuilder;
+use model::LeaderEpoch;
+use protocol::ApiKey;
+
+fn requested(timeout_ms: u64) -> Observed {
+    Observed::InitRequested { id: "id".into(), timeout_ms, names_epoch: false }
+}
+
+/// The producer gets epoch 0 with its only attempt since `before`, and begins transaction 1.
+fn initialized(before: HistoryBuilder, timeout_ms: u64) -> HistoryBuilder {
+    before
+        .saw(requested(timeout_ms))
+        .saw(Observed::InitResponded { id: "id".into(), names_epoch: false })
+        .saw(Observed::Granted { id: "id".into(), producer: epoch(0), fences: true })
+        .began(1, 0)
+}
+
+fn rejected(code: ErrorCode) -> Observed {
+    Observed::Rejected { producer: epoch(0), api: ApiKey::Produce, code, place: Some(place("t")) }
+}
+
+#[test]
+fn failed_commit_is_not_committed() {
+    let failed = || Observed::NotCommitted(name(1), "InvalidTxnState".into());
+    let sent = || run().began(1, 0).wrote(1, "t", 0).requested(1, Unsequenced::Commit);
+    sent().saw(failed()).fetched("t", 2, &[]).assert_violations(&[]);
+    sent().saw(failed()).fetched("t", 2, &[(1, 0)]).assert_violations(&["producer_errors"]);
+    sent().fetched("t", 2, &[(1, 0)]).saw(failed()).assert_violations(&["producer_errors"]);
+}
+
+#[test]
+fn next_sequence_number_is_accepted_even_after_a_timeout() {
+    let out_of_order = rejected(ErrorCode::OutOfOrderSequenceNumber);
+    initialized(run(), 1).saw(out_of_order).assert_violations(&["producer_errors"]);
+}
+
+#[test]
+fn fencing_needs_a_successor_a_timeout_or_an_expiry() {
+    let (fenced, healthy) = (|| rejected(ErrorCode::InvalidProducerEpoch), || initialized(run(), 60_000));
+    healthy().saw(fenced()).assert_violations(&["producer_errors"]);
+    healthy().later(60).saw(fenced()).assert_violations(&[]);
+    let successor = Audited { client: "other", began: 0, what: Observation::Transactional(requested(1)) };
+    healthy().seen(&Seen::Audited(&successor)).saw(fenced()).assert_violations(&[]);
+    initialized(run().saw(requested(60_000)), 60_000).saw(fenced()).assert_violations(&[]);
+    let expiring =
+        healthy().under(|it| _ = it.configs.insert("transactional.id.expiration.ms".into(), "9".into()));
+    expiring.saw(fenced()).assert_violations(&[]);
+}
+
+#[test]
+fn replaced_coordinator_may_fence() {
+    let leads = |epoch| Event::BecameLeader { partition: key(STATE_TOPIC), epoch: LeaderEpoch(epoch) };
+    let moved = initialized(run(), 60_000).event(leads(1)).seen(&Seen::Event { broker: 2, event: &leads(2) });
+    moved.saw(rejected(ErrorCode::ProducerFenced)).assert_violations(&[]);
+}
