@@ -86,8 +86,8 @@ impl Transactions {
         })
     }
 
-    /// Describes the first producer whose open transaction is wrong in a snapshot at offset `at`. `firsts` has
-    /// the first offset of each producer's open transaction in the snapshot, or -1.
+    /// Describes the first producer whose open transaction is wrong in a snapshot at offset `at`. `firsts`
+    /// has the first offset of each producer's open transaction in the snapshot, or -1.
     pub(super) fn check_snapshot(&self, at: i64, firsts: &BTreeMap<i64, i64>) -> Option<String> {
         if self.all.is_empty() || at < self.first {
             return None;

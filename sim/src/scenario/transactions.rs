@@ -91,7 +91,8 @@ pub struct Input {
     pub group: String,
     /// A partition of the topic that keeps everything.
     pub partition: i32,
-    /// Whether the producer joins the group (KIP-447). If not, the group's producers share a transactional ID.
+    /// Whether the producer joins the group (KIP-447). If not, the group's producers share a transactional
+    /// ID.
     pub joins: bool,
 }
 
@@ -234,8 +235,8 @@ impl TransactionsDistribution {
                 if own.chance(self.zombie_percent * PERCENT) { &["a", "b"] } else { &[""] };
             for client in suffixes.iter().map(|suffix| format!("{name}{suffix}")) {
                 let joins = input.as_ref().is_some_and(|input| input.joins);
-                // Once the ID has expired, nothing fences a producer. The library may then get a new producer ID
-                // unnoticed, and the application would keep an input position that its rival has passed.
+                // Once the ID has expired, nothing fences a producer. The library may then get a new producer
+                // ID unnoticed, and the application would keep an input position that its rival has passed.
                 let needs_fencing = has_input && !joins && suffixes.len() > 1;
                 let library = own.chance(self.library_percent * PERCENT) && !(ids_expire && needs_fencing);
                 let is_late = own.chance(self.late_percent * PERCENT) && !library;
@@ -294,7 +295,8 @@ fn topics(brokers: usize, stream: &mut Stream) -> Vec<TopicSpec> {
 }
 
 impl Scenario {
-    /// The topics of the transactional clients. The shrinker may have removed brokers since they were sampled.
+    /// The topics of the transactional clients. The shrinker may have removed brokers since they were
+    /// sampled.
     pub(crate) fn transactional_topics(&self) -> Vec<TopicSpec> {
         let brokers = self.topology.brokers.len() as i16;
         let topics = self.transactions.iter().flat_map(|transactions| &transactions.topics);

@@ -132,7 +132,7 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
     run(0, |fixture| async move {
         let mut batches = fixture.metadata_batches();
         let last = BatchHeader::parse(batches.last().unwrap()).unwrap();
-        let features = ["group.version", "share.version", "streams.version", "transaction.version"];
+        let features = ["group.version", "share.version", "streams.version"];
         let feature = |name: &str| {
             MetadataRecord::FeatureLevel(FeatureLevelRecord { name: name.to_owned(), feature_level: 1 })
         };

@@ -5,7 +5,7 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewPartitions, NewTopic, TopicRe
 use rdkafka::client::DefaultClientContext;
 use rdkafka::error::KafkaResult;
 use rdkafka::types::RDKafkaErrorCode;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 
 /// Timeout for creating a topic.
@@ -15,6 +15,8 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) fn create(brokers: &str, name: &str, partitions: i32) -> Result<(), String> {
     Admin::connect(brokers)?.create(name, partitions, 1, TIMEOUT)
 }
+
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// `min.insync.replicas` of replicated topics.
 const MIN_INSYNC: &str = "2";
@@ -65,7 +67,8 @@ impl Admin {
     /// Adds partitions to a topic, up to a total of `partitions`.
     pub(crate) fn grow(&self, name: &str, partitions: usize) -> Result<(), String> {
         let request = NewPartitions::new(name, partitions);
-        outcome("grow", self.runtime.block_on(self.client.create_partitions([&request], &options(TIMEOUT))))
+        let send = || self.runtime.block_on(self.client.create_partitions([&request], &options(TIMEOUT)));
+        outcome("grow", with_retries(TIMEOUT, send))
     }
 
     pub(crate) fn delete(&self, name: &str) -> Result<(), String> {
@@ -73,12 +76,32 @@ impl Admin {
     }
 
     fn create_topic(&self, topic: &NewTopic<'_>, timeout: Duration) -> Result<(), String> {
-        outcome("create", self.runtime.block_on(self.client.create_topics([topic], &options(timeout))))
+        let send = || self.runtime.block_on(self.client.create_topics([topic], &options(timeout)));
+        outcome("create", with_retries(timeout, send))
     }
 }
 
 fn options(timeout: Duration) -> AdminOptions {
     AdminOptions::new().operation_timeout(Some(TIMEOUT)).request_timeout(Some(timeout))
+}
+
+/// Retries after NOT_CONTROLLER, as Kafka's Java client does and librdkafka does not. An earlier attempt may
+/// have added the partitions.
+fn with_retries(
+    timeout: Duration,
+    send: impl Fn() -> KafkaResult<Vec<TopicResult>>,
+) -> KafkaResult<Vec<TopicResult>> {
+    let (deadline, mut response) = (Instant::now() + timeout, send());
+    while matches!(response.as_deref(), Ok([Err((_, RDKafkaErrorCode::NotController))]))
+        && Instant::now() < deadline
+    {
+        std::thread::sleep(RETRY_BACKOFF);
+        response = send();
+        if let Ok([Err((name, RDKafkaErrorCode::InvalidPartitions))]) = response.as_deref() {
+            return Ok(vec![Ok(name.clone())]);
+        }
+    }
+    response
 }
 
 /// The outcome of a request for one topic. A topic that already exists counts as created.

@@ -3,8 +3,8 @@
 //!
 //! The properties: remaining records keep their content and offsets. Replaying the log gives the same final
 //! values. A tombstone stays until its delete horizon. Below the first dirty offset each key has one record.
-//! Producer state and epochs can be rebuilt from the batches alone. Only committed records supersede others, a
-//! `read_committed` consumer skips exactly the aborted batches, and the same transactions stay open.
+//! Producer state and epochs can be rebuilt from the batches alone. Only committed records supersede others,
+//! a `read_committed` consumer skips exactly the aborted batches, and the same transactions stay open.
 
 #[path = "cleaner_steps_prop.rs"]
 mod generated;

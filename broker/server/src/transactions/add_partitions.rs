@@ -73,8 +73,8 @@ impl AddPartitionsClient {
     /// Returns one code for each partition, in order. NONE means that the partition is in the producer's open
     /// transaction. A fenced producer gets INVALID_PRODUCER_EPOCH, and a timeout is NETWORK_EXCEPTION.
     ///
-    /// `coordinator_epoch` is that of the producer's last marker in the partitions, or -1. An earlier coordinator
-    /// is not asked, because it may believe that the marker's transaction is still open.
+    /// `coordinator_epoch` is that of the producer's last marker in the partitions, or -1. An earlier
+    /// coordinator is not asked, because it may believe that the marker's transaction is still open.
     pub async fn send(&self, request: AddPartitions, coordinator_epoch: i32) -> Vec<ErrorCode> {
         (self.0)(request, LeaderEpoch(coordinator_epoch)).await
     }

@@ -35,4 +35,3 @@ fn duplicate_is_reported_if_unclean_elections_are_enabled_but_none_has_happened(
         .read("c1", 0, &[(0, 1), (1, 1)], 2)
         .assert_violations(&["acked_offset"]);
 }
-

@@ -54,8 +54,12 @@ fn commit_after_leaving_group_is_reported() {
 #[test]
 fn only_a_group_without_offsets_may_repeat_a_generation_in_the_read_back() {
     let assigned = || HistoryBuilder::topic(true).done("m1", assignment(1, &[0]), done());
-    for (builder, expected) in [(assigned(), &[][..]), (assigned().done("m1", commit(1, 0), done()), &["owners"])] {
-        builder.note(Note::ReadAll { round: 1 }).done("m2", assignment(1, &[0]), done()).assert_violations(expected);
+    for (builder, expected) in
+        [(assigned(), &[][..]), (assigned().done("m1", commit(1, 0), done()), &["owners"])]
+    {
+        builder
+            .note(Note::ReadAll { round: 1 })
+            .done("m2", assignment(1, &[0]), done())
+            .assert_violations(expected);
     }
 }
-

@@ -1,8 +1,8 @@
 //! Invariant I69: a leader appends a marker only after the decision is committed in `__transaction_state`.
 //! Otherwise the next coordinator may lack the decision, and end the transaction the other way.
 //!
-//! The brokers' events give the times, and the read-back gives the records. A marker is compared with the first
-//! decision of its producer epoch, unless compaction may have removed an earlier one.
+//! The brokers' events give the times, and the read-back gives the records. A marker is compared with the
+//! first decision of its producer epoch, unless compaction may have removed an earlier one.
 
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Seen};

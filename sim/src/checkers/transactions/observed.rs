@@ -68,8 +68,9 @@ pub(crate) enum Observed {
     StableOffset(TopicPartition, i64),
     /// A fetch response is not a valid part of a log.
     Corrupt(TopicPartition, String),
-    /// OffsetFetch returned an offset, whose metadata may name its transaction. It `is_current` if the request
-    /// required stable offsets, and the coordinator has committed a write since the observation began.
+    /// OffsetFetch returned an offset, whose metadata may name its transaction. It `is_current` if the
+    /// request required stable offsets, and the coordinator has committed a write since the observation
+    /// began.
     OffsetFetched { group: String, offset: i64, transaction: Option<Name>, is_current: bool },
     /// The read-back has read a whole log, in which no transaction is open.
     Log(Log),

@@ -38,7 +38,8 @@ struct Epoch {
     id: String,
     /// When the producer requested it.
     requested: u64,
-    /// When its last two transactions began. A late request of the earlier one can start the later one's timeout.
+    /// When its last two transactions began. A late request of the earlier one can start the later one's
+    /// timeout.
     began: [u64; 2],
 }
 

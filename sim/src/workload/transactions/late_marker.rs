@@ -1,4 +1,5 @@
-//! Repeats the marker of a producer's previous transaction, as a coordinator's request on an old connection would.
+//! Repeats the marker of a producer's previous transaction, as a coordinator's request on an old connection
+//! would.
 //!
 //! Only the new protocol lets a leader recognize such a marker (KAFKA-19446).
 

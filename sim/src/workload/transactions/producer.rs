@@ -2,8 +2,8 @@
 //!
 //! Like a stock client, it commits only if all its writes were acknowledged, and it gets a new epoch after
 //! any request with an unknown outcome. Unlike one, it may write to a partition that it has not added, and
-//! continue after it was fenced. In the new protocol, a batch may overtake the one before it, and the marker of
-//! the previous transaction may arrive again.
+//! continue after it was fenced. In the new protocol, a batch may overtake the one before it, and the marker
+//! of the previous transaction may arrive again.
 
 use super::input::Pipeline;
 use super::requests::{self, Identity};
@@ -60,15 +60,16 @@ struct Transaction {
 }
 
 impl Transaction {
-    /// Whether the next write is sent without adding its partition. That is safe only once the coordinator has
-    /// accepted another partition. Until then, the write could join the previous transaction before its marker.
+    /// Whether the next write is sent without adding its partition. That is safe only once the coordinator
+    /// has accepted another partition. Until then, the write could join the previous transaction before its
+    /// marker.
     fn omits_add(&self, client: &mut Client) -> bool {
         !self.added.is_empty() && client.percent(UNADDED_PERCENT)
     }
 }
 
-/// Reports a failure for which the checkers require a reason. INVALID_TXN_STATE needs none in the old protocol,
-/// in which this producer may omit a partition or end a transaction that has none.
+/// Reports a failure for which the checkers require a reason. INVALID_TXN_STATE needs none in the old
+/// protocol, in which this producer may omit a partition or end a transaction that has none.
 fn report_failure(
     client: &Client,
     router: &Router,

@@ -131,7 +131,8 @@ async fn read_replica(
     read.map(|_| ()).map_err(|why| failed(&why))
 }
 
-/// Reads from `from` to the high watermark, which must be stable and at least `end`. Returns it with the batches.
+/// Reads from `from` to the high watermark, which must be stable and at least `end`. Returns it with the
+/// batches.
 async fn read_range(
     client: &Client,
     session: &mut Session,

@@ -20,7 +20,8 @@ use records::batch::BatchBuilder;
 const NEW_PRODUCE: i16 = 12;
 const NEW_END_TXN: i16 = 5;
 const NEW_OFFSET_COMMIT: i16 = 5;
-/// The first InitProducerId version with the current epoch, and the first TxnOffsetCommit version with a member.
+/// The first InitProducerId version with the current epoch, and the first TxnOffsetCommit version with a
+/// member.
 const FENCING_FROM: i16 = 3;
 /// The last AddPartitionsToTxn version for clients.
 const CLIENT_ADDS_TO: i16 = 3;

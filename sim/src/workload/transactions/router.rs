@@ -1,8 +1,8 @@
 //! Sends requests to leaders and coordinators, retries them, and makes some of them arrive late.
 //!
 //! For a late request, the client gives up the connection as if the request had timed out. A task writes the
-//! request to that connection after a delay, while the client continues on a new one. Or the task writes it at
-//! once, and the client continues while the broker handles it.
+//! request to that connection after a delay, while the client continues on a new one. Or the task writes it
+//! at once, and the client continues while the broker handles it.
 
 use super::requests::Api;
 use crate::checkers::TopicPartition;
@@ -27,7 +27,8 @@ const GIVE_UP_PERCENT: u32 = 40;
 /// Percentage of late requests that are sent at once, and the bits of the client's delay after them.
 const AT_ONCE_PERCENT: u32 = 50;
 const WAIT_BITS_MAX: u64 = 15;
-/// InitProducerId and TxnOffsetCommit are rare, so they are late this many times as often, up to a percentage.
+/// InitProducerId and TxnOffsetCommit are rare, so they are late this many times as often, up to a
+/// percentage.
 const RARE_FACTOR: u32 = 4;
 const RARE_PERCENT_MAX: u32 = 60;
 

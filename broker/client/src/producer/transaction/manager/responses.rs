@@ -159,8 +159,8 @@ impl Manager {
                     matches!(code, ErrorCode::TransactionAbortable | ErrorCode::UnknownProducerId);
                 let is_definite = is_fatal || is_abortable || is_invalid_state;
                 if is_invalid_state && self.protocol == Protocol::V2 {
-                    // The coordinator has aborted this epoch's transaction, for example at its timeout. Had an
-                    // earlier attempt committed it, the response would be a success or PRODUCER_FENCED.
+                    // The coordinator has aborted this epoch's transaction, for example at its timeout. Had
+                    // an earlier attempt committed it, the response would be a success or PRODUCER_FENCED.
                     self.fail_transaction(failure, records);
                 } else if self.transaction.commit_attempts > 1 || !is_definite {
                     self.fail_producer(TransactionFailure::CommitUnknown(code), records);
