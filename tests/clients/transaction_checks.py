@@ -3,9 +3,14 @@
 import time
 from collections.abc import Callable
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
-
 from checks import DEADLINE_S, check, equal, main, topic, until
+from confluent_kafka import (
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from librdkafka import consumer, create, fill, member, produce, read, take
 
 

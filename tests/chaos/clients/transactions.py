@@ -27,7 +27,15 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
+from confluent_kafka import (
+    OFFSET_END,
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Message,
+    Producer,
+    TopicPartition,
+)
 
 PROCESSORS = 2
 TRANSACTION_TIMEOUT_MS = 15_000
@@ -255,7 +263,7 @@ def spawn(task: Callable[..., None], *arguments: str) -> threading.Thread:
     def run() -> None:
         try:
             task(*arguments)
-        except Exception:
+        except Exception:  # noqa: BLE001 (any failure of a thread must end the process)
             traceback.print_exc()
             os._exit(1)
 

@@ -47,15 +47,16 @@ pub(crate) async fn read_back(mut client: Client, inputs: Vec<Input>) -> bool {
 
 async fn read_all(client: &mut Client, inputs: &[Input]) -> Result<(), String> {
     let router = Router::open(client, 0).await.ok_or("no broker lists the transactional topics")?;
-    for addr in client.context.brokers.to_vec() {
+    let context = client.context.clone();
+    for &addr in context.brokers.iter() {
         until_done!(client, has_no_transactions(client, addr));
     }
     until_done!(client, state_log::read(client));
-    for spec in client.context.topics.to_vec() {
+    for spec in context.topics.iter() {
         for place in (0..spec.partitions).map(|partition| (router.topic(&spec.name), partition)) {
             let (start, end, batches) = until_done!(client, read_log(client, place));
             client.report(Observed::Log(Log { place: (spec.name.clone(), place.1), batches }));
-            for broker in client.context.brokers.to_vec() {
+            for &broker in context.brokers.iter() {
                 until_done!(client, read_replica(client, broker, place, start, end));
             }
         }
