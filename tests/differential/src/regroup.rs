@@ -11,14 +11,24 @@ use std::collections::BTreeMap;
 pub const ID: &str = "repeated-entries";
 
 /// The APIs in which Tidemark groups entries differently from Kafka.
-pub const APIS: &[&str] =
-    &["DescribeGroups", "Fetch", "ListOffsets", "OffsetCommit", "OffsetDelete", "OffsetFetch", "Produce"];
+pub const APIS: &[&str] = &[
+    "AddPartitionsToTxn",
+    "DescribeGroups",
+    "DescribeTransactions",
+    "Fetch",
+    "ListOffsets",
+    "OffsetCommit",
+    "OffsetDelete",
+    "OffsetFetch",
+    "Produce",
+    "TxnOffsetCommit",
+];
 
 /// The suffix that normalisation appends to a repeated key.
 pub const AGAIN: &str = " again";
 
 /// The fields that hold the partitions of a topic.
-const PARTITIONS: [&str; 2] = ["Partitions", "PartitionResponses"];
+const PARTITIONS: [&str; 3] = ["Partitions", "PartitionResponses", "ResultsByPartition"];
 
 /// Merges the entries of one topic, and removes topics without partitions and entries that equal an earlier
 /// one.

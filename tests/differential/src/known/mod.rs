@@ -8,6 +8,7 @@ mod configs;
 mod fetch;
 mod groups;
 mod produce;
+mod transactions;
 
 use crate::case::{elements, find_all};
 use crate::compare::Difference;
@@ -33,7 +34,9 @@ const fn state(id: &'static str, matches: fn(&Difference) -> bool) -> Known {
 }
 
 fn all() -> impl Iterator<Item = &'static Known> {
-    [admin::KNOWN, configs::KNOWN, fetch::KNOWN, groups::KNOWN, produce::KNOWN].into_iter().flatten()
+    [admin::KNOWN, configs::KNOWN, fetch::KNOWN, groups::KNOWN, produce::KNOWN, transactions::KNOWN]
+        .into_iter()
+        .flatten()
 }
 
 /// The listed difference that explains this one.
