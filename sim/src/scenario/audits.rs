@@ -42,6 +42,8 @@ pub enum Audit {
     Recreation,
     /// Takes transactional IDs through their life, and compares the responses with a model.
     Transactions,
+    /// Sends invalid admin requests, and compares the error codes with Kafka's.
+    Rejections,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -61,6 +63,7 @@ pub(super) struct Audits {
     groups: Option<Range>,
     recreation: Option<Range>,
     transactions: Option<Range>,
+    rejections: Option<Range>,
 }
 
 impl Audits {
@@ -82,6 +85,7 @@ impl Audits {
             (RECREATED, Audit::Recreation, self.recreation, Range(200, 2_000)),
             // The prefix marks the auditor's topic as transactional.
             ("transactional_audit", Audit::Transactions, self.transactions, Range(300, 2_000)),
+            ("rejections", Audit::Rejections, self.rejections, Range(200, 1_000)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -159,7 +163,8 @@ impl Scenario {
                 | Audit::OffsetExpiry
                 | Audit::Topics
                 | Audit::Groups
-                | Audit::Transactions => &[],
+                | Audit::Transactions
+                | Audit::Rejections => &[],
                 Audit::Compaction => &[
                     ("cleanup.policy", "compact"),
                     ("delete.retention.ms", "2000"),

@@ -12,6 +12,7 @@ mod producer_expiry;
 mod quotas;
 mod rebalances;
 mod recreation;
+mod rejections;
 mod rounds;
 mod topics;
 mod transactions;
@@ -59,6 +60,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::Groups => groups::run(client, number).await,
         Audit::Recreation => recreation::run(client, number).await,
         Audit::Transactions => transactions::run(client, number).await,
+        Audit::Rejections => rejections::run(client).await,
         Audit::Cleanup => {}
     }
 }
