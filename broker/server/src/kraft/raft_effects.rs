@@ -187,7 +187,7 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     /// Records whether the last quorum write found disk space.
-    fn record_write_result(&self, written: bool) {
+    pub(super) fn record_write_result(&self, written: bool) {
         let since = *self.stuck.load();
         if written && since.is_some() {
             self.stuck.publish(None);

@@ -258,6 +258,8 @@ impl<R: Runtime> KraftDriver<R> {
         self.checkpoints.record(self.log_offsets());
         info!(snapshot = %id, bytes, "installed the leader's snapshot in place of the metadata log");
         self.controller.load(image);
+        // In an idle cluster, no append follows that would show that the disk has space again.
+        self.record_write_result(true);
         Ok(Input::SnapshotInstalled(id))
     }
 
