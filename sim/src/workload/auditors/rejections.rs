@@ -189,8 +189,8 @@ impl Audit<'_> {
 
     async fn alter_quotas(&mut self) -> Outcome {
         const RATE: &str = "producer_byte_rate";
-        let client = ("client-id", "nobody");
-        let (entity, ops): (Vec<(&str, &str)>, Vec<(&str, f64)>) = self.pick(vec![
+        let client = ("client-id", "absent");
+        let (entity, ops) = self.pick(vec![
             (vec![], vec![(RATE, 1.0)]),
             (vec![("rack", "a")], vec![(RATE, 1.0)]),
             (vec![("user", "")], vec![(RATE, 1.0)]),
