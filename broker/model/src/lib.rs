@@ -9,6 +9,7 @@ mod epochs;
 mod ids;
 mod offsets;
 mod retention_clock;
+pub mod security;
 mod snapshot_id;
 pub mod text;
 pub mod time;

@@ -81,6 +81,12 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// The data directory.
     fn disk(&self) -> &Self::Disk;
 
+    /// Reads a file outside the data directory that a setting names, such as a keystore. It fails if the file
+    /// is not a regular file or is longer than `bytes_max`.
+    fn read_file(&self, _path: &str, _bytes_max: usize) -> impl Future<Output = io::Result<Vec<u8>>> + Send {
+        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
+    }
+
     /// Reports an event. It must not block. In production it only updates counters.
     fn observe(&self, event: Event);
 

@@ -1,0 +1,1 @@
+//! SASL mechanisms, JAAS configs and principal mapping rules, without I/O.

@@ -1,0 +1,1 @@
+//! TLS for listeners and clients, from Kafka's settings and keystores.
