@@ -5,17 +5,19 @@ use records::message::{Message, Versions};
 
 use crate::messages::{
     add_offsets_to_txn, add_partitions_to_txn, allocate_producer_ids, alter_client_quotas, alter_configs,
-    alter_partition, alter_partition_reassignments, alter_replica_log_dirs, api_versions,
-    assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
+    alter_partition, alter_partition_reassignments, alter_replica_log_dirs, alter_user_scram_credentials,
+    api_versions, assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
     consumer_group_describe, consumer_group_heartbeat, controller_registration, create_acls,
-    create_partitions, create_topics, delete_acls, delete_groups, delete_records, delete_topics,
-    describe_acls, describe_client_quotas, describe_cluster, describe_configs, describe_groups,
-    describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, describe_transactions,
-    describe_user_scram_credentials, elect_leaders, end_quorum_epoch, end_txn, envelope, fetch,
-    fetch_snapshot, find_coordinator, heartbeat, incremental_alter_configs, init_producer_id, join_group,
-    leave_group, list_config_resources, list_groups, list_offsets, list_partition_reassignments,
-    list_transactions, metadata, offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch,
-    produce, sync_group, txn_offset_commit, unregister_broker, update_features, vote, write_txn_markers,
+    create_delegation_token, create_partitions, create_topics, delete_acls, delete_groups, delete_records,
+    delete_topics, describe_acls, describe_client_quotas, describe_cluster, describe_configs,
+    describe_delegation_token, describe_groups, describe_log_dirs, describe_producers, describe_quorum,
+    describe_topic_partitions, describe_transactions, describe_user_scram_credentials, elect_leaders,
+    end_quorum_epoch, end_txn, envelope, expire_delegation_token, fetch, fetch_snapshot, find_coordinator,
+    heartbeat, incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources,
+    list_groups, list_offsets, list_partition_reassignments, list_transactions, metadata, offset_commit,
+    offset_delete, offset_fetch, offset_for_leader_epoch, produce, renew_delegation_token, sasl_authenticate,
+    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, vote,
+    write_txn_markers,
 };
 
 macro_rules! api_keys {
@@ -142,6 +144,17 @@ impl ApiKey {
             ApiKey::ListConfigResources => list_config_resources::ListConfigResourcesRequest::SCHEMA,
             ApiKey::DescribeTopicPartitions => {
                 describe_topic_partitions::DescribeTopicPartitionsRequest::SCHEMA
+            }
+            ApiKey::SaslHandshake => sasl_handshake::SaslHandshakeRequest::SCHEMA,
+            ApiKey::SaslAuthenticate => sasl_authenticate::SaslAuthenticateRequest::SCHEMA,
+            ApiKey::AlterUserScramCredentials => {
+                alter_user_scram_credentials::AlterUserScramCredentialsRequest::SCHEMA
+            }
+            ApiKey::CreateDelegationToken => create_delegation_token::CreateDelegationTokenRequest::SCHEMA,
+            ApiKey::RenewDelegationToken => renew_delegation_token::RenewDelegationTokenRequest::SCHEMA,
+            ApiKey::ExpireDelegationToken => expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA,
+            ApiKey::DescribeDelegationToken => {
+                describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA
             }
             _ => return None,
         };

@@ -9,17 +9,19 @@ use kafka_protocol::messages as theirs;
 use kafka_protocol::protocol::{Decodable, Encodable, Message as TheirMessage};
 use protocol::messages::{
     add_offsets_to_txn, add_partitions_to_txn, allocate_producer_ids, alter_client_quotas, alter_configs,
-    alter_partition, alter_partition_reassignments, alter_replica_log_dirs, api_versions,
-    assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
+    alter_partition, alter_partition_reassignments, alter_replica_log_dirs, alter_user_scram_credentials,
+    api_versions, assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
     consumer_group_describe, consumer_group_heartbeat, controller_registration, create_acls,
-    create_partitions, create_topics, delete_acls, delete_groups, delete_records, delete_topics,
-    describe_acls, describe_client_quotas, describe_cluster, describe_configs, describe_groups,
-    describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, describe_transactions,
-    describe_user_scram_credentials, elect_leaders, end_quorum_epoch, end_txn, envelope, fetch,
-    fetch_snapshot, find_coordinator, heartbeat, incremental_alter_configs, init_producer_id, join_group,
-    leave_group, list_config_resources, list_groups, list_offsets, list_partition_reassignments,
-    list_transactions, metadata, offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch,
-    produce, sync_group, txn_offset_commit, unregister_broker, update_features, vote, write_txn_markers,
+    create_delegation_token, create_partitions, create_topics, delete_acls, delete_groups, delete_records,
+    delete_topics, describe_acls, describe_client_quotas, describe_cluster, describe_configs,
+    describe_delegation_token, describe_groups, describe_log_dirs, describe_producers, describe_quorum,
+    describe_topic_partitions, describe_transactions, describe_user_scram_credentials, elect_leaders,
+    end_quorum_epoch, end_txn, envelope, expire_delegation_token, fetch, fetch_snapshot, find_coordinator,
+    heartbeat, incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources,
+    list_groups, list_offsets, list_partition_reassignments, list_transactions, metadata, offset_commit,
+    offset_delete, offset_fetch, offset_for_leader_epoch, produce, renew_delegation_token, sasl_authenticate,
+    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, vote,
+    write_txn_markers,
 };
 use protocol::{
     ApiKey, Frame, Message, Request, RequestHeader, request_header_version, response_header_version,
@@ -443,4 +445,74 @@ fn request_header_is_the_same_bytes() {
             assert_eq!(request, metadata::MetadataRequest::default());
         }
     }
+}
+
+#[test]
+fn authentication_messages_agree() {
+    assert_eq!(agree::<sasl_handshake::SaslHandshakeRequest, theirs::SaslHandshakeRequest>(), (0, 1));
+    assert_eq!(agree::<sasl_handshake::SaslHandshakeResponse, theirs::SaslHandshakeResponse>(), (0, 1));
+    assert_eq!(
+        agree::<sasl_authenticate::SaslAuthenticateRequest, theirs::SaslAuthenticateRequest>(),
+        (0, 2)
+    );
+    assert_eq!(
+        agree::<sasl_authenticate::SaslAuthenticateResponse, theirs::SaslAuthenticateResponse>(),
+        (0, 2)
+    );
+    assert_eq!(
+        agree::<
+            alter_user_scram_credentials::AlterUserScramCredentialsRequest,
+            theirs::AlterUserScramCredentialsRequest,
+        >(),
+        (0, 0)
+    );
+    assert_eq!(
+        agree::<
+            alter_user_scram_credentials::AlterUserScramCredentialsResponse,
+            theirs::AlterUserScramCredentialsResponse,
+        >(),
+        (0, 0)
+    );
+    assert_eq!(
+        agree::<create_delegation_token::CreateDelegationTokenRequest, theirs::CreateDelegationTokenRequest>(
+        ),
+        (1, 3)
+    );
+    assert_eq!(
+        agree::<create_delegation_token::CreateDelegationTokenResponse, theirs::CreateDelegationTokenResponse>(
+        ),
+        (1, 3)
+    );
+    assert_eq!(
+        agree::<renew_delegation_token::RenewDelegationTokenRequest, theirs::RenewDelegationTokenRequest>(),
+        (1, 2)
+    );
+    assert_eq!(
+        agree::<renew_delegation_token::RenewDelegationTokenResponse, theirs::RenewDelegationTokenResponse>(),
+        (1, 2)
+    );
+    assert_eq!(
+        agree::<expire_delegation_token::ExpireDelegationTokenRequest, theirs::ExpireDelegationTokenRequest>(
+        ),
+        (1, 2)
+    );
+    assert_eq!(
+        agree::<expire_delegation_token::ExpireDelegationTokenResponse, theirs::ExpireDelegationTokenResponse>(
+        ),
+        (1, 2)
+    );
+    assert_eq!(
+        agree::<
+            describe_delegation_token::DescribeDelegationTokenRequest,
+            theirs::DescribeDelegationTokenRequest,
+        >(),
+        (1, 3)
+    );
+    assert_eq!(
+        agree::<
+            describe_delegation_token::DescribeDelegationTokenResponse,
+            theirs::DescribeDelegationTokenResponse,
+        >(),
+        (1, 3)
+    );
 }
