@@ -5,8 +5,10 @@
 //! Readers must not see the records of an open metadata transaction (KIP-868), so they use
 //! [`ClusterImage::visible`].
 
+pub(crate) mod acls;
 pub(crate) mod broker;
 pub(crate) mod configs;
+pub(crate) mod credentials;
 pub(crate) mod delta;
 pub(crate) mod quotas;
 pub(crate) mod replay;
@@ -14,10 +16,13 @@ pub(crate) mod snapshot;
 pub(crate) mod topic;
 
 use crate::features;
+use acls::Acls;
 use broker::{Broker, ControllerNode};
 use configs::ConfigResource;
+use credentials::UserCredentials;
 use imbl::{OrdMap, OrdSet};
 use model::config::Overrides;
+use model::security::DelegationToken;
 use model::{BrokerId, ClusterId, Offset, PartitionKey, ProducerId, TopicId};
 use quotas::{QuotaEntity, Quotas};
 use std::sync::Arc;
@@ -53,6 +58,11 @@ pub struct ClusterImage {
     /// The number of replicas assigned to each broker that has any.
     pub(crate) replicas: OrdMap<BrokerId, usize>,
     pub(crate) next_producer_id: ProducerId,
+    pub(crate) acls: Acls,
+    /// The SCRAM credentials by user name. Users without a credential have no entry.
+    pub(crate) scram_users: OrdMap<Arc<str>, Arc<UserCredentials>>,
+    /// The delegation tokens by id.
+    pub(crate) tokens: OrdMap<Arc<str>, Arc<DelegationToken>>,
     pub(crate) transaction: Option<Transaction>,
 }
 
@@ -85,6 +95,9 @@ impl ClusterImage {
             moving: OrdSet::new(),
             replicas: OrdMap::new(),
             next_producer_id: ProducerId(0),
+            acls: Acls::default(),
+            scram_users: OrdMap::new(),
+            tokens: OrdMap::new(),
             transaction: None,
         }
     }
@@ -232,6 +245,11 @@ impl ClusterImage {
     /// The first producer ID that has not been allocated to a broker (KIP-730).
     pub fn next_producer_id(&self) -> ProducerId {
         self.next_producer_id
+    }
+
+    /// The ACLs.
+    pub fn acls(&self) -> &Acls {
+        &self.acls
     }
 
     /// Whether `metadata.version` has been finalized. Nothing can be served before that.

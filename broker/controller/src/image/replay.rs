@@ -69,6 +69,9 @@ pub enum ReplayError {
     /// An unsupported record that would be unsafe to ignore.
     #[error("{0} is not supported")]
     Unsupported(&'static str),
+    /// No ACL has that id.
+    #[error("no ACL has the id {0}")]
+    UnknownAcl(Uuid),
 }
 
 impl ClusterImage {
@@ -112,12 +115,15 @@ impl ClusterImage {
             MetadataRecord::ClearElr(record) => self.clear_elr(&record.topic_name)?,
             // Controllers before Kafka 4.0 write this even if there is no migration.
             MetadataRecord::ZkMigrationState(_) => {}
-            MetadataRecord::DelegationToken(_)
-            | MetadataRecord::RemoveDelegationToken(_)
-            | MetadataRecord::UserScramCredential(_)
-            | MetadataRecord::RemoveUserScramCredential(_)
-            | MetadataRecord::AccessControlEntry(_)
-            | MetadataRecord::RemoveAccessControlEntry(_) => return Err(unsupported(record)),
+            MetadataRecord::AccessControlEntry(record) => self.acls.replay(record)?,
+            MetadataRecord::RemoveAccessControlEntry(record) => {
+                self.acls.remove(record.id).ok_or(ReplayError::UnknownAcl(record.id))?;
+            }
+            MetadataRecord::UserScramCredential(record) => self.replay_scram_credential(record)?,
+            MetadataRecord::RemoveUserScramCredential(record) => self.remove_scram_credential(record)?,
+            MetadataRecord::DelegationToken(record) => self.replay_token(record)?,
+            // Kafka's controller can remove an expired token twice.
+            MetadataRecord::RemoveDelegationToken(record) => _ = self.tokens.remove(record.token_id.as_str()),
         }
         self.end = offset.plus(1);
         Ok(())
@@ -442,12 +448,6 @@ impl Partition {
         after.partition_epoch = PartitionEpoch(next(after.partition_epoch.0)?);
         Ok(after)
     }
-}
-
-/// The error for a security record. Ignoring one would allow access that the cluster had restricted.
-fn unsupported(record: &MetadataRecord) -> ReplayError {
-    let schema = MetadataRecord::SCHEMAS.iter().find(|(ty, _)| *ty == record.record_type());
-    ReplayError::Unsupported(schema.map_or("a record", |(_, schema)| schema.name))
 }
 
 fn key(topic: Uuid, partition: i32) -> PartitionKey {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   features, metadata.version first · brokers · controllers · topics, each with its partitions · configs ·
-//!   quotas · the next producer id
+//!   quotas · the next producer id · ACLs · SCRAM credentials · delegation tokens
 //! ```
 //!
 //! Replaying them into an empty image reproduces the original, except for [`ClusterImage::end`], because the
@@ -10,8 +10,8 @@
 
 use super::broker::{Broker, ControllerNode};
 use super::configs::ConfigResource;
-use super::quotas;
 use super::topic::{LeaderRecovery, Partition, Topic};
+use super::{acls, credentials, quotas};
 use crate::features;
 use crate::image::ClusterImage;
 use model::config::Overrides;
@@ -46,6 +46,11 @@ impl ClusterImage {
                 quotas.iter().map(|(key, value)| quotas::record(entity, key, Some(*value)).into())
             }))
             .chain(producer_ids.map(MetadataRecord::from))
+            .chain(visible.acls.iter().map(|(id, acl)| acls::record(id, acl).into()))
+            .chain(visible.scram_credentials().map(|(user, mechanism, credential)| {
+                credentials::scram_record(user, mechanism, credential).into()
+            }))
+            .chain(visible.delegation_tokens().map(|token| credentials::token_record(token).into()))
     }
 }
 

@@ -73,3 +73,40 @@ fn open_transaction_is_omitted() {
 fn empty_image_has_no_records() {
     assert_eq!(ClusterImage::new(cluster_id()).records().count(), 0);
 }
+
+#[test]
+fn acls_credentials_and_tokens_are_reproduced_in_kafka_order() {
+    use records::metadata::{AccessControlEntryRecord, DelegationTokenRecord, UserScramCredentialRecord};
+    let token = DelegationTokenRecord {
+        owner: "User:a".to_owned(),
+        requester: "User:b".to_owned(),
+        renewers: vec!["User:c".to_owned()],
+        issue_timestamp: 1,
+        expiration_timestamp: 2,
+        max_timestamp: 3,
+        token_id: "id".to_owned(),
+    };
+    let credential = UserScramCredentialRecord {
+        name: "a".to_owned(),
+        mechanism: 2,
+        salt: vec![1].into(),
+        stored_key: vec![2].into(),
+        server_key: vec![3].into(),
+        iterations: 4096,
+    };
+    let acl = AccessControlEntryRecord {
+        id: Uuid::from_random_bits(3, 3),
+        resource_type: 2,
+        resource_name: "t".to_owned(),
+        pattern_type: 4,
+        principal: "User:a".to_owned(),
+        host: "*".to_owned(),
+        operation: 5,
+        permission_type: 3,
+    };
+    let records: [MetadataRecord; 3] = [acl.into(), credential.into(), token.into()];
+    let mut image = ClusterImage::new(cluster_id());
+    records.iter().rev().for_each(|record| image.replay(image.end(), record).unwrap());
+    assert_eq!(image.records().collect::<Vec<_>>(), records);
+    assert_eq!(loaded(&image), image);
+}
