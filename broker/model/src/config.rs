@@ -26,30 +26,38 @@ mod java;
 mod kafka_names;
 mod layers;
 mod listener;
+mod listener_security;
 mod notice;
 pub mod properties;
 mod requests;
 mod security;
+mod security_checks;
+mod security_names;
+mod static_configs;
+mod subsystems;
 mod throttled;
 mod topic;
 mod topic_table;
 mod transactions;
 mod value;
 
-pub use broker::{
-    BrokerSettings, GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, Roles,
-    SnapshotSettings,
-};
+pub use broker::{BrokerSettings, Roles};
 pub use cleaner::CleanerSettings;
 pub use connections::ConnectionLimits;
 pub use documentation::documentation;
 pub use dynamic::{check_dynamic, check_own};
 pub use entry::{Change, Check, Effect, Entry, Kind, Lookup, Scope, Synonym, Unit, lookup, table};
 pub use ignored::is_ignored;
-pub use layers::{ConfigEntry, ConfigSynonym, Layers, Overrides, Source};
+pub use layers::{ConfigEntry, ConfigSynonym, Layers, ListenerConfig, Overrides, Source};
 pub use listener::{Endpoint, Listener, Voter};
+pub use listener_security::{ListenerSecurity, OAuthBearerSettings};
 pub use notice::Notice;
 pub use requests::RequestSettings;
+pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
+pub use security_names::{broker_entry, listener_entry, shown};
+pub use subsystems::{
+    GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
+};
 pub use throttled::ThrottledReplicas;
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
 pub use transactions::TransactionSettings;

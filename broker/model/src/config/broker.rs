@@ -1,16 +1,22 @@
 //! A node's typed settings, parsed from its properties file and command line.
 
 use super::connections::ConnectionLimits;
-use super::entry::{Effect, Lookup, Scope, lookup, row};
+use super::entry::{Effect, Entry, Lookup, Scope, lookup};
 use super::layers::{Layers, Overrides};
 use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
-use super::security;
+use super::security_checks::Features;
+use super::security_names::{broker_entry, check_class, is_security_setting, shown};
+use super::static_configs::StaticConfigs;
+use super::subsystems::{
+    GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
+};
 use super::topic::TopicConfig;
 use super::transactions::{DEFAULT_IF_INVALID, TransactionSettings};
-use super::value::{ConfigError, Value};
+use super::value::{ConfigError, Value, trim};
 use crate::{BrokerId, ClusterId};
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -23,101 +29,8 @@ pub struct Roles {
     pub controller: bool,
 }
 
-/// Timeouts and fetch sizes of the metadata quorum (KIP-595).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct QuorumSettings {
-    /// `controller.quorum.election.timeout.ms`: time without a leader after which a voter starts an election.
-    pub election_timeout_ms: u64,
-    /// `controller.quorum.fetch.timeout.ms`: time without a successful fetch after which a voter starts an
-    /// election.
-    pub fetch_timeout_ms: u64,
-    /// `controller.quorum.election.backoff.max.ms`: maximum backoff after a lost election.
-    pub election_backoff_ms_max: u64,
-    /// `controller.quorum.request.timeout.ms`: timeout of a quorum request.
-    pub request_timeout_ms: u64,
-    /// `controller.quorum.retry.backoff.ms`: backoff before a failed request is retried.
-    pub retry_backoff_ms: u64,
-    /// `controller.quorum.fetch.max.bytes`: size limit of one fetch. The first batch may exceed it.
-    pub fetch_bytes_max: u32,
-    /// `controller.quorum.fetch.snapshot.max.bytes`: size limit of one FetchSnapshot response.
-    pub fetch_snapshot_bytes_max: u32,
-}
-
-/// Settings for metadata snapshots (KIP-630).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SnapshotSettings {
-    /// `metadata.log.max.record.bytes.between.snapshots`: log growth that triggers a snapshot.
-    pub log_bytes_max: u64,
-    /// `metadata.log.max.snapshot.interval.ms`: maximum time from a change to a snapshot. `None` disables it.
-    pub interval_ms: Option<u64>,
-    /// `metadata.max.retention.bytes`: limit on the log and snapshots together, if any. The latest snapshot
-    /// is always kept.
-    pub retention_bytes: Option<u64>,
-    /// `metadata.max.retention.ms`: maximum snapshot age, if any. The latest snapshot is always kept.
-    pub retention_ms: Option<u64>,
-}
-
-/// Settings for follower fetches and ISR membership.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplicationSettings {
-    /// `replica.lag.time.max.ms`: a follower that lags for longer is removed from the ISR.
-    pub lag_ms_max: u64,
-    /// `replica.fetch.wait.max.ms`: how long a follower's fetch waits for records.
-    pub fetch_wait_ms: u32,
-    /// `replica.fetch.min.bytes`: the amount of data that a follower's fetch waits for.
-    pub fetch_bytes_min: u32,
-    /// `replica.fetch.max.bytes`: fetch size limit per partition. The first batch may exceed it.
-    pub fetch_bytes_max: u32,
-    /// `replica.fetch.response.max.bytes`: size limit of a whole response. The first batch may exceed it.
-    pub fetch_response_bytes_max: u32,
-    /// `replica.high.watermark.checkpoint.interval.ms`: interval between high watermark checkpoints.
-    pub high_watermark_every_ms: u64,
-    /// Whether `replica.selector.class` is RackAwareReplicaSelector, which redirects consumers to a replica
-    /// in their rack (KIP-392).
-    pub by_rack: bool,
-}
-
-/// Expiration of idempotent producer state (KIP-98).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ProducerSettings {
-    /// `producer.id.expiration.ms`: a partition expires a producer whose last batch is this old.
-    pub expiration_ms: u64,
-    /// `producer.id.expiration.check.interval.ms`: interval between checks for expired producers.
-    pub check_interval_ms: u64,
-}
-
-/// Settings for consumer groups and committed offsets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct GroupSettings {
-    /// `group.initial.rebalance.delay.ms`: time that a new group waits for more members.
-    pub initial_delay_ms: u64,
-    /// `group.min.session.timeout.ms`.
-    pub session_timeout_ms_min: i32,
-    /// `group.max.session.timeout.ms`.
-    pub session_timeout_ms_max: i32,
-    /// `group.max.size`: maximum number of members in a group.
-    pub members_max: u32,
-    /// `offset.metadata.max.bytes`: maximum size of the metadata stored with a committed offset.
-    pub metadata_bytes_max: u32,
-    /// `offsets.commit.timeout.ms`: maximum time that an offset commit waits for replication.
-    pub commit_timeout_ms: u64,
-    /// `offsets.retention.minutes`: retention time of unused committed offsets.
-    pub retention_minutes: u64,
-    /// `offsets.retention.check.interval.ms`: interval between checks for expired offsets.
-    pub retention_check_ms: u64,
-    /// `offsets.topic.compression.codec`: the codec id used in batch attributes, 0 to 4.
-    pub topic_compression: u8,
-    /// `offsets.topic.num.partitions`.
-    pub topic_partitions: u32,
-    /// `offsets.topic.replication.factor`. If unset, the factor is 3 or the number of brokers, whichever is
-    /// smaller.
-    pub topic_replication_factor: Option<u16>,
-    /// `offsets.topic.segment.bytes`.
-    pub topic_segment_bytes: u32,
-}
-
 /// The settings of a node. Times are milliseconds, sizes are bytes; each field names its config.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct BrokerSettings {
     /// `node.id`, or `broker.id` where only that is set.
     pub node_id: BrokerId,
@@ -134,7 +47,8 @@ pub struct BrokerSettings {
     pub controller_listeners: Vec<Listener>,
     /// `advertised.listeners`. If empty, the bound addresses are advertised.
     pub advertised_listeners: Vec<Listener>,
-    /// `inter.broker.listener.name`. Defaults to the listener named PLAINTEXT, or else the first listener.
+    /// `inter.broker.listener.name`. Defaults to the listener for `security.inter.broker.protocol`, or else the
+    /// first listener.
     pub inter_broker_listener: String,
     /// `controller.quorum.voters`. Empty if this node is the only voter.
     pub quorum_voters: Vec<Voter>,
@@ -212,14 +126,28 @@ pub struct BrokerSettings {
     pub response_memory_bytes: u64,
     /// `tidemark.group.metadata.max.bytes`: member metadata and assignments of all groups together.
     pub group_metadata_bytes_max: u64,
-    /// All known configs that were set, by name. This is the `Static` layer for topic configs.
+    /// All known configs that were set, by name. This is the `Static` layer for topic configs. It includes
+    /// passwords, so print a value only through [`shown`].
     pub given: Overrides,
+}
+
+/// Shows the configs that were set, without passwords. The other fields follow from them.
+impl fmt::Debug for BrokerSettings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let given: BTreeMap<_, _> = self.given.iter().map(|(name, text)| (name, shown(name, text))).collect();
+        f.debug_struct("BrokerSettings")
+            .field("node_id", &self.node_id)
+            .field("roles", &self.roles)
+            .field("listeners", &self.listeners)
+            .field("given", &given)
+            .finish_non_exhaustive()
+    }
 }
 
 impl BrokerSettings {
     /// Parses settings from key-value pairs. Later pairs override earlier ones, so pass the command line
-    /// after the file. Fails on invalid values, on conflicts, and on settings that require TLS, SASL or
-    /// authorization. The error names every rejected setting.
+    /// after the file. Fails on invalid values, on conflicts, and on settings that require Kerberos or a Java
+    /// class. The error names every rejected setting.
     pub fn from_pairs<K, V>(
         pairs: impl IntoIterator<Item = (K, V)>,
     ) -> Result<(BrokerSettings, Vec<Notice>), ConfigError>
@@ -239,31 +167,42 @@ impl BrokerSettings {
         pairs: BTreeMap<String, String>,
     ) -> Result<(BrokerSettings, Vec<Notice>), Vec<ConfigError>> {
         let mut given = Overrides::new();
-        let (mut notices, mut errors, mut security_settings) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut notices, mut errors) = (Vec::new(), Vec::new());
+        let (mut security_settings, mut security_errors) = (Vec::new(), Vec::new());
         for (name, text) in &pairs {
-            match lookup(Scope::Broker, name) {
-                Lookup::Known(entry) => match entry.parse(text) {
+            let class = check_class(name, text);
+            let names_class = class.is_some();
+            errors.extend(class.and_then(Result::err));
+            let mut keep = || given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
+            match broker_entry(name) {
+                Some(entry) if is_security_setting(name) => {
+                    security_settings.push(name);
+                    match entry.parse(text) {
+                        Ok(_) => drop(keep()),
+                        Err(_) if trim(text).is_empty() => {}
+                        Err(error) => security_errors.push(with_name(error, entry, name)),
+                    }
+                }
+                Some(entry) => match entry.parse(text) {
                     Ok(_) => {
                         if entry.effect == Effect::AcceptedWithoutEffect {
                             notices.push(Notice::WithoutEffect(name.clone()));
                         }
-                        given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
+                        keep();
                     }
                     Err(_) if DEFAULT_IF_INVALID.contains(&name.as_str()) => {
                         notices.push(Notice::KafkaOnly(name.clone()));
                     }
                     Err(error) => errors.push(error),
                 },
-                _ if security::requires_security(name, text) => security_settings.push(name.as_str()),
-                // Only PLAINTEXT reaches this arm, and brokers already use it.
-                _ if name == "security.inter.broker.protocol" => {}
-                _ if security::is_security_setting(name) => notices.push(Notice::KafkaOnly(name.clone())),
-                Lookup::KafkaOnly => notices.push(Notice::KafkaOnly(name.clone())),
-                Lookup::Unknown => notices.push(Notice::for_unknown_name(name.clone())),
+                None if names_class => {}
+                None if is_security_setting(name)
+                    || matches!(lookup(Scope::Broker, name), Lookup::KafkaOnly) =>
+                {
+                    notices.push(Notice::KafkaOnly(name.clone()));
+                }
+                None => notices.push(Notice::for_unknown_name(name.clone())),
             }
-        }
-        if !security_settings.is_empty() {
-            errors.push(security::unsupported(&security_settings));
         }
         // If only one of the two is set, copy it to the other.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
@@ -272,30 +211,33 @@ impl BrokerSettings {
                 given.insert(Arc::from(name), id);
             }
         }
-        let given = StaticConfigs(given);
+        let given = StaticConfigs(&given);
         errors.extend(given.listener_errors());
         if !errors.is_empty() {
             return Err(errors);
         }
-        Ok((BrokerSettings::read(given).map_err(|error| vec![error])?, notices))
+        let settings = BrokerSettings::read(&given).map_err(|error| vec![error])?;
+        let features = Features::of(&settings);
+        security_errors.extend(features.errors());
+        if features.any() && !security_errors.is_empty() {
+            return Err(security_errors);
+        }
+        let unused = security_settings.into_iter().filter(|name| !features.reads(name));
+        notices.extend(unused.cloned().map(Notice::WithoutEffect));
+        Ok((settings, notices))
     }
 
-    fn read(given: StaticConfigs) -> Result<BrokerSettings, ConfigError> {
+    fn read(given: &StaticConfigs<'_>) -> Result<BrokerSettings, ConfigError> {
         let (listeners, controller_listeners) = given.split_listeners()?;
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();
         let log_dirs: Vec<PathBuf> = log_dirs.into_iter().map(PathBuf::from).collect();
         let metadata_log_dir = given.optional("metadata.log.dir").map(|dir| PathBuf::from(dir.text()));
-        // Kafka defaults to the listener named by `security.inter.broker.protocol`, which is PLAINTEXT.
-        let plaintext = listeners.iter().find(|listener| listener.name == "PLAINTEXT");
-        let default_inter_broker = plaintext.or(listeners.first()).map(|listener| listener.name.clone());
-        let inter_broker =
-            given.optional("inter.broker.listener.name").map(|name| name.text().to_ascii_uppercase());
         let settings = BrokerSettings {
             node_id: given.node_id()?,
             roles: given.roles(),
             cluster_id: given.optional("tidemark.cluster.id").map(|id| ClusterId(Arc::from(id.text()))),
             rack: given.optional("broker.rack").map(Value::text),
-            inter_broker_listener: inter_broker.or(default_inter_broker).unwrap_or_default(),
+            inter_broker_listener: given.inter_broker_listener(&listeners)?,
             listeners,
             controller_listeners,
             advertised_listeners: given.advertised()?,
@@ -359,7 +301,7 @@ impl BrokerSettings {
                 check_interval_ms: given.number("producer.id.expiration.check.interval.ms") as u64,
             },
             groups: given.groups(),
-            transactions: TransactionSettings::read(&given),
+            transactions: TransactionSettings::read(given),
             retention_check_ms: given.number("log.retention.check.interval.ms") as u64,
             shards: given.number("tidemark.shards") as u32,
             tail_cache_bytes: given.number("tidemark.tail.cache.bytes") as u64,
@@ -367,7 +309,7 @@ impl BrokerSettings {
             group_metadata_bytes_max: given.number("tidemark.group.metadata.max.bytes") as u64,
             recovery_point_bytes: given.number("tidemark.recovery.point.bytes") as u64,
             journal_bytes: given.number("tidemark.journal.bytes") as u64,
-            given: given.0,
+            given: given.0.clone(),
         };
         settings.check()?;
         Ok(settings)
@@ -406,146 +348,11 @@ impl BrokerSettings {
     }
 }
 
-/// The configs that were set, each already validated.
-pub(super) struct StaticConfigs(Overrides);
-
-impl StaticConfigs {
-    pub(super) fn optional(&self, name: &str) -> Option<Value> {
-        let text = self.0.get(name)?;
-        Some(row(Scope::Broker, name).parse(text).expect("validated in from_map"))
-    }
-
-    fn value(&self, name: &str) -> Value {
-        self.optional(name).unwrap_or_else(|| row(Scope::Broker, name).default_value())
-    }
-
-    pub(super) fn number(&self, name: &str) -> i64 {
-        self.value(name).number()
-    }
-
-    /// None when negative.
-    fn limit(&self, name: &str) -> Option<u64> {
-        u64::try_from(self.number(name)).ok()
-    }
-
-    /// The total length of the windows, excluding the current one.
-    fn window_seconds(&self, count: &str, each: &str) -> u64 {
-        (self.number(count) - 1).max(1).unsigned_abs() * self.number(each).unsigned_abs()
-    }
-
-    fn node_id(&self) -> Result<BrokerId, ConfigError> {
-        let old = self.number("broker.id");
-        let new = self.optional("node.id").map(Value::number);
-        match (new, u32::try_from(old)) {
-            (Some(new), Ok(_)) if new != old => Err(ConfigError::Conflict(format!(
-                "You must set node.id to the same value as broker.id: they are {new} and {old}"
-            ))),
-            (None, Ok(_)) => Ok(BrokerId(old as i32)),
-            (_, _) => Ok(BrokerId(self.number("node.id") as i32)),
-        }
-    }
-
-    fn roles(&self) -> Roles {
-        let roles = self.value("process.roles").list();
-        let has = |role: &str| roles.iter().any(|given| given == role);
-        Roles { broker: has("broker"), controller: has("controller") }
-    }
-
-    fn replication_factor(&self) -> Result<u16, ConfigError> {
-        let name = "default.replication.factor";
-        let number = self.number(name);
-        let factor = i16::try_from(number).ok().filter(|factor| *factor > 0);
-        factor.map(|factor| factor as u16).ok_or_else(|| {
-            ConfigError::invalid(name, number, "Value must be at least 1 and no more than 32767")
-        })
-    }
-
-    fn groups(&self) -> GroupSettings {
-        let factor = self.optional("offsets.topic.replication.factor").map(|factor| factor.number() as u16);
-        GroupSettings {
-            initial_delay_ms: self.number("group.initial.rebalance.delay.ms") as u64,
-            session_timeout_ms_min: self.number("group.min.session.timeout.ms") as i32,
-            session_timeout_ms_max: self.number("group.max.session.timeout.ms") as i32,
-            members_max: self.number("group.max.size") as u32,
-            metadata_bytes_max: self.limit("offset.metadata.max.bytes").unwrap_or(0) as u32,
-            commit_timeout_ms: self.number("offsets.commit.timeout.ms") as u64,
-            retention_minutes: self.number("offsets.retention.minutes") as u64,
-            retention_check_ms: self.number("offsets.retention.check.interval.ms") as u64,
-            topic_compression: self.number("offsets.topic.compression.codec") as u8,
-            topic_partitions: self.number("offsets.topic.num.partitions") as u32,
-            topic_replication_factor: factor,
-            topic_segment_bytes: self.number("offsets.topic.segment.bytes") as u32,
-        }
-    }
-
-    /// An error for each listener whose security protocol is not PLAINTEXT, or for a list that does not
-    /// parse.
-    fn listener_errors(&self) -> Vec<ConfigError> {
-        let (brokers, controllers) = match self.split_listeners() {
-            Ok(listeners) => listeners,
-            Err(error) => return vec![error],
-        };
-        let name = "listener.security.protocol.map";
-        let mut protocols = self.value(name).text();
-        if self.optional(name).is_none() {
-            // As in Kafka, the default map also makes the controller's listeners plaintext.
-            for listener in &controllers {
-                protocols = format!("{}:PLAINTEXT,{protocols}", listener.name);
-            }
-        }
-        let all = brokers.iter().chain(&controllers);
-        all.filter_map(|listener| require_plaintext(listener, &protocols).err()).collect()
-    }
-
-    /// Returns the broker listeners and the controller listeners.
-    fn split_listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), ConfigError> {
-        let all = listener::listeners("listeners", &self.value("listeners").list())?;
-        let controllers = self.value("controller.listener.names").list();
-        let controller =
-            |listener: &Listener| controllers.iter().any(|c| c.eq_ignore_ascii_case(&listener.name));
-        let (for_controllers, for_clients) = all.into_iter().partition(controller);
-        Ok((for_clients, for_controllers))
-    }
-
-    fn advertised(&self) -> Result<Vec<Listener>, ConfigError> {
-        let name = "advertised.listeners";
-        let Some(members) = self.optional(name) else {
-            return Ok(Vec::new());
-        };
-        let advertised = listener::listeners(name, &members.list())?;
-        if let Some(listener) = advertised.iter().find(|listener| listener.endpoint.is_wildcard()) {
-            let reason = "Expected an address that clients can connect to, not a wildcard address";
-            return Err(ConfigError::invalid(name, listener, reason));
-        }
-        Ok(advertised)
-    }
-
-    fn bootstrap_servers(&self) -> Result<Vec<Endpoint>, ConfigError> {
-        let name = "controller.quorum.bootstrap.servers";
-        let endpoint = |member: &String| {
-            Endpoint::parse(member)
-                .ok_or_else(|| ConfigError::invalid(name, member, "Expected {host}:{port}"))
-        };
-        self.value(name).list().iter().map(endpoint).collect()
-    }
-}
-
-/// Rejects a listener whose protocol is not PLAINTEXT. As in Kafka's default setup, the CONTROLLER listener
-/// is plaintext if the map omits it; any other unmapped name is an error.
-fn require_plaintext(listener: &Listener, protocols: &str) -> Result<(), ConfigError> {
-    let mut pairs = protocols.split(',').filter_map(|pair| pair.trim().split_once(':'));
-    let mapped = pairs.rfind(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name));
-    match mapped.map(|(_, protocol)| protocol.trim().to_ascii_uppercase()).as_deref() {
-        Some("PLAINTEXT") => Ok(()),
-        None if listener.name == "CONTROLLER" => Ok(()),
-        None => Err(ConfigError::Conflict(format!(
-            "No security protocol defined for listener {}: add it to listener.security.protocol.map",
-            listener.name
-        ))),
-        Some(protocol) => Err(ConfigError::Conflict(format!(
-            "Listener {} has the security protocol {protocol}: only PLAINTEXT is supported",
-            listener.name
-        ))),
+/// An error about `entry` with the name as it was given, which may have a listener's prefix.
+fn with_name(error: ConfigError, entry: &Entry, name: &str) -> ConfigError {
+    match error {
+        ConfigError::Invalid { value, reason, .. } => ConfigError::invalid(name, value, reason),
+        other => ConfigError::Conflict(other.to_string().replace(entry.name, name)),
     }
 }
 

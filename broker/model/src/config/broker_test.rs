@@ -94,19 +94,7 @@ fn implemented_config_gets_no_notice() {
 }
 
 #[test]
-fn unsupported_security_settings_are_rejected() {
-    assert_rejected(
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "Configuration authorizer.class.name is not supported: Tidemark has no TLS, SASL or authorization",
-    );
-    assert_rejected(
-        "ssl.keystore.location=/etc/keys",
-        "Configuration ssl.keystore.location is not supported: Tidemark has no TLS, SASL or authorization",
-    );
-    assert_rejected(
-        "listeners=SASL_SSL://:9092",
-        "Listener SASL_SSL has the security protocol SASL_SSL: only PLAINTEXT is supported",
-    );
+fn listener_needs_a_security_protocol() {
     assert_rejected(
         "listeners=PUBLIC://:9092",
         "No security protocol defined for listener PUBLIC: add it to listener.security.protocol.map",

@@ -4,6 +4,9 @@ use super::*;
 use crate::config::table;
 use std::sync::Arc;
 
+const NEEDS_PREFIX: &str =
+    "These security configs can be dynamically updated only per-listener using the listener prefix";
+
 fn overrides(pairs: &[(&str, &str)]) -> Overrides {
     pairs.iter().map(|(name, value)| (Arc::from(*name), Arc::from(*value))).collect()
 }
@@ -23,6 +26,7 @@ fn only_read_only_configs_are_rejected() {
         let error = broker_error(&[(entry.name, text)], false);
         let expected = match entry.change {
             Change::Restart => format!("Cannot update these configs dynamically: [{}]", entry.name),
+            _ if entry.name.starts_with("ssl.") => format!("{NEEDS_PREFIX}: [{}]", entry.name),
             _ => String::new(),
         };
         assert_eq!(error, expected);
@@ -46,8 +50,32 @@ fn unknown_and_unsupported_names_are_rejected() {
         broker_error(&[("metric.reporters", "2")], false),
         "Configuration metric.reporters is not supported"
     );
-    let keystore = broker_error(&[("listener.name.external.ssl.keystore.location", "/k")], false);
-    assert!(keystore.ends_with("Tidemark has no TLS, SASL or authorization"), "{keystore}");
+}
+
+#[test]
+fn keystore_is_dynamic_for_one_listener_of_one_broker() {
+    let keystore = [("listener.name.external.ssl.keystore.location", "/k")];
+    assert_eq!(broker_error(&keystore, false), "");
+    assert!(broker_error(&keystore, true).contains("broker id must be specified"));
+}
+
+/// CVE-2025-27817 and CVE-2025-27819.
+#[test]
+fn no_dynamic_config_names_a_login_module_class_or_url() {
+    for config in [
+        "sasl.jaas.config",
+        "sasl.login.class",
+        "sasl.oauthbearer.jwks.endpoint.url",
+        "sasl.oauthbearer.token.endpoint.url",
+        "ssl.engine.factory.class",
+        "tidemark.jaas.file",
+    ] {
+        for prefix in ["", "listener.name.external.", "listener.name.external.oauthbearer."] {
+            let name = format!("{prefix}{config}");
+            let error = broker_error(&[(&name, "hunter2")], false);
+            assert!(error.contains(&name) && !error.contains("hunter2"), "{name}: {error}");
+        }
+    }
 }
 
 #[test]

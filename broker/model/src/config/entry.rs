@@ -33,6 +33,8 @@ pub enum Kind {
     Text,
     /// Comma-separated strings. An empty string is the empty list.
     List,
+    /// Text, trimmed, that no response or message shows.
+    Password,
 }
 
 impl Kind {
@@ -46,6 +48,7 @@ impl Kind {
             Kind::Double => "DOUBLE",
             Kind::Text => "STRING",
             Kind::List => "LIST",
+            Kind::Password => "PASSWORD",
         }
     }
 
@@ -59,6 +62,7 @@ impl Kind {
             Kind::Long => 5,
             Kind::Double => 6,
             Kind::List => 7,
+            Kind::Password => 9,
         }
     }
 }

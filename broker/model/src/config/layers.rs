@@ -2,9 +2,10 @@
 
 use super::entry::{self, Change, Entry, Kind, Lookup, Scope, Unit};
 use super::java;
+use super::security_names::{HIDDEN, listener_entry};
 use super::value::{ConfigError, Value, trim};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Explicitly set configs, by name: topic or group overrides, or a broker's dynamic or static configs.
@@ -70,7 +71,7 @@ pub struct ConfigEntry {
     pub kind: Kind,
     /// Whether a change requires a restart. Always false for topic configs.
     pub read_only: bool,
-    /// Whether the value must be hidden. Nothing in the table is a secret.
+    /// Whether the config is a password. Its `value` is then `None`.
     pub sensitive: bool,
 }
 
@@ -79,10 +80,21 @@ pub struct ConfigEntry {
 pub struct ConfigSynonym {
     /// The config's own name, or the name of a broker config that supplies its default.
     pub name: &'static str,
-    /// The value, in the unit of the config called `name`.
+    /// The value, in the unit of the config called `name`. `[hidden]` for a password.
     pub value: String,
     /// The layer where it is set.
     pub source: Source,
+}
+
+/// A config that is set with a listener's prefix, as DescribeConfigs lists it.
+#[derive(Clone, Debug)]
+pub struct ListenerConfig {
+    /// The name with its prefix.
+    pub name: Arc<str>,
+    /// The row of the config without the prefix.
+    pub entry: &'static Entry,
+    /// The value in each layer that sets this name, in order of precedence. `None` for a password.
+    pub values: Vec<(Option<String>, Source)>,
 }
 
 impl<'a> Layers<'a> {
@@ -146,7 +158,11 @@ impl<'a> Layers<'a> {
         let names = broker_names(entry);
         let set = self.broker_layers().into_iter().flat_map(|(layer, source)| {
             let set = move |name: &&'static str| {
-                Some(ConfigSynonym { name, value: layer.get(*name)?.to_string(), source })
+                Some(ConfigSynonym {
+                    name,
+                    value: visible(entry, layer.get(*name)?).unwrap_or(HIDDEN).to_owned(),
+                    source,
+                })
             };
             names.iter().filter_map(set).collect::<Vec<_>>()
         });
@@ -182,6 +198,24 @@ impl<'a> Layers<'a> {
             broker_entry(entry, value, source)
         };
         entry::table(Scope::Broker).iter().filter(listed).map(describe).collect()
+    }
+
+    /// The configs that are set with a listener's prefix, sorted by name.
+    pub fn listener_entries(&self) -> Vec<ListenerConfig> {
+        let layers = self.broker_layers();
+        let names: BTreeSet<&Arc<str>> = layers.iter().flat_map(|(layer, _)| layer.keys()).collect();
+        let describe = |name: &Arc<str>| {
+            let entry = listener_entry(name)?;
+            let value = |(layer, source): &(&Overrides, Source)| {
+                Some((visible(entry, layer.get(name)?).map(str::to_owned), *source))
+            };
+            Some(ListenerConfig {
+                name: name.clone(),
+                entry,
+                values: layers.iter().filter_map(value).collect(),
+            })
+        };
+        names.into_iter().filter_map(describe).collect()
     }
 
     /// The cluster-wide dynamic configs, sorted by name, as DescribeConfigs lists them.
@@ -249,7 +283,14 @@ fn broker_names(entry: &'static Entry) -> Vec<&'static str> {
 
 fn broker_entry(entry: &'static Entry, value: Option<String>, source: Source) -> ConfigEntry {
     let read_only = entry.change == Change::Restart;
-    ConfigEntry { name: entry.name, value, source, kind: entry.kind, read_only, sensitive: false }
+    let sensitive = entry.kind == Kind::Password;
+    let value = value.filter(|_| !sensitive);
+    ConfigEntry { name: entry.name, value, source, kind: entry.kind, read_only, sensitive }
+}
+
+/// The text, unless the config is a password.
+fn visible<'a>(entry: &Entry, text: &'a str) -> Option<&'a str> {
+    (entry.kind != Kind::Password).then_some(text)
 }
 
 /// Converts hours and minutes to milliseconds. Any negative value means "no limit". Non-numeric text is

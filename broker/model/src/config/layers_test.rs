@@ -40,6 +40,7 @@ fn first_synonym_matches_the_resolved_value_and_source() {
                 let source = first.as_ref().map_or(Source::Default, |synonym| synonym.source);
                 assert_eq!(listed.source, source, "{} {which:04b}", entry.name);
                 let value = first.map(|synonym| synonym.value).or(entry.default.map(str::to_owned));
+                let value = value.filter(|_| entry.kind != Kind::Password);
                 assert_eq!(listed.value, value, "{} {which:04b}", entry.name);
             }
         }

@@ -1,6 +1,6 @@
 //! The static settings of transactions.
 
-use super::broker::StaticConfigs;
+use super::static_configs::StaticConfigs;
 
 /// Settings that c6f19e4 ignored, whatever their value. A node that started with an invalid value must still
 /// start, so it warns and uses the default.
@@ -46,7 +46,7 @@ pub struct TransactionSettings {
 }
 
 impl TransactionSettings {
-    pub(super) fn read(given: &StaticConfigs) -> TransactionSettings {
+    pub(super) fn read(given: &StaticConfigs<'_>) -> TransactionSettings {
         let optional = |name| given.optional(name).map(|value| value.number());
         TransactionSettings {
             timeout_ms_max: given.number("transaction.max.timeout.ms") as i32,

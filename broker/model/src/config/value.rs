@@ -15,7 +15,7 @@ pub enum Value {
     Number(i64),
     /// A [`Kind::Double`] value; never NaN.
     Real(f64),
-    /// A [`Kind::Text`] value, trimmed.
+    /// A [`Kind::Text`] or [`Kind::Password`] value, trimmed.
     Text(String),
     /// A [`Kind::List`] value, with each member trimmed.
     List(Vec<String>),
@@ -86,7 +86,7 @@ impl Value {
                 let unbounded = || infinity().filter(|_| entry.check == Check::Any);
                 Value::Real(java::double(trimmed).or_else(unbounded).ok_or_else(not_a_number)?)
             }
-            Kind::Text => Value::Text(trimmed.to_owned()),
+            Kind::Text | Kind::Password => Value::Text(trimmed.to_owned()),
             Kind::List if trimmed.is_empty() => Value::List(Vec::new()),
             Kind::List => {
                 // Kafka drops repeated members of the lists whose members it validates.
