@@ -9,6 +9,7 @@ use runtime::{DiskError, File, FileRange};
 use rustix::fd::{AsFd, OwnedFd};
 use rustix::io::{Errno, ReadWriteFlags};
 use std::io::{IoSlice, IoSliceMut};
+use std::mem::MaybeUninit;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Handle;
@@ -170,6 +171,16 @@ impl File for TokioFile {
 pub(crate) fn send_range(socket: impl AsFd, range: &FileRange) -> std::io::Result<usize> {
     let (file, mut offset) = (&range.source::<OpenFile>().fd, range.offset());
     Ok(uninterrupted(|| rustix::fs::sendfile(&socket, file, Some(&mut offset), range.remaining()))?)
+}
+
+/// Copies the start of `range`, which is in the page cache, into `buffer`.
+pub(crate) fn read_range<'a>(
+    range: &FileRange,
+    buffer: &'a mut [MaybeUninit<u8>],
+) -> std::io::Result<&'a [u8]> {
+    let bytes = range.remaining().min(buffer.len());
+    let (read, _) = rustix::io::pread(&range.source::<OpenFile>().fd, &mut buffer[..bytes], range.offset())?;
+    Ok(read)
 }
 
 /// The result of reading from the page cache only.

@@ -6,6 +6,7 @@
 //! net.rs            TCP with Nagle's algorithm off
 //! disk.rs           the data directory: directory operations and locks
 //! file.rs           an open file: inline and blocking I/O
+//! config_file.rs    files outside the data directory, such as keystores
 //! buffers.rs        the buffer pool for large reads
 //! sync_strategy.rs  group commits, with the strategy that measured fastest
 //! file_system.rs    the type of a file system and its guarantees
@@ -26,6 +27,7 @@ compile_error!(
 );
 
 mod buffers;
+mod config_file;
 mod counters;
 mod disk;
 mod errno;
@@ -159,6 +161,12 @@ impl Runtime for TokioRuntime {
 
     fn disk(&self) -> &TokioDisk {
         &self.disk
+    }
+
+    async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {
+        let path = path.to_owned();
+        let read = self.shared.handle.spawn_blocking(move || config_file::read(&path, bytes_max));
+        read.await.map_err(io::Error::other)?
     }
 
     fn observe(&self, event: Event) {

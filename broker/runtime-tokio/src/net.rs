@@ -2,6 +2,7 @@
 
 use runtime::{FileRange, Listener, Stream};
 use std::io::{self, IoSlice};
+use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -51,6 +52,10 @@ impl Stream for TokioStream {
     async fn send_range(writer: &mut OwnedWriteHalf, range: &FileRange) -> io::Result<usize> {
         let socket: &TcpStream = writer.as_ref();
         socket.async_io(Interest::WRITABLE, || crate::file::send_range(socket, range)).await
+    }
+
+    fn read_range<'a>(range: &FileRange, buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {
+        crate::file::read_range(range, buffer)
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::FileRange;
 use std::future::Future;
 use std::io;
+use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -26,6 +27,12 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         _range: &FileRange,
     ) -> impl Future<Output = io::Result<usize>> + Send {
         std::future::ready(Err(io::ErrorKind::Unsupported.into()))
+    }
+
+    /// Copies the start of `range` into `buffer`, for a caller that encrypts it. The result is empty if the file
+    /// has been truncated. A runtime whose files return ranges must implement it.
+    fn read_range<'a>(_range: &FileRange, _buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 }
 

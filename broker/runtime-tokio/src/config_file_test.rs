@@ -1,0 +1,25 @@
+//! Tests of reading the files that settings name.
+
+use super::*;
+use crate::tests::directory;
+use rustix::fs::{CWD, FileType, mknodat};
+
+#[test]
+fn a_file_is_read_through_a_link_up_to_the_limit() {
+    let dir = directory();
+    std::fs::write(dir.path().join("file"), b"12345").unwrap();
+    let link = dir.path().join("link");
+    std::os::unix::fs::symlink("file", &link).unwrap();
+    assert_eq!(read(link.to_str().unwrap(), 5).unwrap(), b"12345");
+    assert_eq!(read(link.to_str().unwrap(), 4).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+}
+
+#[test]
+fn a_directory_a_fifo_and_a_missing_file_are_rejected() {
+    let dir = directory();
+    mknodat(CWD, dir.path().join("fifo"), FileType::Fifo, Mode::RWXU, 0).unwrap();
+    let error = |name: &str| read(dir.path().join(name).to_str().unwrap(), 100).unwrap_err();
+    assert_eq!(error(".").to_string(), "not a regular file");
+    assert_eq!(error("fifo").to_string(), "not a regular file");
+    assert_eq!(error("missing").kind(), io::ErrorKind::NotFound);
+}
