@@ -40,7 +40,7 @@ const LAYERS: &[Layer] = &[
     Layer::pure("tidemark-records", &["tidemark-model"]),
     Layer::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-sasl", &["tidemark-model"]),
-    Layer::shell("tidemark-tls", &["tidemark-model", "tidemark-runtime"]),
+    Layer::shell("tidemark-tls", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
     Layer::shell("tidemark-log", &["tidemark-model", "tidemark-records", "tidemark-runtime"]),
     Layer::pure("tidemark-raft", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-replica", &["tidemark-model"]),

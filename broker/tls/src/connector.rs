@@ -1,0 +1,109 @@
+//! The client side of TLS, for the command line and for connections between nodes.
+
+use crate::clock::Clock;
+use crate::handshake;
+use crate::handshake_error::{Cause, HandshakeError};
+use crate::settings::TlsSettings;
+use crate::store::{Files, LoadError, LoadedFiles};
+use crate::stream::MaybeTls;
+use crate::verify::{PeerVerifier, Role, Trust};
+use runtime::{Runtime, Stream};
+use rustls::client::Resumption;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection};
+use std::fmt;
+use std::future::Future;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// Opens TLS connections with one version of a client's stores. Cheap to clone.
+#[derive(Clone)]
+pub struct Connector(Arc<Loaded>);
+
+struct Loaded {
+    config: Arc<ClientConfig>,
+    verifier: Arc<PeerVerifier>,
+    verify_host: bool,
+    files: LoadedFiles,
+}
+
+impl Connector {
+    /// Reads the stores. Without a keystore, the client sends no certificate.
+    pub async fn load<R: Runtime>(rt: &R, settings: &TlsSettings) -> Result<Connector, LoadError> {
+        Connector::load_from(rt, Clock::of(rt), settings).await
+    }
+
+    pub(crate) async fn load_from(
+        source: &impl Files,
+        clock: Clock,
+        settings: &TlsSettings,
+    ) -> Result<Connector, LoadError> {
+        let mut files = LoadedFiles::default();
+        let identity = files.identity(source, settings, clock.now()).await?;
+        let verifier = Arc::new(PeerVerifier::new(files.trust(source, settings).await?, settings));
+        let builder = ClientConfig::builder_with_details(settings.provider(), Arc::new(clock))
+            .with_protocol_versions(&settings.versions())
+            .expect("each version has a cipher suite")
+            .dangerous()
+            .with_custom_certificate_verifier(verifier.clone());
+        let mut config = match identity {
+            Some(identity) => builder.with_client_cert_resolver(identity.resolver()),
+            None => builder.with_no_client_auth(),
+        };
+        config.resumption = Resumption::disabled();
+        Ok(Connector(Arc::new(Loaded {
+            config: Arc::new(config),
+            verifier,
+            verify_host: settings.verify_host,
+            files,
+        })))
+    }
+
+    /// Runs the handshake, and verifies that the server is `host`. The caller must apply a timeout.
+    ///
+    /// In TLS 1.3 the client's handshake ends before the server has verified the client's certificate. A
+    /// rejection is then the error of the first read: see [`HandshakeError::of`].
+    pub async fn connect<R: Runtime>(
+        &self,
+        rt: &R,
+        host: &str,
+        stream: R::Stream,
+    ) -> Result<MaybeTls<R::Stream>, HandshakeError> {
+        // Boxed, so that the task of a plain connection does not grow.
+        Box::pin(self.connect_stream(host, stream, handshake::linger(rt))).await
+    }
+
+    pub(crate) async fn connect_stream<S: Stream>(
+        &self,
+        host: &str,
+        stream: S,
+        linger: impl Future<Output = ()>,
+    ) -> Result<MaybeTls<S>, HandshakeError> {
+        let failed = |cause| HandshakeError::new(Role::Server, cause);
+        let name = match ServerName::try_from(host.trim_matches(['[', ']']).to_owned()) {
+            Ok(name) => name,
+            Err(_) if self.0.verify_host => return Err(failed(Cause::InvalidHost(host.to_owned()))),
+            // With an address, the client sends no server name.
+            Err(_) => ServerName::from(Ipv4Addr::UNSPECIFIED),
+        };
+        let connection =
+            ClientConnection::new(self.0.config.clone(), name).map(|client| Box::new(client.into()));
+        let connection = connection.map_err(|error| failed(Cause::Tls(error)))?;
+        Ok(MaybeTls::Tls(Box::new(handshake::run(connection, stream, linger).await?)))
+    }
+
+    /// Whether the contents of a store's file differ from those that were loaded.
+    pub async fn files_changed<R: Runtime>(&self, rt: &R) -> Result<bool, LoadError> {
+        self.0.files.changed(rt).await
+    }
+
+    pub(crate) fn trust(&self) -> &Trust {
+        &self.0.verifier.trust
+    }
+}
+
+impl fmt::Debug for Connector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Connector").field("verify_host", &self.0.verify_host).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,83 @@
+//! Why a keystore or truststore cannot be loaded. No message contains a password or any of a store's bytes.
+
+use crate::settings::Source;
+use std::{fmt, io};
+
+/// A store that cannot be loaded. The message names the setting, the file and the cause.
+#[derive(Debug, thiserror::Error)]
+pub struct LoadError {
+    setting: &'static str,
+    path: Option<String>,
+    cause: StoreError,
+}
+
+impl fmt::Display for LoadError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.path {
+            Some(path) => write!(f, "{} ({}): {}", self.setting, path.escape_debug(), self.cause),
+            None => write!(f, "{}: {}", self.setting, self.cause),
+        }
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum StoreError {
+    #[error("cannot read the file: {0}")]
+    Read(io::Error),
+    #[error("the file is empty")]
+    Empty,
+    #[error("not a PEM, PKCS12 or JKS store")]
+    UnknownFormat,
+    #[error("JCEKS is not supported; convert it with `keytool -importkeystore -deststoretype PKCS12`")]
+    Jceks,
+    #[error("the {0} is truncated or corrupt")]
+    Corrupt(&'static str),
+    #[error("{0} is wrong, or the store is corrupt")]
+    WrongPassword(&'static str),
+    #[error("it is encrypted, and {0} is not set")]
+    MissingPassword(&'static str),
+    #[error("the key's encryption is not supported; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
+    KeyEncryption,
+    #[error(
+        "not a PKCS12 store in DER with supported encryption; if it is PKCS12, write it again with `keytool \
+         -importkeystore -deststoretype PKCS12`"
+    )]
+    Pkcs12Encoding,
+    #[error("it contains no private key")]
+    NoKey,
+    #[error("it contains no certificate")]
+    NoCertificate,
+    #[error(
+        "the private key has no certificate; add it to the store, or set ssl.keystore.certificate.chain or \
+         ssl.certificate.location"
+    )]
+    NoChain,
+    #[error("the private key does not match the certificate")]
+    KeyMismatch,
+    #[error(
+        "{0} is not supported; reissue the certificate with an RSA key of 2048 to 4096 bits or an EC key on \
+         P-256 or P-384 (`keytool -genkeypair -keyalg RSA -keysize 2048`, `openssl req -newkey rsa:2048`)"
+    )]
+    UnsupportedKey(&'static str),
+    #[error("the certificate {subject:?} expired on {date}")]
+    Expired { subject: String, date: String },
+    #[error(
+        "a TLS listener needs a keystore; set it, or ssl.keystore.key and ssl.keystore.certificate.chain"
+    )]
+    NoKeystore,
+    #[error("it is not set, and the system has no CA bundle")]
+    NoSystemBundle,
+}
+
+impl StoreError {
+    pub fn at(self, source: &Source) -> LoadError {
+        match source {
+            Source::File { setting, path } => LoadError { setting, path: Some(path.clone()), cause: self },
+            Source::Inline { setting, .. } => self.of(setting),
+        }
+    }
+
+    pub fn of(self, setting: &'static str) -> LoadError {
+        LoadError { setting, path: None, cause: self }
+    }
+}
