@@ -315,7 +315,10 @@ impl Timeline {
             }
             Event::BrokerFenced { broker, sign, .. } => format!("fenced b{broker}: {sign:?}"),
             Event::Fenced(why) => format!("log directory failed: {why:?}"),
-            Event::Answered(_) | Event::Connected | Event::Disconnected => return None,
+            Event::AclsApplied { end } => format!("authorizes with the metadata below {end}"),
+            Event::Denied { api } => format!("denied an operation of API {api}"),
+            Event::LoginFailed => "rejected a login".to_owned(),
+            Event::Answered(_) | Event::LoggedIn | Event::Connected | Event::Disconnected => return None,
         })
     }
 

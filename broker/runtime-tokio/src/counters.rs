@@ -74,6 +74,12 @@ counters! {
     connections,
     /// Connections closed.
     ended_connections,
+    /// Successful logins, with a certificate or with SASL.
+    logins,
+    /// Failed TLS handshakes and SASL logins.
+    failed_logins,
+    /// Operations that the authorizer denied.
+    denied_operations,
     /// Log directory failures caused by a failed fsync.
     directories_fenced_by_sync,
     /// Log directory failures caused by a failed write.
@@ -126,7 +132,7 @@ impl Counts {
     pub(crate) fn observe(&self, event: &Event) {
         let all = &self.counters;
         match event {
-            Event::Started { .. } | Event::Stopped { .. } => {}
+            Event::Started { .. } | Event::Stopped { .. } | Event::AclsApplied { .. } => {}
             Event::Recovered { truncated_bytes, clean, .. } => {
                 all.recovered_logs.add(1);
                 all.recovered_unclean_logs.add(u64::from(!clean));
@@ -162,6 +168,9 @@ impl Counts {
             Event::BrokerFenced { .. } => all.fenced_brokers.add(1),
             Event::Connected => all.connections.add(1),
             Event::Disconnected => all.ended_connections.add(1),
+            Event::LoggedIn => all.logins.add(1),
+            Event::LoginFailed => all.failed_logins.add(1),
+            Event::Denied { .. } => all.denied_operations.add(1),
             Event::Fenced(OfflineReason::SyncFailed) => all.directories_fenced_by_sync.add(1),
             Event::Fenced(OfflineReason::WriteFailed) => all.directories_fenced_by_write.add(1),
             Event::Fenced(OfflineReason::Unreadable) => all.directories_fenced_by_read.add(1),

@@ -206,6 +206,21 @@ pub enum Event {
     Connected,
     /// A client connection closed.
     Disconnected,
+    /// A client logged in, with a certificate or with SASL.
+    LoggedIn,
+    /// A client's TLS handshake or SASL login failed.
+    LoginFailed,
+    /// The authorizer denied an operation that a client asked for.
+    Denied {
+        /// Kafka's API key of the request.
+        api: i16,
+    },
+    /// The authorizer of this process now uses the committed metadata below `end`. Before the first such
+    /// event it lets only super users in. A process without an authorizer does not report this.
+    AclsApplied {
+        /// One past the last metadata record.
+        end: Offset,
+    },
     /// The log directory went offline. It must not be written to or trusted until the next recovery.
     Fenced(OfflineReason),
 }

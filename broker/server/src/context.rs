@@ -11,6 +11,7 @@ use crate::kraft;
 use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
 use crate::replication::suspect_leaders::SuspectLeaders;
+use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
@@ -22,7 +23,7 @@ use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
-use runtime::{Disk, Loggers, Runtime};
+use runtime::{Disk, Event, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -72,7 +73,11 @@ pub struct Context {
     pub remote_offsets: EndOffsetLookup,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
-    runtime: Box<dyn DynRuntime>,
+    /// Decides what clients may do.
+    pub authorizer: Authorizer,
+    /// The log of denials and logins.
+    pub audit: Arc<Audit>,
+    runtime: Arc<dyn DynRuntime>,
     /// The time at which the broker began to serve clients.
     opened: SetOnce<Instant>,
     /// Memory that requests hold until they have been applied.
@@ -144,7 +149,11 @@ impl Context {
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
         let pools = Pools::new(&settings, bytes as usize);
         let frames = FrameMemory::new(pools.arriving.clone(), pools.arriving_large.clone());
-        let runtime = Box::new(runtime);
+        let runtime = Arc::new(runtime);
+        let (clock, observer) = (runtime.clone(), runtime.clone());
+        let audit = Arc::new(Audit::new(move || clock.now(), move |event| observer.observe(event)));
+        let authorizer =
+            Authorizer::new(settings.security().authorizer, metadata.security_image().clone(), audit.clone());
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
             settings,
@@ -162,6 +171,8 @@ impl Context {
             remote_offsets,
             image,
             request_settings,
+            authorizer,
+            audit,
             opened: SetOnce::new(),
             runtime,
             request_memory: RequestMemory::new(bytes),
@@ -328,6 +339,8 @@ pub trait DynRuntime: Send + Sync + 'static {
     fn now(&self) -> Instant;
     /// The wall clock.
     fn wall(&self) -> Timestamp;
+    /// Reports an event.
+    fn observe(&self, event: Event);
     /// Completes at `deadline`.
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// As [`Context::disk_bytes`].
@@ -346,6 +359,10 @@ impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
 
     fn wall(&self) -> Timestamp {
         Timestamp(self.0.wall_ms())
+    }
+
+    fn observe(&self, event: Event) {
+        self.0.observe(event);
     }
 
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

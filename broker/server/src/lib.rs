@@ -10,6 +10,7 @@
 //! handlers/             the API table, the dispatcher, one file per API
 //! metrics/              Prometheus metrics
 //! context.rs            the handles that a request handler may use
+//! security/             authentication, the authorizer, the audit log
 //! transactions/         the transaction coordinator, and the requests between it and partition leaders
 //! groups/               the group coordinator
 //! coordinator_runtime/  runs a coordinator on each led partition of an internal topic
@@ -37,6 +38,7 @@ mod metrics;
 mod network;
 mod quotas;
 mod replication;
+mod security;
 mod shard;
 mod startup_checks;
 mod storage;

@@ -17,6 +17,7 @@ const LAYERS: &[&str] = &[
     "coordinator_runtime",
     "groups",
     "transactions",
+    "security",
     "context",
     "metrics",
     "handlers",

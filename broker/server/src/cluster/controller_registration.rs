@@ -6,7 +6,7 @@
 //! record.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::kraft::{Handle, QuorumMembers};
+use crate::kraft::{Handle, QuorumMembers, SecurityImage};
 use crate::support::node_client::NodeClientError;
 use controller::{ClusterImage, ControllerRegistration, NodeEndpoint, features};
 use model::Uuid;
@@ -33,6 +33,7 @@ pub struct ControllerRegistrar<R: Runtime> {
     timeout: Duration,
     registration: ControllerRegistration,
     published: Arc<Snapshot<ClusterImage>>,
+    security_image: Arc<SecurityImage>,
     channel: ControllerChannel<R>,
 }
 
@@ -55,7 +56,7 @@ impl<R: Runtime> ControllerRegistrar<R> {
             endpoints,
             features: features::supported(),
         };
-        let id = settings.node_id;
+        let (id, security_image) = (settings.node_id, metadata.security_image().clone());
         let channel = ControllerChannel::new(
             rt.clone(),
             id,
@@ -69,6 +70,7 @@ impl<R: Runtime> ControllerRegistrar<R> {
             timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
             registration,
             published,
+            security_image,
             channel,
         })
     }
@@ -77,7 +79,10 @@ impl<R: Runtime> ControllerRegistrar<R> {
     pub async fn run(mut self) {
         loop {
             let pause = match self.is_known() {
-                true => self.check_interval,
+                true => {
+                    self.security_image.mark_loaded();
+                    self.check_interval
+                }
                 false => {
                     match self.register().await {
                         Ok(()) => info!("registered as a controller"),

@@ -13,6 +13,7 @@ use controller::METADATA_TOPIC;
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset};
 use protocol::ErrorCode;
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, RequestedPartitionData, RequestedTopicData,
 };
@@ -21,6 +22,7 @@ use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::pin::pin;
 use tokio::sync::{mpsc, oneshot};
 
@@ -31,6 +33,9 @@ const QUEUE_MAX: usize = 256;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval between checks for a new leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Versions of CreateTopics that the broker sends on its own behalf.
+const CREATE_TOPICS: RangeInclusive<i16> = 5..=7;
 
 /// Wraps `request`, header included, of the client at `host`. A Kafka controller rejects an envelope
 /// without a principal.
@@ -43,6 +48,14 @@ pub fn envelope(request: Bytes, principal: &Principal, host: IpAddr) -> Envelope
     EnvelopeRequest { request_data: request, request_principal, client_host_address }
 }
 
+/// What a broker sends to the active controller.
+pub enum ControllerRequest {
+    /// A client's request.
+    Envelope(EnvelopeRequest),
+    /// A request on the broker's own behalf. It has no envelope, so the principal is that of the connection.
+    CreateTopics(CreateTopicsRequest),
+}
+
 /// The handle for forwarding requests. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
@@ -50,7 +63,7 @@ pub struct Forwarder {
 }
 
 struct QueuedRequest {
-    request: EnvelopeRequest,
+    request: ControllerRequest,
     /// Whether the request changes metadata. If so, the high watermark is queried after the response.
     changes_metadata: bool,
     deadline: Instant,
@@ -62,7 +75,7 @@ struct QueuedRequest {
 pub enum ForwardResult {
     /// The controller responded.
     Response {
-        /// The response, including its header.
+        /// The response to a client's request, including its header. Empty for the broker's own request.
         response: Bytes,
         /// For a metadata change, an offset of the metadata log above all of its records, if that could be
         /// determined.
@@ -91,12 +104,12 @@ impl Forwarder {
         Forwarder { queues: queues.collect() }
     }
 
-    /// Sends an [`envelope`] to node `to`. `changes_metadata` is true if the request changes metadata. If the
+    /// Sends a request to node `to`. `changes_metadata` is true if the request changes metadata. If the
     /// future is dropped, the controller may still execute the request.
     pub async fn forward(
         &self,
         to: BrokerId,
-        request: EnvelopeRequest,
+        request: ControllerRequest,
         changes_metadata: bool,
         deadline: Instant,
     ) -> ForwardResult {
@@ -131,7 +144,7 @@ impl<R: Runtime> NodeForwarder<R> {
                 ready = link.ready(ready_by) => match ready {
                     Ok(()) => {
                         let succeeded = leader_changed(&rt, &metadata, to);
-                        let put = async |link: &mut NodeClient<R>| send_envelope(link, request, deadline).await;
+                        let put = async |link: &mut NodeClient<R>| send(link, request, deadline).await;
                         let committed = async |link: &mut NodeClient<R>| committed(link, deadline).await;
                         tokio::select! { biased;
                             () = reply.closed() => continue,
@@ -181,22 +194,46 @@ async fn leader_changed<R: Runtime>(rt: &R, metadata: &Handle, before: BrokerId)
     }
 }
 
+async fn send<R: Runtime>(
+    link: &mut NodeClient<R>,
+    request: ControllerRequest,
+    deadline: Instant,
+) -> ForwardResult {
+    let deadline = deadline.min(link.deadline(REQUEST_TIMEOUT));
+    let sent = match request {
+        ControllerRequest::Envelope(request) => send_envelope(link, request, deadline).await,
+        ControllerRequest::CreateTopics(request) => create_topics(link, request, deadline).await,
+    };
+    sent.unwrap_or_else(|error| match error {
+        NodeClientError::Failed(_) => ForwardResult::NoResponse,
+        NodeClientError::UnsupportedVersion => ForwardResult::Rejected(ErrorCode::UnsupportedVersion),
+    })
+}
+
+async fn create_topics<R: Runtime>(
+    link: &mut NodeClient<R>,
+    request: CreateTopicsRequest,
+    deadline: Instant,
+) -> Result<ForwardResult, NodeClientError> {
+    let (_, response) = link.call(CREATE_TOPICS, deadline, |_| Some(request)).await?;
+    Ok(match response.topics.first().map(|topic| ErrorCode::from_code(topic.error_code)) {
+        Some(ErrorCode::NotController) => ForwardResult::NotController,
+        Some(code @ ErrorCode::TopicAuthorizationFailed) => ForwardResult::Rejected(code),
+        _ => ForwardResult::Response { response: Bytes::new(), committed: None },
+    })
+}
+
 async fn send_envelope<R: Runtime>(
     link: &mut NodeClient<R>,
     request: EnvelopeRequest,
     deadline: Instant,
-) -> ForwardResult {
-    let make = |_| Some(request);
-    let deadline = deadline.min(link.deadline(REQUEST_TIMEOUT));
-    match link.call(0..=0, deadline, make).await {
-        Ok((_, response)) => match (ErrorCode::from_code(response.error_code), response.response_data) {
-            (ErrorCode::None, Some(response)) => ForwardResult::Response { response, committed: None },
-            (ErrorCode::None | ErrorCode::NotController, _) => ForwardResult::NotController,
-            (code, _) => ForwardResult::Rejected(code),
-        },
-        Err(NodeClientError::Failed(_)) => ForwardResult::NoResponse,
-        Err(NodeClientError::UnsupportedVersion) => ForwardResult::Rejected(ErrorCode::UnsupportedVersion),
-    }
+) -> Result<ForwardResult, NodeClientError> {
+    let (_, response) = link.call(0..=0, deadline, |_| Some(request)).await?;
+    Ok(match (ErrorCode::from_code(response.error_code), response.response_data) {
+        (ErrorCode::None, Some(response)) => ForwardResult::Response { response, committed: None },
+        (ErrorCode::None | ErrorCode::NotController, _) => ForwardResult::NotController,
+        (code, _) => ForwardResult::Rejected(code),
+    })
 }
 
 /// Queries the metadata log's high watermark from its leader. An envelope response has no field for it.

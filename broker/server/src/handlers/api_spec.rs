@@ -1,12 +1,15 @@
 //! The description of one API: the columns of `api_table`.
 
-use super::common::{ListenerType, Outcome, RequestContext, RequestError};
+use super::authorization::reject;
+use super::common::{ListenerType, Outcome, RequestContext, RequestError, ResponseResult};
 use super::connection_state::ConnectionState;
+use super::rejections::Rejectable;
 use crate::context::Context;
 use crate::kraft::Handle;
 use crate::support::request_memory::RequestKind;
 use bytes::Bytes;
-use protocol::ApiKey;
+use model::security::AclOperation;
+use protocol::{ApiKey, ErrorCode};
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -27,9 +30,10 @@ pub type WriteHandler = for<'a> fn(&'a Handle, RequestContext, Bytes) -> Handler
 /// Everything that the dispatcher knows about an API. The versions are in `protocol::supported`.
 pub struct ApiSpec {
     pub key: ApiKey,
-    /// The ACL that a Kafka authorizer requires for the API.
-    #[allow(dead_code, reason = "there is no authorizer; docs/apis.md shows the column")]
+    /// What a client needs on a broker listener. The active controller checks a forwarded request instead.
     pub acl: Acl,
+    /// What a client needs on a controller listener, or for a forwarded request.
+    pub controller_acl: Acl,
     pub broker: BrokerRoute,
     pub controller: ControllerRoute,
     /// Whether the controller accepts the request inside an Envelope.
@@ -80,36 +84,31 @@ pub enum PendingMemory {
     RequestAndResponse,
 }
 
-/// The operation and resource type that Kafka usually requires of a client on a broker listener. A Fetch from
-/// a node needs ClusterAction instead, DescribeCluster on a controller listener needs Alter, and Write on any
-/// topic also allows InitProducerId. With a transactional id, InitProducerId and FindCoordinator need Write
-/// and Describe on that id instead.
-#[derive(Clone, Copy, Debug)]
-#[allow(dead_code, reason = "see `ApiSpec::acl`")]
+/// What a client needs for an API. `authorization` enforces it.
+#[derive(Clone, Copy)]
 pub enum Acl {
     /// Any client may send the request.
     None,
-    Topic(Operation),
-    Group(Operation),
-    Cluster(Operation),
-    TransactionalId(Operation),
-    /// Each resource in the request names its own type.
-    Resource(Operation),
+    /// An operation on the cluster. The dispatcher checks it.
+    Cluster {
+        operation: AclOperation,
+        /// Another operation that suffices.
+        alternative: Option<AclOperation>,
+        /// Builds the response to a denied request, from its body.
+        reject: fn(&RequestContext, Bytes, ErrorCode) -> ResponseResult,
+    },
+    /// Operations that depend on the request, as this text describes them. The handler checks them.
+    Resources(&'static str),
 }
 
-/// Kafka's `AclOperation`.
-#[derive(Clone, Copy, Debug)]
-pub enum Operation {
-    Read,
-    Write,
-    Create,
-    Delete,
-    Alter,
-    Describe,
-    ClusterAction,
-    DescribeConfigs,
-    AlterConfigs,
-    IdempotentWrite,
+/// Requests of type `Q` need `operation` on the cluster.
+pub const fn cluster<Q: Rejectable>(operation: AclOperation) -> Acl {
+    Acl::Cluster { operation, alternative: None, reject: reject::<Q> }
+}
+
+/// Requests of type `Q` need one of two operations on the cluster.
+pub const fn cluster_either<Q: Rejectable>(operation: AclOperation, alternative: AclOperation) -> Acl {
+    Acl::Cluster { operation, alternative: Some(alternative), reject: reject::<Q> }
 }
 
 /// Starts a row for an API that no listener serves yet. The ACL has no default.
@@ -117,6 +116,7 @@ pub const fn api(key: ApiKey, acl: Acl) -> ApiSpec {
     ApiSpec {
         key,
         acl,
+        controller_acl: acl,
         broker: BrokerRoute::None,
         controller: ControllerRoute::None,
         forwardable: false,
@@ -133,6 +133,11 @@ impl ApiSpec {
     /// Serves the API on controller listeners.
     pub const fn on_controller(self, controller: ControllerRoute) -> ApiSpec {
         ApiSpec { controller, ..self }
+    }
+
+    /// Requires another ACL on controller listeners than on broker listeners.
+    pub const fn controller_acl(self, controller_acl: Acl) -> ApiSpec {
+        ApiSpec { controller_acl, ..self }
     }
 
     /// Serves the API on controller listeners, and makes brokers forward it.

@@ -2,15 +2,16 @@
 //!
 //! `docs/apis.md` is generated from this table.
 
-use super::api_spec::Acl::{self, Cluster, Group, Resource, Topic, TransactionalId};
+use super::api_spec::Acl::{self, Resources};
 use super::api_spec::BrokerRoute::{self, Local, Stateful};
 use super::api_spec::ControllerRoute::{self, Quorum};
-use super::api_spec::Operation::*;
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
-use super::api_spec::{ApiSpec, api};
+use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
 use super::{admin, controller, data, envelope, group, transaction};
+use model::security::AclOperation::*;
 use protocol::ApiKey;
+use protocol::messages::*;
 
 /// Wraps a function that takes a decoded message. `sync` marks a function that is not `async`.
 macro_rules! handler {
@@ -41,133 +42,135 @@ macro_rules! stateful {
 
 const APIS: &[ApiSpec] = &[
     // Partitions.
-    api(ApiKey::Produce, Topic(Write))
+    api(ApiKey::Produce, Resources("Write on each topic, and on the transactional id"))
         .on_broker(Stateful(stateful!(data::produce::handle)))
         .holding(PendingMemory::None),
-    api(ApiKey::Fetch, Topic(Read))
+    api(ApiKey::Fetch, Resources("Read on each topic; ClusterAction on the cluster for a follower"))
         .on_broker(Stateful(stateful!(data::fetch::handle)))
-        .on_controller(Quorum(handler!(controller::quorum::fetch))),
-    api(ApiKey::ListOffsets, Topic(Describe)).on_broker(Stateful(stateful!(data::list_offsets::handle))),
-    api(ApiKey::DeleteRecords, Topic(Delete)).on_broker(Stateful(stateful!(data::delete_records::handle))),
-    api(ApiKey::InitProducerId, Cluster(IdempotentWrite))
+        .on_controller(Quorum(handler!(controller::quorum::fetch)))
+        .controller_acl(cluster::<fetch::FetchRequest>(ClusterAction)),
+    api(ApiKey::ListOffsets, Resources("Describe on each topic")).on_broker(Stateful(stateful!(data::list_offsets::handle))),
+    api(ApiKey::DeleteRecords, Resources("Delete on each topic")).on_broker(Stateful(stateful!(data::delete_records::handle))),
+    api(ApiKey::InitProducerId, Resources("Write on the transactional id; without one, IdempotentWrite on the cluster or Write on any topic"))
         .on_broker(Local(handler!(data::init_producer_id::apply))),
-    api(ApiKey::OffsetForLeaderEpoch, Topic(Describe))
+    api(ApiKey::OffsetForLeaderEpoch, Resources("Describe on each topic, or ClusterAction on the cluster"))
         .on_broker(Local(handler!(data::offset_for_leader_epoch::apply))),
-    api(ApiKey::DescribeProducers, Topic(Read))
+    api(ApiKey::DescribeProducers, Resources("Read on each topic"))
         .on_broker(Local(handler!(sync data::describe_producers::apply))),
-    api(ApiKey::WriteTxnMarkers, Cluster(ClusterAction))
+    api(ApiKey::WriteTxnMarkers, cluster_either::<write_txn_markers::WriteTxnMarkersRequest>(ClusterAction, Alter))
         .on_broker(Local(handler!(data::write_txn_markers::apply))),
     // Groups.
-    api(ApiKey::FindCoordinator, Group(Describe)).on_broker(Local(handler!(group::find_coordinator::apply))),
-    api(ApiKey::JoinGroup, Group(Read)).on_broker(Local(handler!(group::join_group::apply))),
-    api(ApiKey::SyncGroup, Group(Read)).on_broker(Local(handler!(group::sync_group::apply))),
-    api(ApiKey::Heartbeat, Group(Read)).on_broker(Local(handler!(group::heartbeat::apply))),
-    api(ApiKey::LeaveGroup, Group(Read)).on_broker(Local(handler!(group::leave_group::apply))),
-    api(ApiKey::OffsetCommit, Group(Read)).on_broker(Local(handler!(group::offset_commit::apply))),
-    api(ApiKey::TxnOffsetCommit, Group(Read)).on_broker(Local(handler!(group::txn_offset_commit::apply))),
-    api(ApiKey::OffsetFetch, Group(Describe))
+    api(ApiKey::FindCoordinator, Resources("Describe on each group or transactional id")).on_broker(Local(handler!(group::find_coordinator::apply))),
+    api(ApiKey::JoinGroup, Resources("Read on the group")).on_broker(Local(handler!(group::join_group::apply))),
+    api(ApiKey::SyncGroup, Resources("Read on the group")).on_broker(Local(handler!(group::sync_group::apply))),
+    api(ApiKey::Heartbeat, Resources("Read on the group")).on_broker(Local(handler!(group::heartbeat::apply))),
+    api(ApiKey::LeaveGroup, Resources("Read on the group")).on_broker(Local(handler!(group::leave_group::apply))),
+    api(ApiKey::OffsetCommit, Resources("Read on the group and on each topic")).on_broker(Local(handler!(group::offset_commit::apply))),
+    api(ApiKey::TxnOffsetCommit, Resources("Write on the transactional id, and Read on the group and on each topic")).on_broker(Local(handler!(group::txn_offset_commit::apply))),
+    api(ApiKey::OffsetFetch, Resources("Describe on each group and topic"))
         .on_broker(Local(handler!(group::offset_fetch::apply)))
         .holding(RequestAndResponse),
-    api(ApiKey::OffsetDelete, Group(Delete)).on_broker(Local(handler!(group::offset_delete::apply))),
-    api(ApiKey::DescribeGroups, Group(Describe))
+    api(ApiKey::OffsetDelete, Resources("Delete on the group, and Read on each topic")).on_broker(Local(handler!(group::offset_delete::apply))),
+    api(ApiKey::DescribeGroups, Resources("Describe on each group"))
         .on_broker(Local(handler!(group::describe_groups::apply)))
         .holding(RequestAndResponse),
-    api(ApiKey::ListGroups, Group(Describe))
+    api(ApiKey::ListGroups, Resources("Describe on each listed group, or on the cluster"))
         .on_broker(Local(handler!(group::list_groups::apply)))
         .holding(RequestAndResponse),
-    api(ApiKey::DeleteGroups, Group(Delete)).on_broker(Local(handler!(group::delete_groups::apply))),
+    api(ApiKey::DeleteGroups, Resources("Delete on each group")).on_broker(Local(handler!(group::delete_groups::apply))),
     // Transactions.
-    api(ApiKey::AddPartitionsToTxn, TransactionalId(Write))
+    api(ApiKey::AddPartitionsToTxn, Resources("Write on the transactional id and on each topic; ClusterAction on the cluster from version 4 on"))
         .on_broker(Local(handler!(transaction::add_partitions_to_txn::apply))),
-    api(ApiKey::AddOffsetsToTxn, TransactionalId(Write))
+    api(ApiKey::AddOffsetsToTxn, Resources("Write on the transactional id, and Read on the group"))
         .on_broker(Local(handler!(transaction::add_offsets_to_txn::apply))),
-    api(ApiKey::EndTxn, TransactionalId(Write)).on_broker(Local(handler!(transaction::end_txn::apply))),
-    api(ApiKey::DescribeTransactions, TransactionalId(Describe))
+    api(ApiKey::EndTxn, Resources("Write on the transactional id")).on_broker(Local(handler!(transaction::end_txn::apply))),
+    api(ApiKey::DescribeTransactions, Resources("Describe on each transactional id and listed topic"))
         .on_broker(Local(handler!(transaction::describe_transactions::apply)))
         .holding(RequestAndResponse),
-    api(ApiKey::ListTransactions, TransactionalId(Describe))
+    api(ApiKey::ListTransactions, Resources("Describe on each listed transactional id"))
         .on_broker(Local(handler!(transaction::list_transactions::apply)))
         .holding(RequestAndResponse),
     // Reads of this node's metadata image.
     api(ApiKey::ApiVersions, Acl::None)
         .on_broker(BrokerRoute::Dispatcher)
         .on_controller(ControllerRoute::Dispatcher),
-    api(ApiKey::Metadata, Topic(Describe)).on_broker(Local(handler!(admin::metadata::apply))),
-    api(ApiKey::DescribeTopicPartitions, Topic(Describe))
+    api(ApiKey::Metadata, Resources("Describe on each topic; to create one, Create on it or on the cluster")).on_broker(Local(handler!(admin::metadata::apply))),
+    api(ApiKey::DescribeTopicPartitions, Resources("Describe on each topic"))
         .on_broker(Local(handler!(sync admin::describe_topic_partitions::apply))),
     api(ApiKey::DescribeCluster, Acl::None)
         .on_broker(Local(handler!(sync admin::describe_cluster::apply)))
-        .on_controller(ControllerRoute::Local(handler!(sync admin::describe_cluster::apply))),
-    api(ApiKey::DescribeConfigs, Resource(DescribeConfigs))
+        .on_controller(ControllerRoute::Local(handler!(sync admin::describe_cluster::apply)))
+        .controller_acl(cluster::<describe_cluster::DescribeClusterRequest>(Alter)),
+    api(ApiKey::DescribeConfigs, Resources("DescribeConfigs on each topic or group, otherwise on the cluster"))
         .on_broker(Local(handler!(sync admin::describe_configs::apply)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::describe_configs::apply))),
-    api(ApiKey::ListConfigResources, Cluster(DescribeConfigs))
+    api(ApiKey::ListConfigResources, cluster::<list_config_resources::ListConfigResourcesRequest>(DescribeConfigs))
         .on_broker(Local(handler!(sync admin::list_config_resources::apply))),
-    api(ApiKey::DescribeClientQuotas, Cluster(DescribeConfigs))
+    api(ApiKey::DescribeClientQuotas, cluster::<describe_client_quotas::DescribeClientQuotasRequest>(DescribeConfigs))
         .on_broker(Local(handler!(sync admin::describe_client_quotas::apply))),
-    api(ApiKey::DescribeLogDirs, Cluster(Describe))
+    api(ApiKey::DescribeLogDirs, cluster::<describe_log_dirs::DescribeLogDirsRequest>(Describe))
         .on_broker(Local(handler!(admin::describe_log_dirs::apply))),
-    api(ApiKey::ListPartitionReassignments, Cluster(Describe))
+    api(ApiKey::ListPartitionReassignments, cluster::<list_partition_reassignments::ListPartitionReassignmentsRequest>(Describe))
         .on_broker(Local(handler!(sync admin::list_partition_reassignments::apply)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::list_partition_reassignments::apply)))
         .forwarded_by_kafka(),
     // Placeholders: the responses are those of a Kafka broker with no authorizer, no users and one log
     // directory.
-    api(ApiKey::DescribeAcls, Cluster(Describe))
+    api(ApiKey::DescribeAcls, cluster::<describe_acls::DescribeAclsRequest>(Describe))
         .on_broker(Local(handler!(sync admin::security_disabled::describe_acls))),
-    api(ApiKey::CreateAcls, Cluster(Alter))
+    api(ApiKey::CreateAcls, cluster::<create_acls::CreateAclsRequest>(Alter))
         .on_broker(Local(handler!(sync admin::security_disabled::create_acls))),
-    api(ApiKey::DeleteAcls, Cluster(Alter))
+    api(ApiKey::DeleteAcls, cluster::<delete_acls::DeleteAclsRequest>(Alter))
         .on_broker(Local(handler!(sync admin::security_disabled::delete_acls))),
-    api(ApiKey::DescribeUserScramCredentials, Cluster(Describe))
+    api(ApiKey::DescribeUserScramCredentials, cluster::<describe_user_scram_credentials::DescribeUserScramCredentialsRequest>(Describe))
         .on_broker(Local(handler!(sync admin::security_disabled::describe_user_scram_credentials))),
-    api(ApiKey::AlterReplicaLogDirs, Cluster(Alter))
+    api(ApiKey::AlterReplicaLogDirs, cluster::<alter_replica_log_dirs::AlterReplicaLogDirsRequest>(Alter))
         .on_broker(Local(handler!(sync admin::alter_replica_log_dirs::apply))),
     // Admin requests to the active controller.
-    api(ApiKey::CreateTopics, Topic(Create))
+    api(ApiKey::CreateTopics, Resources("Create on each topic, or on the cluster"))
         .forwarded(ControllerRoute::Write(handler!(controller::create_topics::apply))),
-    api(ApiKey::DeleteTopics, Topic(Delete))
+    api(ApiKey::DeleteTopics, Resources("Delete on each topic, or on the cluster"))
         .forwarded(ControllerRoute::Write(handler!(controller::delete_topics::apply))),
-    api(ApiKey::CreatePartitions, Topic(Alter))
+    api(ApiKey::CreatePartitions, Resources("Alter on each topic"))
         .forwarded(ControllerRoute::Write(handler!(controller::create_partitions::apply))),
-    api(ApiKey::AlterPartitionReassignments, Cluster(Alter))
+    api(ApiKey::AlterPartitionReassignments, cluster::<alter_partition_reassignments::AlterPartitionReassignmentsRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::alter_partition_reassignments::apply))),
-    api(ApiKey::AlterClientQuotas, Cluster(AlterConfigs))
+    api(ApiKey::AlterClientQuotas, cluster::<alter_client_quotas::AlterClientQuotasRequest>(AlterConfigs))
         .forwarded(ControllerRoute::Write(handler!(controller::alter_client_quotas::apply))),
-    api(ApiKey::AlterConfigs, Resource(AlterConfigs))
+    api(ApiKey::AlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster"))
         .forwarded(ControllerRoute::Write(handler!(controller::alter_configs::apply))),
-    api(ApiKey::IncrementalAlterConfigs, Resource(AlterConfigs))
+    api(ApiKey::IncrementalAlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster"))
         .forwarded(ControllerRoute::Write(handler!(controller::incremental_alter_configs::apply))),
-    api(ApiKey::ElectLeaders, Cluster(Alter))
+    api(ApiKey::ElectLeaders, cluster::<elect_leaders::ElectLeadersRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::elect_leaders::apply))),
-    api(ApiKey::UnregisterBroker, Cluster(Alter))
+    api(ApiKey::UnregisterBroker, cluster::<unregister_broker::UnregisterBrokerRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::unregister_broker::apply))),
-    api(ApiKey::UpdateFeatures, Cluster(Alter))
+    api(ApiKey::UpdateFeatures, cluster::<update_features::UpdateFeaturesRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::update_features::apply))),
-    api(ApiKey::DescribeQuorum, Cluster(Describe))
+    api(ApiKey::DescribeQuorum, cluster::<describe_quorum::DescribeQuorumRequest>(Describe))
         .forwarded(ControllerRoute::Local(handler!(controller::describe_quorum::apply))),
     // Requests between nodes.
-    api(ApiKey::Vote, Cluster(ClusterAction)).on_controller(Quorum(handler!(controller::quorum::vote))),
-    api(ApiKey::BeginQuorumEpoch, Cluster(ClusterAction))
+    api(ApiKey::Vote, cluster::<vote::VoteRequest>(ClusterAction)).on_controller(Quorum(handler!(controller::quorum::vote))),
+    api(ApiKey::BeginQuorumEpoch, cluster::<begin_quorum_epoch::BeginQuorumEpochRequest>(ClusterAction))
         .on_controller(Quorum(handler!(controller::quorum::begin_epoch))),
-    api(ApiKey::EndQuorumEpoch, Cluster(ClusterAction))
+    api(ApiKey::EndQuorumEpoch, cluster::<end_quorum_epoch::EndQuorumEpochRequest>(ClusterAction))
         .on_controller(Quorum(handler!(controller::quorum::end_epoch))),
-    api(ApiKey::FetchSnapshot, Cluster(ClusterAction))
+    api(ApiKey::FetchSnapshot, cluster::<fetch_snapshot::FetchSnapshotRequest>(ClusterAction))
         .on_controller(Quorum(handler!(controller::quorum::fetch_snapshot))),
-    api(ApiKey::BrokerHeartbeat, Cluster(ClusterAction))
+    api(ApiKey::BrokerHeartbeat, cluster::<broker_heartbeat::BrokerHeartbeatRequest>(ClusterAction))
         .on_controller(Quorum(handler!(controller::broker_heartbeat::apply))),
-    api(ApiKey::BrokerRegistration, Cluster(ClusterAction))
+    api(ApiKey::BrokerRegistration, cluster::<broker_registration::BrokerRegistrationRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(controller::broker_registration::apply))),
-    api(ApiKey::ControllerRegistration, Cluster(ClusterAction))
+    api(ApiKey::ControllerRegistration, cluster::<controller_registration::ControllerRegistrationRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(controller::controller_registration::apply))),
-    api(ApiKey::AlterPartition, Cluster(ClusterAction))
+    api(ApiKey::AlterPartition, cluster::<alter_partition::AlterPartitionRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(controller::alter_partition::apply))),
-    api(ApiKey::AllocateProducerIds, Cluster(ClusterAction))
+    api(ApiKey::AllocateProducerIds, cluster::<allocate_producer_ids::AllocateProducerIdsRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(controller::allocate_producer_ids::apply)))
         .forwarded_by_kafka(),
-    api(ApiKey::AssignReplicasToDirs, Cluster(ClusterAction))
+    api(ApiKey::AssignReplicasToDirs, cluster::<assign_replicas_to_dirs::AssignReplicasToDirsRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(controller::assign_replicas_to_dirs::apply))),
-    api(ApiKey::Envelope, Cluster(ClusterAction))
+    api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(envelope::apply))),
 ];
 

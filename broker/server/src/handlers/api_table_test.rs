@@ -53,11 +53,22 @@ fn versions(key: ApiKey, listener_type: ListenerType) -> String {
     }
 }
 
+fn describe(acl: Acl) -> String {
+    match acl {
+        Acl::None => "None".to_owned(),
+        Acl::Cluster { operation, alternative: None, .. } => format!("{operation:?} on the cluster"),
+        Acl::Cluster { operation, alternative: Some(other), .. } => {
+            format!("{operation:?} or {other:?} on the cluster")
+        }
+        Resources(text) => text.to_owned(),
+    }
+}
+
 fn page() -> String {
     let mut page = String::from(
         "# APIs\n\n<!-- Generated from broker/server/src/handlers/api_table.rs by `cargo xtask docs`. -->\n\n\
          The tables give the versions that each type of listener serves. A broker sends a *forwarded* request to the\n\
-         active controller. Tidemark has no authorizer: the last column is the usual ACL that Kafka requires of a client.\n\
+         active controller. The last column is what a client needs if `authorizer.class.name` is set.\n\
          [Compatibility](compatibility.md) lists the differences from Kafka.\n\n\
          | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
     );
@@ -66,13 +77,10 @@ fn page() -> String {
         let forwarded = if matches!(api.broker, BrokerRoute::Forwarded) { ", forwarded" } else { "" };
         let (broker, controller) =
             (versions(key, ListenerType::Broker), versions(key, ListenerType::Controller));
-        let acl = match acl {
-            Acl::None => String::new(),
-            Topic(operation) => format!("{operation:?} on the topic"),
-            Group(operation) => format!("{operation:?} on the group"),
-            Cluster(operation) => format!("{operation:?} on the cluster"),
-            TransactionalId(operation) => format!("{operation:?} on the transactional id"),
-            Resource(operation) => format!("{operation:?} on each resource"),
+        let (acl, controller_acl) = (describe(acl), describe(api.controller_acl));
+        let acl = match acl == controller_acl {
+            true => acl,
+            false => format!("{acl}. Controller listener: {controller_acl}"),
         };
         writeln!(page, "| {} | {key:?} | {broker}{forwarded} | {controller} | {acl} |", key as i16).unwrap();
     }

@@ -19,14 +19,16 @@ pub struct ConnectionState {
     pub(super) produces: produce::ProduceState,
     /// The client and the listener that accepted it.
     pub(super) origin: Origin,
-    /// The broker that sends heartbeats on this connection, if any.
+    /// The broker that sends heartbeats on this connection, if any. It has ClusterAction.
     pub heartbeat_sender: Option<BrokerId>,
     /// The time until which the connection is muted because its client exceeded a quota.
     pub muted_until: Option<Instant>,
     /// The current request's thread time, if the client has a request quota.
     pub(super) meter: Option<RequestMeter>,
-    /// Whether the client is a follower. Client quotas do not apply to followers.
+    /// Whether the client is a follower, and has ClusterAction. Client quotas do not apply to followers.
     pub is_follower: bool,
+    /// Whether the client uses a controller listener, and had ClusterAction for its last request.
+    pub(super) is_controller_client: bool,
     /// The memory of the current request.
     pub memory: Reservation,
 }
@@ -43,8 +45,14 @@ impl ConnectionState {
             muted_until: None,
             meter: None,
             is_follower: false,
+            is_controller_client: false,
             memory: Reservation::default(),
         }
+    }
+
+    /// Whether the client is another node, and so may use the memory pools that are reserved for nodes.
+    pub fn is_node(&self) -> bool {
+        self.is_follower || self.is_controller_client
     }
 
     /// The client's throttle time for the thread time of its earlier requests.

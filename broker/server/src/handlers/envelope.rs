@@ -4,8 +4,9 @@
 //!   Any other request, an envelope included, gets UNKNOWN_SERVER_ERROR. A request that cannot be parsed gets
 //!   INVALID_REQUEST.
 //! * A node that is not the active controller returns NOT_CONTROLLER, and the broker tries another one.
-//! * The controller has no authorizer, so it accepts any principal, and an envelope without one. Mutation
-//!   quotas apply to that principal.
+//! * The broker needs ClusterAction. ACLs and mutation quotas then apply to the principal and the address in
+//!   the envelope. With an authorizer, an invalid principal gets PRINCIPAL_DESERIALIZATION_FAILURE and an
+//!   invalid address INVALID_REQUEST. Without one, they stand for an anonymous client on the broker's host.
 
 use super::common::response::LENGTH_LEN;
 use super::common::{EncodedResponse, ListenerType, Outcome, RequestContext, RequestError, encode};
@@ -25,28 +26,33 @@ pub(super) async fn apply(
     request_ctx: RequestContext,
     request: EnvelopeRequest,
 ) -> Result<Outcome, RequestError> {
-    let response =
-        match open(context, origin(request_ctx.peer, &request), request_ctx.arrived, request.request_data)
-            .await
-        {
-            Ok(frame) => EnvelopeResponse { response_data: Some(frame), error_code: 0 },
-            Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
-        };
+    let served = match origin(request_ctx.peer, &request, request_ctx.access().is_enforced()) {
+        Ok(origin) => open(context, origin, request_ctx.arrived, request.request_data).await,
+        Err(code) => Err(code),
+    };
+    let response = match served {
+        Ok(frame) => EnvelopeResponse { response_data: Some(frame), error_code: 0 },
+        Err(code) => EnvelopeResponse { response_data: None, error_code: code as i16 },
+    };
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
 
 /// The client that sent the request to the forwarding broker.
-fn origin(broker: IpAddr, request: &EnvelopeRequest) -> Origin {
+fn origin(broker: IpAddr, request: &EnvelopeRequest, has_authorizer: bool) -> Result<Origin, ErrorCode> {
     let principal = request.request_principal.clone().and_then(Principal::decode);
     let address = &request.client_host_address[..];
     let peer =
         <[u8; 4]>::try_from(address).map(IpAddr::from).or(<[u8; 16]>::try_from(address).map(IpAddr::from));
-    Origin {
+    if has_authorizer {
+        principal.as_ref().ok_or(ErrorCode::PrincipalDeserializationFailure)?;
+        peer.map_err(|_| ErrorCode::InvalidRequest)?;
+    }
+    Ok(Origin {
         principal: principal.unwrap_or(Principal::Anonymous),
         peer: peer.unwrap_or(broker),
         listener_type: ListenerType::Controller,
         listener: 0,
-    }
+    })
 }
 
 /// Serves the request inside the envelope.
@@ -67,7 +73,8 @@ async fn open(
     if !offered.is_some_and(|range| range.accepts(parsed.version)) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    let served = serve_on_controller(context, api, parsed.into_request(origin, arrived)).await;
+    let access = origin.access(context, api.key);
+    let served = serve_on_controller(context, api, parsed.into_request(origin, access, arrived)).await;
     let response_result = match served.map_err(|_| ErrorCode::InvalidRequest)? {
         Outcome::Ready(response_result) => response_result,
         Outcome::Delayed(response_result) => response_result.await,

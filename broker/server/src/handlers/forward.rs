@@ -22,13 +22,15 @@ use super::common::{EncodedResponse, ListenerType, Outcome, RequestContext, Requ
 use super::connection_state::ConnectionState;
 use super::parsed_request::{Origin, Request, parse};
 use super::{api_table, serve_on_controller};
-use crate::cluster::forwarding::{ForwardResult, envelope};
+use crate::cluster::forwarding::{ControllerRequest, ForwardResult, envelope};
 use crate::context::Context;
+use crate::security::Access;
 use crate::support::principal::Principal;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Offset};
-use protocol::Frame;
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::{Frame, Message};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -46,7 +48,7 @@ pub(super) async fn apply(
     request: Request,
 ) -> Result<Outcome, RequestError> {
     let (version, deadline) = (request.context.version, request.context.arrived + CONTROLLER_TIMEOUT);
-    let mut outcome = route(context, api, request, deadline).await?;
+    let mut outcome = route(context, api, request, None, deadline).await?;
     if let Outcome::Ready(Ok(response)) = &mut outcome
         && api.is_metadata_write()
     {
@@ -61,15 +63,15 @@ pub(super) async fn apply(
     Ok(outcome)
 }
 
-/// Sends a request to the active controller on behalf of a client or of this broker. If it succeeds before
-/// the deadline, its effect is in the image on return.
-pub(super) async fn send<Q: protocol::Request>(
+/// Creates topics on behalf of a client or of this broker. If that succeeds before the deadline, they are in
+/// the image on return. The broker needs Create for its own request, unless it is the active controller.
+pub(super) async fn create_topics(
     context: &Arc<Context>,
     client: Option<&RequestContext>,
-    version: i16,
-    request: &Q,
+    request: &CreateTopicsRequest,
     deadline: Instant,
 ) -> Result<(), RequestError> {
+    let version = CreateTopicsRequest::SCHEMA.versions.max;
     let client_id = client.and_then(|client| client.client_id.as_deref());
     let frame = Frame::request(0, client_id, version, request)?;
     let parsed = parse(Bytes::from(frame.concat()).slice(LENGTH_LEN..))?;
@@ -80,13 +82,17 @@ pub(super) async fn send<Q: protocol::Request>(
         listener: 0,
     };
     let api = api_table::find(parsed.api).expect("the broker forwards only APIs that have a row");
-    route(context, api, parsed.into_request(origin, context.now()), deadline).await.map(drop)
+    let access = client.map_or(Access::UNRESTRICTED, |_| origin.access(context, api.key));
+    let own = client.is_none().then_some(request);
+    route(context, api, parsed.into_request(origin, access, context.now()), own, deadline).await.map(drop)
 }
 
+/// `own` is the decoded request, if the broker makes it on its own behalf.
 async fn route(
     context: &Arc<Context>,
     api: &ApiSpec,
     request: Request,
+    own: Option<&CreateTopicsRequest>,
     deadline: Instant,
 ) -> Result<Outcome, RequestError> {
     loop {
@@ -96,8 +102,11 @@ async fn route(
         let has_time = context.now() < deadline;
         match leader {
             Some(leader) if leader != context.settings.node_id && has_time => {
-                let wrapped =
-                    envelope(request.frame.clone(), &request.context.principal, request.context.peer);
+                let RequestContext { principal, peer, .. } = &request.context;
+                let wrapped = match own {
+                    Some(own) => ControllerRequest::CreateTopics(own.clone()),
+                    None => ControllerRequest::Envelope(envelope(request.frame.clone(), principal, *peer)),
+                };
                 let forwarded = context.forwarder.forward(leader, wrapped, api.is_metadata_write(), deadline);
                 match forwarded.await {
                     ForwardResult::Response { response, committed } => {
@@ -112,9 +121,10 @@ async fn route(
                     ForwardResult::NoResponse => {
                         if let ControllerRoute::Write(handler) = api.controller {
                             // The handler builds the NOT_CONTROLLER response, because this handle rejects
-                            // every write.
-                            return handler(&context.metadata.rejecting(), request.context, request.body)
-                                .await;
+                            // every write. A denial here would be wrong if the controller did execute it.
+                            let request_ctx =
+                                RequestContext { access: Access::UNRESTRICTED, ..request.context };
+                            return handler(&context.metadata.rejecting(), request_ctx, request.body).await;
                         }
                     }
                     ForwardResult::NotController => {}

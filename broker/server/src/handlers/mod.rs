@@ -1,7 +1,7 @@
 //! Request handlers, one file per API, and the dispatcher that calls them.
 //!
 //! `api_table` has one row per API. The dispatcher looks up the row, charges the request quota, and then
-//! either calls the handler or forwards the request to the active controller.
+//! either enforces the row's ACL and calls the handler, or forwards the request to the active controller.
 //!
 //! A handler has two halves. The first applies the request, and completes before the connection's next
 //! request starts. It returns an [`Outcome`], which may still wait for an fsync or for records. Those waits
@@ -10,6 +10,7 @@
 mod admin;
 mod api_spec;
 mod api_table;
+mod authorization;
 mod common;
 mod connection_state;
 mod controller;
@@ -18,6 +19,7 @@ mod envelope;
 mod forward;
 mod group;
 mod parsed_request;
+mod rejections;
 mod request_quota;
 mod transaction;
 
@@ -30,9 +32,11 @@ use crate::context::Context;
 use crate::quotas::QuotaType;
 use admin::{api_versions, broker_loggers};
 use api_spec::{ApiSpec, BrokerRoute, ControllerRoute, HandlerFuture};
+use authorization::enforce;
 use common::client_quota::ClientQuota;
 use common::decode;
 use model::Instant;
+use model::security::AclOperation;
 use parsed_request::{ParsedRequest, Request};
 use protocol::ApiKey;
 use std::future::ready;
@@ -60,7 +64,15 @@ fn dispatch<'a>(
         return Err(ApiKey::from_key(key).map_or(RequestError::UnknownApi(key), RequestError::UnsupportedApi));
     };
     let api = api_table::find(key).expect("every advertised API has a row");
-    let request = parsed.into_request(connection.origin.clone(), arrived);
+    let access = connection.origin.access(context, api.key);
+    if listener_type == ListenerType::Controller {
+        connection.is_controller_client = access.allows_cluster(AclOperation::ClusterAction);
+        if connection.is_controller_client {
+            connection.heartbeat_sender =
+                heartbeat_of(listener_type, &parsed).or(connection.heartbeat_sender);
+        }
+    }
+    let request = parsed.into_request(connection.origin.clone(), access, arrived);
     // A client that sends too new a version of ApiVersions needs the response to find a common version.
     if api.key == ApiKey::ApiVersions {
         let response = api_versions::respond(context, listener_type, &request.context, request.body);
@@ -79,8 +91,10 @@ fn dispatch<'a>(
     if listener_type == ListenerType::Controller {
         return Ok(serve_on_controller(context, api, request));
     }
+    let is_exempt = request_quota::is_exempt(api.key, version)
+        && request.context.access.allows_cluster(AclOperation::ClusterAction);
     if !connection.is_follower
-        && !request_quota::is_exempt(api.key, version)
+        && !is_exempt
         && let Some(account) = ClientQuota::of(context, &request.context, QuotaType::Request)
     {
         return Ok(Box::pin(request_quota::serve(context, connection, account, api, request)));
@@ -99,8 +113,12 @@ fn serve_on_broker<'a>(
         request.context.throttle = connection.request_throttle_time();
     }
     match api.broker {
-        BrokerRoute::Local(handler) => handler(context, request.context, request.body),
-        BrokerRoute::Stateful(handler) => handler(context, connection, request.context, request.body),
+        BrokerRoute::Local(handler) => {
+            enforce(api.acl, request, |request| handler(context, request.context, request.body))
+        }
+        BrokerRoute::Stateful(handler) => enforce(api.acl, request, move |request| {
+            handler(context, connection, request.context, request.body)
+        }),
         BrokerRoute::Forwarded => Box::pin(forward::apply(context, connection, api, request)),
         BrokerRoute::Dispatcher | BrokerRoute::None => {
             Box::pin(ready(Err(RequestError::UnsupportedApi(api.key))))
@@ -112,9 +130,23 @@ fn serve_on_broker<'a>(
 fn serve_on_controller<'a>(context: &'a Arc<Context>, api: &ApiSpec, request: Request) -> HandlerFuture<'a> {
     match api.controller {
         ControllerRoute::Local(handler) | ControllerRoute::Quorum(handler) => {
-            handler(context, request.context, request.body)
+            enforce(api.controller_acl, request, |request| handler(context, request.context, request.body))
         }
-        ControllerRoute::Write(handler) => handler(&context.metadata, request.context, request.body),
+        ControllerRoute::Write(handler) => {
+            // A standby's ACLs may be old. It must not write on their authority if it is elected meanwhile.
+            let is_standby = request.context.access.is_enforced()
+                && context.metadata.leadership().leader != Some(context.settings.node_id);
+            enforce(
+                api.controller_acl,
+                request,
+                |Request { context: request_ctx, body, .. }| match is_standby {
+                    true => {
+                        Box::pin(async move { handler(&context.metadata.standby(), request_ctx, body).await })
+                    }
+                    false => handler(&context.metadata, request_ctx, body),
+                },
+            )
+        }
         ControllerRoute::Dispatcher | ControllerRoute::None => {
             Box::pin(ready(Err(RequestError::UnsupportedApi(api.key))))
         }

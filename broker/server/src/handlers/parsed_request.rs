@@ -3,7 +3,9 @@
 use super::api_spec::PendingMemory;
 use super::api_table;
 use super::common::{ListenerType, RequestContext, RequestError};
+use crate::context::Context;
 use crate::handlers::controller::broker_heartbeat;
+use crate::security::Access;
 use crate::support::principal::Principal;
 use crate::support::request_memory::RequestKind;
 use bytes::Bytes;
@@ -43,15 +45,23 @@ pub(super) struct Request {
     pub(super) frame: Bytes,
 }
 
+impl Origin {
+    /// What the sender may do in a request of this API.
+    pub(super) fn access(&self, context: &Context, api: ApiKey) -> Access {
+        context.authorizer.access(&self.principal, self.peer, api)
+    }
+}
+
 impl ParsedRequest {
     /// Adds what the request's bytes do not contain.
-    pub(super) fn into_request(self, origin: Origin, arrived: Instant) -> Request {
+    pub(super) fn into_request(self, origin: Origin, access: Access, arrived: Instant) -> Request {
         let Origin { principal, peer, listener_type, listener } = origin;
         let context = RequestContext {
             version: self.version,
             correlation_id: self.header.correlation_id,
             client_id: self.header.client_id,
             principal,
+            access,
             peer,
             listener_type,
             listener,

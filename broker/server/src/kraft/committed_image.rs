@@ -37,6 +37,11 @@ impl PublisherHandle {
         let _ = self.messages.try_send(PublisherMessage::Committed);
     }
 
+    /// The latest committed image.
+    pub(crate) fn latest(&self) -> Arc<Snapshot<ClusterImage>> {
+        self.committed.clone()
+    }
+
     /// Waits until all records below `end` are applied. Returns false if the task has stopped.
     pub async fn wait(&self, end: Offset) -> bool {
         let (done, applied) = oneshot::channel();

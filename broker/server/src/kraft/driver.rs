@@ -12,6 +12,7 @@ use super::handle::{INBOX_MAX, QuorumView, Request};
 use super::log_replay::ReplayError;
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
+use super::security_image::SecurityImage;
 use super::snapshot::SnapshotInProgress;
 use super::snapshot::policy::SnapshotPolicy;
 use super::timestamps::Purge;
@@ -71,6 +72,7 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) purge: Option<Purge>,
     /// Handle to the metadata publisher.
     pub(super) applied: PublisherHandle,
+    pub(super) security_image: Arc<SecurityImage>,
     pub(super) checkpoints: Checkpoints,
     pub(super) dir_failure: LogDirFailure,
     /// The clients' controller mutation quotas.

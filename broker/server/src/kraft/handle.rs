@@ -6,6 +6,7 @@
 use super::committed_image::PublisherHandle;
 use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
 use super::failure_detector::LivenessAlert;
+use super::security_image::SecurityImage;
 use super::unclean_recovery::ElectionRequest;
 use crate::quotas::{Mutations, Mutator};
 use controller::{
@@ -105,17 +106,23 @@ pub struct Handle {
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
     pub(super) events: mpsc::Sender<QuorumEvent>,
     pub(super) applied: PublisherHandle,
+    pub(super) security_image: Arc<SecurityImage>,
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
-    /// Whether this handle rejects all writes.
-    pub(super) rejects_writes: bool,
+    /// The error message, if this handle rejects all writes.
+    pub(super) rejects_writes: Option<&'static str>,
 }
 
 impl Handle {
     /// The quorum's leader, as far as this node knows.
     pub fn leadership(&self) -> QuorumLeadership {
         *self.leadership.load()
+    }
+
+    /// The committed image for the authorizer and for logins.
+    pub fn security_image(&self) -> &Arc<SecurityImage> {
+        &self.security_image
     }
 
     /// The node to send writes to: the active controller, while this node is in contact with it.
@@ -144,7 +151,13 @@ impl Handle {
 
     /// A handle that rejects every write with the error for an unknown outcome.
     pub fn rejecting(&self) -> Handle {
-        Handle { rejects_writes: true, ..self.clone() }
+        let message = "The controller did not respond. The request may or may not take effect.";
+        Handle { rejects_writes: Some(message), ..self.clone() }
+    }
+
+    /// A handle that rejects every write as a standby controller does.
+    pub fn standby(&self) -> Handle {
+        Handle { rejects_writes: Some("This node is not the active controller."), ..self.clone() }
     }
 
     /// Queues another replica's Raft request for this node's quorum. Returns, once it is queued, a future for
@@ -193,10 +206,8 @@ impl Handle {
                 None
             }
         });
-        if self.rejects_writes {
-            let message =
-                "The controller did not respond. The request may or may not take effect.".to_owned();
-            return Err(ApiError { reason: Reason::NotController, message });
+        if let Some(message) = self.rejects_writes {
+            return Err(ApiError { reason: Reason::NotController, message: message.to_owned() });
         }
         let stopped =
             || ApiError { reason: Reason::NotController, message: "The node is stopping.".to_owned() };
@@ -213,7 +224,11 @@ impl Handle {
     /// Reports this broker's registration in `epoch`, and waits until an image with it is applied. Returns
     /// false if the publisher has stopped.
     pub async fn joined(&self, epoch: BrokerEpoch) -> bool {
-        self.applied.joined(epoch).await
+        let has_joined = self.applied.joined(epoch).await;
+        if has_joined {
+            self.security_image.mark_loaded();
+        }
+        has_joined
     }
 
     /// Stops the metadata publisher after its current work.
@@ -326,7 +341,7 @@ impl Handle {
     /// Elects leaders. An unclean election first queries the replicas' logs.
     pub async fn elect_leaders(&self, request: ElectLeaders) -> Result<Vec<ElectionOutcomes>, ApiError> {
         let mut recoveries = Vec::new();
-        if request.kind == ElectionKind::Unclean && !self.rejects_writes {
+        if request.kind == ElectionKind::Unclean && self.rejects_writes.is_none() {
             let (reply, compared) = oneshot::channel();
             // On a node that is not a controller there is no receiver, and the write below is rejected.
             let _ = self.recoveries.send((request.clone(), reply)).await;

@@ -11,6 +11,7 @@
 //! - `failure_detector` probes brokers that may be dead, and fences those that are.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
+//! - `security_image` is the committed image for the authorizer and for logins.
 //! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts
 //!   the tasks.
 
@@ -29,6 +30,7 @@ mod no_controller_warning;
 mod peers;
 mod raft_effects;
 mod replica_limit;
+mod security_image;
 mod snapshot;
 mod startup;
 mod timestamps;
@@ -39,4 +41,5 @@ pub use driver::RaftReply;
 pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER};
 pub use inspection::{Inspection, inspect};
 pub use peers::QuorumMembers;
+pub use security_image::SecurityImage;
 pub use startup::open;

@@ -254,7 +254,7 @@ impl<R: Runtime> KraftDriver<R> {
         }
         self.snapshot_policy.committed(replayed, self.rt.now());
         self.pending.events(to).for_each(|event| self.rt.observe(event));
-        self.applied.committed(self.controller.committed().clone());
+        self.security_image.replace(|| self.applied.committed(self.controller.committed().clone()));
         self.pending.committed(to);
         Ok(())
     }
@@ -268,6 +268,7 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Activates the controller and queues its activation records.
     fn become_active(&mut self, epoch: LeaderEpoch) {
+        self.security_image.mark_loaded();
         let decision = self.controller.became_leader(self.rt.now(), epoch);
         self.notify_leaderless();
         if !decision.records.is_empty() {

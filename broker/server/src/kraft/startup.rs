@@ -12,6 +12,7 @@ use super::handle::{Handle, INBOX_MAX};
 use super::inspection::Inspection;
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::{Peers, QuorumMembers};
+use super::security_image::{Observer, SecurityImage};
 use super::snapshot::policy::SnapshotPolicy;
 use super::snapshot::restore::{Restored, restore};
 use super::timestamps::Purge;
@@ -115,6 +116,11 @@ impl<R: Runtime> RecoveredQuorum<R> {
         let stopping = Arc::new(Notify::new());
         let stuck = Arc::new(Snapshot::new(None));
         let leaderless = Arc::new(Notify::new());
+        let observer = settings.security().authorizer.map(|_| {
+            let rt = rt.clone();
+            Box::new(move |event| rt.observe(event)) as Observer
+        });
+        let security_image = Arc::new(SecurityImage::new(applied.latest(), observer));
         let driver = KraftDriver {
             rt: rt.clone(),
             settings: settings.clone(),
@@ -128,6 +134,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             incoming: None,
             purge,
             applied: applied.clone(),
+            security_image: security_image.clone(),
             checkpoints: checkpoints.clone(),
             dir_failure: dir_failure.clone(),
             mutations: Mutations::new(Duration::from_secs(settings.mutation_window_seconds)),
@@ -155,10 +162,11 @@ impl<R: Runtime> RecoveredQuorum<R> {
             stuck,
             events,
             applied,
+            security_image,
             leadership,
             alerts,
             recoveries,
-            rejects_writes: false,
+            rejects_writes: None,
         };
         (handle.clone(), ControllerTasks { handle, leaderless, requested, alert_receiver })
     }

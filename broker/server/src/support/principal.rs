@@ -1,54 +1,76 @@
 //! The identity on whose behalf a request runs, and its encoding in an Envelope request (KIP-590).
 
 use bytes::Bytes;
-use records::codec::{DecodeError, Reader, Writer};
-use std::sync::Arc;
+use model::security::KafkaPrincipal;
+use records::codec::{Reader, Writer};
+use std::sync::{Arc, LazyLock};
 
-const USER: &str = "User";
-const ANONYMOUS: &str = "ANONYMOUS";
+/// Maximum bytes of a principal's type and of its name: the limit of a string in an envelope.
+const FIELD_BYTES_MAX: usize = i16::MAX as usize;
 
-/// Kafka's `KafkaPrincipal`. Cheap to clone.
+static ANONYMOUS: LazyLock<KafkaPrincipal> = LazyLock::new(|| KafkaPrincipal::user("ANONYMOUS"));
+
+/// The principal of a request. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Principal {
     /// `User:ANONYMOUS`, the principal of a client that is not authenticated.
     Anonymous,
-    /// A client that the forwarding broker has authenticated.
+    /// A client that this node or the forwarding broker has authenticated.
     Authenticated(Arc<AuthenticatedPrincipal>),
 }
 
 /// The fields of Kafka's `DefaultPrincipalData`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct AuthenticatedPrincipal {
-    principal_type: String,
-    name: String,
+    principal: KafkaPrincipal,
     token_authenticated: bool,
 }
 
 impl Principal {
-    /// The name by which user quotas refer to the principal.
-    pub fn name(&self) -> &str {
-        self.fields().1
+    /// The principal of a login. After a login with a delegation token, `principal` is the token's owner.
+    /// Returns `None` if the name is too long to be forwarded, in which case the login must fail.
+    pub fn new(principal: KafkaPrincipal, token_authenticated: bool) -> Option<Principal> {
+        if principal.principal_type().len().max(principal.name().len()) > FIELD_BYTES_MAX {
+            return None;
+        }
+        Some(match principal == *ANONYMOUS && !token_authenticated {
+            true => Principal::Anonymous,
+            false => {
+                Principal::Authenticated(Arc::new(AuthenticatedPrincipal { principal, token_authenticated }))
+            }
+        })
     }
 
-    fn fields(&self) -> (&str, &str, bool) {
+    /// The principal that ACLs, `super.users` and delegation tokens refer to.
+    pub fn as_kafka(&self) -> &KafkaPrincipal {
         match self {
-            Principal::Anonymous => (USER, ANONYMOUS, false),
-            Principal::Authenticated(user) => (&user.principal_type, &user.name, user.token_authenticated),
+            Principal::Anonymous => &ANONYMOUS,
+            Principal::Authenticated(user) => &user.principal,
         }
+    }
+
+    /// The name by which user quotas refer to the principal. Kafka percent-encodes both this name and that of
+    /// the quota's entity before it compares them, which gives the same result.
+    pub fn name(&self) -> &str {
+        self.as_kafka().name()
+    }
+
+    /// Whether the client logged in with a delegation token.
+    pub fn is_token_authenticated(&self) -> bool {
+        matches!(self, Principal::Authenticated(user) if user.token_authenticated)
     }
 
     /// Serializes the principal as Kafka's default principal builder does: version 0 of
     /// `DefaultPrincipalData`.
     pub fn encode(&self) -> Bytes {
-        let (principal_type, name, token_authenticated) = self.fields();
         let mut writer = Writer::new();
         writer.i16(0);
-        for text in [principal_type, name] {
+        for text in [self.as_kafka().principal_type(), self.name()] {
             let fits = writer.string_length(Some(text.len()), true);
-            assert!(fits, "a principal's strings were decoded with the same length limit");
+            assert!(fits, "`Principal::new` limits the length");
             writer.raw(text.as_bytes());
         }
-        writer.bool(token_authenticated);
+        writer.bool(self.is_token_authenticated());
         // No tagged fields.
         writer.uvarint(0);
         writer.into_bytes()
@@ -61,20 +83,11 @@ impl Principal {
         if reader.i16().ok()? != 0 {
             return None;
         }
-        let principal = Principal::Authenticated(Arc::new(read_fields(&mut reader).ok()?));
-        Some(if principal.fields() == Principal::Anonymous.fields() {
-            Principal::Anonymous
-        } else {
-            principal
-        })
+        let (principal_type, name) = (reader.string(true).ok()?, reader.string(true).ok()?);
+        let token_authenticated = reader.bool().ok()?;
+        reader.skip_tagged_fields().ok()?;
+        Principal::new(KafkaPrincipal::new(&principal_type, &name), token_authenticated)
     }
-}
-
-fn read_fields(reader: &mut Reader) -> Result<AuthenticatedPrincipal, DecodeError> {
-    let (principal_type, name) = (reader.string(true)?, reader.string(true)?);
-    let token_authenticated = reader.bool()?;
-    reader.skip_tagged_fields()?;
-    Ok(AuthenticatedPrincipal { principal_type, name, token_authenticated })
 }
 
 #[cfg(test)]

@@ -17,11 +17,18 @@ fn unknown_version_and_truncated_data_are_not_decoded() {
     }
 }
 
+#[test]
+fn login_is_accepted_only_with_a_name_that_fits_an_envelope() {
+    let user = |bytes| Principal::new(KafkaPrincipal::user(&"a".repeat(bytes)), false);
+    let longest = user(FIELD_BYTES_MAX).unwrap();
+    assert_eq!(Principal::decode(longest.encode()), Some(longest));
+    assert_eq!(user(FIELD_BYTES_MAX + 1), None);
+}
+
 proptest! {
     #[test]
     fn principal_survives_a_round_trip(principal_type in "\\PC{0,20}", name in "[a-z\\PC]{0,200}x", token: bool) {
-        let user = AuthenticatedPrincipal { principal_type, name, token_authenticated: token };
-        let principal = Principal::Authenticated(Arc::new(user));
+        let principal = Principal::new(KafkaPrincipal::new(&principal_type, &name), token).unwrap();
         prop_assert_eq!(Principal::decode(principal.encode()), Some(principal));
     }
 }

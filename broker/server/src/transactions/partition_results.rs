@@ -7,9 +7,11 @@ use controller::{ClusterImage, INTERNAL_TOPICS};
 use model::{PartitionIndex, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
-    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction,
+    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
+    AddPartitionsToTxnTransaction,
 };
 use records::transaction::TransactionPartitions;
+use std::collections::BTreeMap;
 
 /// A transaction whose partitions are being added or verified.
 pub enum PendingPartitions {
@@ -28,10 +30,7 @@ impl PendingPartitions {
         transaction: AddPartitionsToTxnTransaction,
         protocol: Protocol,
     ) -> PendingPartitions {
-        let mut requested = TransactionPartitions::new();
-        for topic in transaction.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
-            requested.entry(topic.name).or_default().extend(topic.partitions);
-        }
+        let requested = by_topic(transaction.topics);
         if let Some(results) = rejection(image, &requested, protocol) {
             return PendingPartitions::Rejected(results);
         }
@@ -46,6 +45,21 @@ impl PendingPartitions {
             requested,
             coordinators.submit(&transaction.transactional_id, operation).await,
         )
+    }
+
+    /// Rejects a producer's transaction. `denied` has the error of each topic that the producer may not add.
+    pub fn denied(
+        image: &ClusterImage,
+        transaction: AddPartitionsToTxnTransaction,
+        denied: &BTreeMap<String, ErrorCode>,
+    ) -> PendingPartitions {
+        PendingPartitions::Rejected(topic_results(&by_topic(transaction.topics), |topic, index| {
+            let error = denied
+                .get(topic)
+                .copied()
+                .or_else(|| partition_error(image, Protocol::Classic, topic, index));
+            error.unwrap_or(ErrorCode::OperationNotAttempted)
+        }))
     }
 
     /// Waits for the result of each partition.
@@ -64,19 +78,29 @@ impl PendingPartitions {
     }
 }
 
+fn by_topic(topics: Vec<AddPartitionsToTxnTopic>) -> TransactionPartitions {
+    let mut requested = TransactionPartitions::new();
+    for topic in topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
+        requested.entry(topic.name).or_default().extend(topic.partitions);
+    }
+    requested
+}
+
+fn partition_error(image: &ClusterImage, protocol: Protocol, topic: &str, index: i32) -> Option<ErrorCode> {
+    if protocol == Protocol::Classic && INTERNAL_TOPICS.contains(&topic) {
+        return Some(ErrorCode::TopicAuthorizationFailed);
+    }
+    let partition = image.topic_named(topic).and_then(|topic| topic.partition(PartitionIndex(index)));
+    partition.is_none().then_some(ErrorCode::UnknownTopicOrPartition)
+}
+
 /// The results if any partition is invalid. The valid ones are then not added either.
 fn rejection(
     image: &ClusterImage,
     requested: &TransactionPartitions,
     protocol: Protocol,
 ) -> Option<Vec<AddPartitionsToTxnTopicResult>> {
-    let error = |topic: &str, index: i32| {
-        if protocol == Protocol::Classic && INTERNAL_TOPICS.contains(&topic) {
-            return Some(ErrorCode::TopicAuthorizationFailed);
-        }
-        let partition = image.topic_named(topic).and_then(|topic| topic.partition(PartitionIndex(index)));
-        partition.is_none().then_some(ErrorCode::UnknownTopicOrPartition)
-    };
+    let error = |topic: &str, index| partition_error(image, protocol, topic, index);
     let mut topics = requested.iter();
     let is_rejected =
         topics.any(|(topic, indexes)| indexes.iter().any(|index| error(topic, *index).is_some()));

@@ -7,12 +7,16 @@
 //!   response has the effective level, even if it is inherited.
 //! * The changes to one resource apply atomically. The levels are log4j's; FATAL logs only the reason why the
 //!   process exits.
+//! * As in Kafka, a change needs AlterConfigs on the cluster, or ClusterAction on a controller listener.
 
 mod old_names;
 
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{
+    ListenerType, Outcome, RequestContext, RequestError, check_entry_count, denial, encode,
+};
 use model::BrokerId;
+use model::security::AclOperation;
 use old_names::OLD_NAMES;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
@@ -24,12 +28,12 @@ use runtime::{LogLevel, Loggers};
 use tracing::warn;
 
 /// `ConfigResource.Type` of loggers.
-pub(crate) const KIND: i8 = 8;
+pub(crate) const KIND: i8 = denial::LOGGERS;
 /// `ConfigSource` of log levels.
 const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
-/// The logger names, sorted after the root: the binary, this crate, and its modules that log.
+/// The logger names, sorted after the root: the binary, this crate, its modules that log, and the audit log.
 const NAMES: &[&str] = &[
     ROOT,
     "tidemark",
@@ -42,6 +46,8 @@ const NAMES: &[&str] = &[
     "tidemark_server.kraft",
     "tidemark_server.network",
     "tidemark_server.replication",
+    "tidemark_server.security",
+    "tidemark_server.security.audit",
     "tidemark_server.shard",
     "tidemark_server.storage",
     "tidemark_server.transactions",
@@ -111,8 +117,26 @@ pub(crate) fn alter(
     request: IncrementalAlterConfigsRequest,
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
-    let response = respond(context.loggers().as_deref(), context.settings.node_id, request);
+    let operation = match request_ctx.listener_type {
+        ListenerType::Broker => AclOperation::AlterConfigs,
+        ListenerType::Controller => AclOperation::ClusterAction,
+    };
+    let response = match request_ctx.access().authorize_cluster(operation) {
+        true => respond(context.loggers().as_deref(), context.settings.node_id, request),
+        false => denied(request),
+    };
     Ok(Outcome::Ready(encode(request_ctx, &response, Vec::new())))
+}
+
+fn denied(request: IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse {
+    let code = ErrorCode::ClusterAuthorizationFailed;
+    let responses = request.resources.into_iter().map(|resource| AlterConfigsResourceResponse {
+        error_code: code as i16,
+        error_message: denial::message(code),
+        resource_type: resource.resource_type,
+        resource_name: resource.resource_name,
+    });
+    IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
 }
 
 fn respond(

@@ -7,10 +7,8 @@
 //! * A broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
 //!   fenced, it reports an unfenced broker. A controller reports the active controller.
 //! * A controller is listed with its first listener, which is the one that its peers use.
-//! * Authorized operations, if requested, include all operations: there is no authorizer yet.
 
 use crate::context::Context;
-use crate::handlers::common::metadata_view::CLUSTER_OPERATIONS;
 use crate::handlers::common::{
     ListenerType, Outcome, RequestContext, RequestError, metadata_view, respond_lazily,
 };
@@ -32,14 +30,19 @@ pub(crate) fn apply(
     request: DescribeClusterRequest,
 ) -> Result<Outcome, RequestError> {
     let (listener_type, listener) = (request_ctx.listener_type, request_ctx.listener);
+    let access = request_ctx.access();
     Ok(respond_lazily(context, request_ctx, move |context| {
         let (settings, image) = (&context.settings, context.image());
-        match listener_type {
+        let mut response = match listener_type {
             ListenerType::Broker => {
                 brokers(&image, settings.node_id, &settings.listeners[listener].name, &request)
             }
             ListenerType::Controller => controllers(&image, context.metadata.leadership().leader, &request),
+        };
+        if request.include_cluster_authorized_operations && response.error_code == 0 {
+            response.cluster_authorized_operations = metadata_view::cluster_operations(&access);
         }
+        response
     }))
 }
 
@@ -73,13 +76,12 @@ fn build_response(
     brokers: Vec<DescribeClusterBroker>,
     request: &DescribeClusterRequest,
 ) -> DescribeClusterResponse {
-    let include_operations = request.include_cluster_authorized_operations;
     DescribeClusterResponse {
         cluster_id: image.cluster_id().to_string(),
         endpoint_type: request.endpoint_type,
         controller_id,
         brokers,
-        cluster_authorized_operations: if include_operations { CLUSTER_OPERATIONS } else { i32::MIN },
+        cluster_authorized_operations: i32::MIN,
         ..DescribeClusterResponse::default()
     }
 }

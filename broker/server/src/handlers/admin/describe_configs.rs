@@ -17,11 +17,14 @@
 
 use super::broker_loggers;
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, respond_lazily};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, denial, respond_lazily,
+};
 use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name};
 use model::config::{
     BrokerSettings, ConfigEntry, ConfigSynonym, Layers, Lookup, Scope, Source, documentation, lookup,
 };
+use model::security::AclOperation;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
@@ -34,12 +37,29 @@ use std::sync::Arc;
 pub(crate) fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
-    request: DescribeConfigsRequest,
+    mut request: DescribeConfigsRequest,
 ) -> Result<Outcome, RequestError> {
     let keys = |resource: &DescribeConfigsResource| resource.configuration_keys.as_ref().map_or(0, Vec::len);
     check_entry_count(request.resources.iter().map(keys))?;
+    let access = request_ctx.access();
     Ok(respond_lazily(context, request_ctx, move |context| {
-        respond(&context.image(), &context.settings, context.loggers().as_deref(), request)
+        let mut denied = Vec::new();
+        request.resources.retain(|DescribeConfigsResource { resource_type, resource_name, .. }| {
+            let code =
+                denial::of_configs(&access, AclOperation::DescribeConfigs, *resource_type, resource_name);
+            denied.extend(code.map(|code| DescribeConfigsResult {
+                error_code: code as i16,
+                error_message: denial::message(code),
+                resource_type: *resource_type,
+                resource_name: resource_name.clone(),
+                configs: Vec::new(),
+            }));
+            code.is_none()
+        });
+        let mut response =
+            respond(&context.image(), &context.settings, context.loggers().as_deref(), request);
+        response.results.extend(denied);
+        response
     }))
 }
 

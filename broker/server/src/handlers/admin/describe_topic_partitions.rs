@@ -9,14 +9,17 @@
 //!   INVALID_REQUEST. A cursor beyond a topic's last partition continues with the next topic.
 //! * Unknown topics are listed with an error and do not count towards the page limit. They are never
 //!   auto-created.
-//! * Authorized operations include all operations: there is no authorizer yet.
+//! * Topics that the client may not describe are left out, also from the cursor. Those that it names follow
+//!   the page, with TOPIC_AUTHORIZATION_FAILED.
 
 use crate::context::Context;
 use crate::handlers::common::metadata_view::TOPIC_OPERATIONS;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, metadata_view, respond_lazily,
 };
+use crate::security::Access;
 use controller::{ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
+use model::security::{AclOperation, ResourceType};
 use model::{BrokerId, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::describe_topic_partitions::{
@@ -34,11 +37,16 @@ pub(crate) fn apply(
     request_ctx: RequestContext,
     request: DescribeTopicPartitionsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|_| 0))?;
-    Ok(respond_lazily(context, request_ctx, move |context| respond(&context.image(), request)))
+    Ok(respond_lazily(context, request_ctx, move |context| respond(&context.image(), &access, request)))
 }
 
-fn respond(image: &ClusterImage, request: DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
+fn respond(
+    image: &ClusterImage,
+    access: &Access,
+    request: DescribeTopicPartitionsRequest,
+) -> DescribeTopicPartitionsResponse {
     let DescribeTopicPartitionsRequest { topics, response_partition_limit, cursor } = request;
     let names: BTreeSet<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let begin = match begin(&names, cursor) {
@@ -57,12 +65,26 @@ fn respond(image: &ClusterImage, request: DescribeTopicPartitionsRequest) -> Des
     };
     let remaining = usize::try_from(response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
     let mut page = Page { image, begin, remaining, topics: Vec::new() };
+    let from = page.begin.0.clone();
+    let is_allowed = |name: &&String| access.authorize(AclOperation::Describe, ResourceType::Topic, name);
+    let (allowed, denied): (Vec<_>, Vec<_>) = names.range(from.clone()..).partition(is_allowed);
     let next_cursor = if names.is_empty() {
-        page.fill(image.topics_from(&page.begin.0.clone()).map(|topic| (topic.name.to_string(), Some(topic))))
+        let all = image.topics_from(&from);
+        let visible =
+            all.filter(|topic| access.allows(AclOperation::Describe, ResourceType::Topic, &topic.name));
+        page.fill(visible.map(|topic| (topic.name.to_string(), Some(topic))))
     } else {
-        let from = names.range(page.begin.0.clone()..);
-        page.fill(from.map(|name| (name.clone(), image.topic_named(name))))
+        page.fill(allowed.into_iter().map(|name| (name.clone(), image.topic_named(name))))
     };
+    for topic in &mut page.topics {
+        let name = topic.name.as_deref().unwrap_or_default();
+        topic.topic_authorized_operations = access.operations(TOPIC_OPERATIONS, ResourceType::Topic, name);
+    }
+    page.topics.extend(denied.into_iter().map(|name| DescribeTopicPartitionsResponseTopic {
+        error_code: ErrorCode::TopicAuthorizationFailed as i16,
+        name: Some(name.clone()),
+        ..DescribeTopicPartitionsResponseTopic::default()
+    }));
     DescribeTopicPartitionsResponse {
         topics: page.topics,
         next_cursor,
@@ -136,7 +158,6 @@ impl<'a> Page<'a> {
             topic_id: topic.id.0,
             is_internal: INTERNAL_TOPICS.contains(&&*topic.name),
             partitions,
-            topic_authorized_operations: TOPIC_OPERATIONS,
             ..DescribeTopicPartitionsResponseTopic::default()
         });
         rest.next().map(|(index, _)| *index)
@@ -166,7 +187,6 @@ fn failed(name: String, code: ErrorCode) -> DescribeTopicPartitionsResponseTopic
         error_code: code as i16,
         is_internal: INTERNAL_TOPICS.contains(&&*name),
         name: Some(name),
-        topic_authorized_operations: TOPIC_OPERATIONS,
         ..DescribeTopicPartitionsResponseTopic::default()
     }
 }

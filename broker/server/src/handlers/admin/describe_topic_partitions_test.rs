@@ -9,7 +9,7 @@ fn request_page(topics: &[&str], limit: i32, cursor: Option<(&str, i32)>) -> Des
     let cursor = cursor
         .map(|(topic, partition_index)| RequestedCursor { topic_name: topic.to_owned(), partition_index });
     let request = DescribeTopicPartitionsRequest { topics, response_partition_limit: limit, cursor };
-    respond(&image(), request)
+    respond(&image(), &Access::UNRESTRICTED, request)
 }
 
 /// Topics with their errors and partitions, and where the next page begins.
@@ -77,7 +77,7 @@ fn page_size_is_capped_at_broker_limit() {
         response_partition_limit: i32::MAX,
         cursor: None,
     };
-    let response = respond(&image, request);
+    let response = respond(&image, &Access::UNRESTRICTED, request);
     let next = response.next_cursor.expect("there is more");
     assert_eq!((response.topics[0].partitions.len(), next.partition_index), (2000, 2000));
 }

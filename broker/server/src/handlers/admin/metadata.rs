@@ -19,14 +19,18 @@
 //!   can notice such a failure.
 //! * The broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
 //!   fenced, it reports another listed broker.
-//! * Authorized operations, if requested, include all operations: there is no authorizer yet.
+//! * A name that the client may not describe gets TOPIC_AUTHORIZATION_FAILED whether or not it exists, and so
+//!   does a missing topic that it may not create. The list of all topics omits those that it may not describe.
 
 use crate::context::Context;
 use crate::groups::OFFSETS_TOPIC;
-use crate::handlers::common::metadata_view::{CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
-use crate::handlers::common::{RequestError, check_entry_count, metadata_view};
+use crate::handlers::common::metadata_view::TOPIC_OPERATIONS;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode, metadata_view,
+};
+use crate::security::Access;
+use model::security::{AclOperation, ResourceType};
 
-use crate::handlers::common::{Outcome, RequestContext, encode};
 use crate::handlers::forward;
 use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
@@ -35,12 +39,12 @@ use controller::{Broker, ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, TopicId, Uuid};
+use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
 };
-use protocol::{ErrorCode, Message};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tracing::debug;
@@ -57,21 +61,29 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: MetadataRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let named = request.requested_topics(request_ctx.version);
     check_entry_count(named.unwrap_or_default().iter().map(|_| 0))?;
-    let requested = match named.map(|topics| requested_topics(topics, request_ctx.version)).transpose() {
+    let mut requested = match named.map(|topics| requested_topics(topics, request_ctx.version)).transpose() {
         Ok(requested) => requested,
         Err(code) => {
             let response = error_response(named.unwrap_or_default(), code);
             return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
         }
     };
+    let mut denied = Vec::new();
+    if let Some(requested) = requested.as_mut().filter(|_| access.is_enforced()) {
+        denied.extend(deny_describe(&context.image(), &access, requested));
+    }
     if !requested.iter().flatten().all(|requested| find(&context.image(), requested).is_some()) {
         context.catch_up().await;
     }
     // The topics that this request creates. The response reports them as unknown.
     let mut created = BTreeSet::new();
     if request.allow_auto_topic_creation && context.settings.auto_create_topics {
+        if let Some(requested) = requested.as_mut().filter(|_| !access.allows_cluster(AclOperation::Create)) {
+            denied.extend(deny_create(&context.image(), &access, requested));
+        }
         let missing = missing(&context.image(), requested.as_deref().unwrap_or_default());
         // Without a controller the creation cannot succeed, and it would delay the connection's other
         // requests.
@@ -101,9 +113,53 @@ pub(crate) async fn apply(
             context.sleep_until(request_ctx.arrived + suspect_leaders::HEAD_START).await;
         }
         wait_for_suspected_leaders(&context).await;
-        let response = respond(&context, &request_ctx, requested.as_deref(), &created, include);
+        let mut response = respond(&context, &request_ctx, &access, requested.as_deref(), &created, include);
+        response.topics.extend(denied);
         encode(&request_ctx, &response, Vec::new())
     })))
+}
+
+/// Removes the topics that the client may not describe, and returns their results.
+fn deny_describe(
+    image: &ClusterImage,
+    access: &Access,
+    requested: &mut Vec<RequestedTopic>,
+) -> Vec<MetadataResponseTopic> {
+    let is_denied = |requested: &mut RequestedTopic| {
+        let name = match &*requested {
+            RequestedTopic::Named(name) => Some(name.as_str()),
+            RequestedTopic::WithId(id) => image.topic(*id).map(|topic| &*topic.name),
+        };
+        name.is_some_and(|name| !access.authorize(AclOperation::Describe, ResourceType::Topic, name))
+    };
+    requested.extract_if(.., is_denied).map(denied).collect()
+}
+
+/// Removes the missing topics that the client may not create, and returns their results.
+fn deny_create(
+    image: &ClusterImage,
+    access: &Access,
+    requested: &mut Vec<RequestedTopic>,
+) -> Vec<MetadataResponseTopic> {
+    let is_denied = |requested: &mut RequestedTopic| {
+        matches!(requested, RequestedTopic::Named(name) if image.topic_named(name).is_none()
+            && !access.authorize(AclOperation::Create, ResourceType::Topic, name))
+    };
+    let with_kind = |topic: MetadataResponseTopic| MetadataResponseTopic {
+        is_internal: topic.name.as_deref().is_some_and(|name| INTERNAL_TOPICS.contains(&name)),
+        ..topic
+    };
+    requested.extract_if(.., is_denied).map(denied).map(with_kind).collect()
+}
+
+/// The result for a denied topic. It has only the name or the ID that the request had.
+fn denied(requested: RequestedTopic) -> MetadataResponseTopic {
+    let (name, topic_id) = match requested {
+        RequestedTopic::Named(name) => (Some(name), Uuid::ZERO),
+        RequestedTopic::WithId(id) => (None, id.0),
+    };
+    let error_code = ErrorCode::TopicAuthorizationFailed as i16;
+    MetadataResponseTopic { error_code, name, topic_id, ..MetadataResponseTopic::default() }
 }
 
 /// Creates topics with default settings, charged to the client's mutation quota. Waits until they are in the
@@ -126,9 +182,8 @@ async fn auto_create(context: &Arc<Context>, client: &RequestContext, names: Vec
         topics: names.into_iter().map(topic).collect(),
         ..CreateTopicsRequest::default()
     };
-    let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + AUTO_CREATE_TIMEOUT;
-    if let Err(why) = forward::send(context, Some(client), version, &request, deadline).await {
+    if let Err(why) = forward::create_topics(context, Some(client), &request, deadline).await {
         debug!(%why, "automatic topic creation failed");
     }
 }
@@ -225,21 +280,33 @@ fn error_response(topics: &[MetadataRequestTopic], code: ErrorCode) -> MetadataR
 fn respond(
     context: &Context,
     request_ctx: &RequestContext,
+    access: &Access,
     requested: Option<&[RequestedTopic]>,
     created: &BTreeSet<RequestedTopic>,
     include: Include,
 ) -> MetadataResponse {
     let image = context.image();
-    let topics = match requested {
-        None => image.topics().map(|topic| describe(&image, topic, include)).collect(),
+    let is_visible = |topic: &Topic| access.allows(AclOperation::Describe, ResourceType::Topic, &topic.name);
+    let mut topics: Vec<_> = match requested {
+        None => image
+            .topics()
+            .filter(|topic| is_visible(topic))
+            .map(|topic| describe(&image, topic, include))
+            .collect(),
         Some(requested) => {
-            let topic = |requested| match created.contains(requested) {
-                true => unknown(requested, include),
-                false => look_up(&image, requested, include),
+            let topic = |requested: &RequestedTopic| match find(&image, requested) {
+                _ if created.contains(requested) => unknown(requested, include),
+                // An ID may have been unknown when the request was authorized.
+                Some(topic) if !is_visible(topic) => denied(requested.clone()),
+                _ => look_up(&image, requested, include),
             };
             requested.iter().map(topic).collect()
         }
     };
+    for topic in topics.iter_mut().filter(|topic| topic.topic_authorized_operations == TOPIC_OPERATIONS) {
+        let name = topic.name.as_deref().unwrap_or_default();
+        topic.topic_authorized_operations = access.operations(TOPIC_OPERATIONS, ResourceType::Topic, name);
+    }
     let lost = context.suspect_leaders.still_listed(context.now());
     let was_just_lost = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
     let online = image.brokers().filter(|broker| !broker.fenced || was_just_lost(broker));
@@ -253,7 +320,11 @@ fn respond(
         brokers,
         cluster_id: Some(image.cluster_id().to_string()),
         topics,
-        cluster_authorized_operations: if include.cluster { CLUSTER_OPERATIONS } else { i32::MIN },
+        cluster_authorized_operations: if include.cluster {
+            metadata_view::cluster_operations(access)
+        } else {
+            i32::MIN
+        },
         ..MetadataResponse::default()
     }
 }

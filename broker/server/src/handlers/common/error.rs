@@ -35,6 +35,12 @@ pub enum RequestError {
     /// The active controller rejected the envelope of a forwarded request.
     #[error("the controller rejected the forwarded {api:?} request: {code}")]
     EnvelopeRejected { api: ApiKey, code: ErrorCode },
+    /// The client is not a super user, and this node has not loaded the ACLs since its start.
+    #[error("this node has not loaded the ACLs yet, so it serves only super.users")]
+    AclsNotLoaded,
+    /// A handler did not authorize the request's resources. This is a bug.
+    #[error("the handler did not check that the client has {0}")]
+    AclsIgnored(&'static str),
     /// The broker is shutting down.
     #[error("the broker is shutting down")]
     ShuttingDown,

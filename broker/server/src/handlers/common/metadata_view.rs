@@ -1,17 +1,27 @@
 //! The view of brokers and partitions that all metadata APIs present to clients.
 
+use crate::security::Access;
 use controller::{ClusterImage, Partition};
 use model::BrokerId;
+use model::security::{AclOperation, CLUSTER_NAME, ResourceType};
 
-/// The authorized operations on a topic, as Kafka's bit field. Without an authorizer they are read, write,
-/// create, delete, alter, describe, describe configs and alter configs.
+/// The operations on a topic, as Kafka's bit field: read, write, create, delete, alter, describe, describe
+/// configs and alter configs.
 pub const TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
-/// The authorized operations on the cluster: create, alter, describe, cluster action, describe configs, alter
+/// The operations on the cluster: create, alter, describe, cluster action, describe configs, alter
 /// configs and idempotent write.
 pub const CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;
 
-/// The authorized operations on a group: read, delete, describe, describe configs and alter configs.
+/// The operations on a group: read, delete, describe, describe configs and alter configs.
 pub const GROUP_OPERATIONS: i32 = 0b1101_0100_1000;
+
+/// The client's authorized operations on the cluster. Without Describe there are none.
+pub fn cluster_operations(access: &Access) -> i32 {
+    match access.authorize_cluster(AclOperation::Describe) {
+        true => access.operations(CLUSTER_OPERATIONS, ResourceType::Cluster, CLUSTER_NAME),
+        false => 0,
+    }
+}
 
 /// Whether a broker is registered and not fenced.
 pub fn is_online(image: &ClusterImage, id: BrokerId) -> bool {

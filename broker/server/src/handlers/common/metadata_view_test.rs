@@ -25,3 +25,8 @@ fn fenced_and_unknown_brokers_are_offline() {
     assert_eq!(offline_replicas(&image, led), [3]);
     assert_eq!(ids(&leaderless.replicas), [3, 2]);
 }
+
+#[test]
+fn client_has_all_cluster_operations_without_an_authorizer() {
+    assert_eq!(cluster_operations(&Access::UNRESTRICTED), CLUSTER_OPERATIONS);
+}

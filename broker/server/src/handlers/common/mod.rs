@@ -1,6 +1,7 @@
 //! Types and helpers that all handlers share.
 
 pub(crate) mod client_quota;
+pub(crate) mod denial;
 pub(crate) mod error;
 pub(crate) mod metadata_view;
 pub(crate) mod request;

@@ -2,6 +2,7 @@
 
 use super::RequestError;
 use crate::context::Context;
+use crate::security::Access;
 use crate::support::principal::Principal;
 use ::controller::{ClusterImage, Topic};
 use bytes::Bytes;
@@ -66,6 +67,8 @@ pub struct RequestContext {
     pub client_id: Option<String>,
     /// The user who sent the request. For a forwarded request, this comes from the envelope.
     pub principal: Principal,
+    /// What the principal may do. Handlers get it from [`RequestContext::access`].
+    pub(in crate::handlers) access: Access,
     /// The client's address. For a forwarded request, this comes from the envelope.
     pub peer: IpAddr,
     /// The type of the listener that accepted the connection.
@@ -81,6 +84,17 @@ pub struct RequestContext {
 }
 
 impl RequestContext {
+    /// What the client may do. The handler of an API with `Acl::Resources` must call this before it returns.
+    #[must_use = "the handler must authorize the resources of the request"]
+    pub fn access(&self) -> Access {
+        self.access.take()
+    }
+
+    /// Whether the client may use the delegation token APIs: it has logged in, and not with a token.
+    pub fn may_use_token_apis(&self) -> bool {
+        self.principal != Principal::Anonymous && !self.principal.is_token_authenticated()
+    }
+
     /// The name of the broker listener that accepted the connection.
     pub fn listener_name<'a>(&self, context: &'a Context) -> &'a str {
         &context.settings.listeners[self.listener].name

@@ -3,13 +3,16 @@
 //!
 //! * Configs that the request omits revert to their defaults. For that reason IncrementalAlterConfigs
 //!   supersedes this API.
+//! * Each resource is authorized before anything in it is validated.
 //! * Every entry of a duplicated resource is rejected. The response is in request order.
 
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+    Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
 use crate::kraft::{Handle, error_codes};
+use crate::security::Access;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource};
+use model::security::AclOperation;
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
@@ -23,7 +26,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
     let AlterConfigsOutcome { resources, not_controller } =
-        submit(metadata, controller_request(request)).await;
+        submit(metadata, &request_ctx.access(), controller_request(request)).await;
     let response = |resource: ResourceOutcome| AlterConfigsResourceResponse {
         error_code: resource.error as i16,
         error_message: resource.message,
@@ -62,24 +65,31 @@ pub(crate) struct ResourceOutcome {
     pub(crate) message: Option<String>,
 }
 
-/// Submits an AlterConfigs or IncrementalAlterConfigs request to the controller.
-pub(crate) async fn submit(metadata: &Handle, request: AlterConfigs) -> AlterConfigsOutcome {
-    let named: Vec<_> =
-        request.resources.iter().map(|resource| (resource.kind, resource.name.clone())).collect();
+/// Submits the authorized resources of an AlterConfigs or IncrementalAlterConfigs request to the controller.
+pub(crate) async fn submit(
+    metadata: &Handle,
+    access: &Access,
+    mut request: AlterConfigs,
+) -> AlterConfigsOutcome {
+    let mut resources = Vec::with_capacity(request.resources.len());
+    request.resources.retain(|AlteredResource { kind, name, .. }| {
+        let denied = denial::of_configs(access, AclOperation::AlterConfigs, *kind, name);
+        let (error, message) = (denied.unwrap_or(ErrorCode::None), denied.and_then(denial::message));
+        resources.push(ResourceOutcome { kind: *kind, name: name.clone(), error, message });
+        denied.is_none()
+    });
+    let count = request.resources.len();
     let outcome = metadata.alter_configs(request).await;
     let not_controller = error_codes::is_not_controller(&outcome);
-    let outcomes = outcome.unwrap_or_else(|rejection| vec![Err(rejection); named.len()]);
-    let resource_outcome = |((kind, name), outcome): ((i8, String), Result<(), controller::ApiError>)| {
-        let (error, message) = match outcome {
-            Ok(()) => (ErrorCode::None, None),
-            Err(rejection) => (error_codes::controller(rejection.reason), Some(rejection.message)),
-        };
-        ResourceOutcome { kind, name, error, message }
-    };
-    AlterConfigsOutcome {
-        resources: named.into_iter().zip(outcomes).map(resource_outcome).collect(),
-        not_controller,
+    let outcomes = outcome.unwrap_or_else(|rejection| vec![Err(rejection); count]);
+    let submitted = resources.iter_mut().filter(|resource| resource.error == ErrorCode::None);
+    for (resource, outcome) in submitted.zip(outcomes) {
+        if let Err(rejection) = outcome {
+            (resource.error, resource.message) =
+                (error_codes::controller(rejection.reason), Some(rejection.message));
+        }
     }
+    AlterConfigsOutcome { resources, not_controller }
 }
 
 #[cfg(test)]

@@ -7,11 +7,12 @@
 //!   (KIP-599).
 
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+    Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
 use crate::kraft::{Handle, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
 use controller::{ApiError, CreatePartitions, MorePartitions};
+use model::security::AclOperation;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{
@@ -25,12 +26,14 @@ const STRICT_FROM: i16 = 3;
 pub(crate) async fn apply(
     metadata: &Handle,
     request_ctx: RequestContext,
-
-    request: CreatePartitionsRequest,
+    mut request: CreatePartitionsRequest,
 ) -> Result<Outcome, RequestError> {
     let assigned = |topic: &CreatePartitionsTopic| topic.assignments.as_ref().map_or(0, Vec::len);
     check_entry_count(request.topics.iter().map(assigned))?;
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
+    let access = request_ctx.access();
+    let mut denied =
+        denial::remove_topics(&access, AclOperation::Alter, &mut request.topics, |topic| &topic.name);
     let topics = request.topics.into_iter().map(new_partitions).collect();
     let requested = CreatePartitions { topics, validate_only: request.validate_only };
     let mutator = Mutator {
@@ -41,9 +44,15 @@ pub(crate) async fn apply(
     let outcome = metadata.create_partitions(requested, mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        denied.clear();
         (names.into_iter().map(|name| (name, Err(rejection.clone()))).collect(), Duration::ZERO)
     });
-    let results = outcomes.into_iter().map(|(name, outcome)| result(name, outcome)).collect();
+    let denied = denied.into_iter().map(|topic| CreatePartitionsTopicResult {
+        name: topic.name,
+        error_code: ErrorCode::TopicAuthorizationFailed as i16,
+        error_message: None,
+    });
+    let results = denied.chain(outcomes.into_iter().map(|(name, outcome)| result(name, outcome))).collect();
     let response = CreatePartitionsResponse { throttle_time_ms: throttle_ms(throttle), results };
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }

@@ -10,11 +10,15 @@
 //!   Older versions succeed and are throttled afterwards (KIP-599). `validate_only` gets the same error but
 //!   is not charged; Apache Kafka charges it.
 
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial};
 use crate::kraft::{Handle, RANDOM_PLACEHOLDER, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
-use controller::{ApiError, CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicOutcome};
+use controller::{
+    ApiError, CreateTopics, CreatedTopic, METADATA_TOPIC, NewTopic, ReplicaAssignment, TopicOutcome,
+};
+use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
+use protocol::ErrorCode;
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -25,11 +29,18 @@ const STRICT_FROM: i16 = 6;
 pub(crate) async fn apply(
     metadata: &Handle,
     request_ctx: RequestContext,
-
-    request: CreateTopicsRequest,
+    mut request: CreateTopicsRequest,
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.topics.iter().map(|topic| topic.assignments.len() + topic.configs.len()))?;
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
+    let access = request_ctx.access();
+    let mut denied = Vec::new();
+    if !access.allows_cluster(AclOperation::Create) {
+        denied =
+            denial::remove_topics(&access, AclOperation::Create, &mut request.topics, |topic| &topic.name);
+        // The controller rejects this name as invalid, for every client.
+        request.topics.extend(denied.extract_if(.., |topic| topic.name == METADATA_TOPIC));
+    }
     let validate_only = request.validate_only;
     let topics = request.topics.into_iter().map(new_topic).collect();
     let mutator = Mutator {
@@ -40,13 +51,23 @@ pub(crate) async fn apply(
     let outcome = metadata.create_topics(CreateTopics { topics, validate_only }, mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        denied.clear();
         (names.into_iter().map(|name| (name, Err(rejection.clone()))).collect(), Duration::ZERO)
     });
     let result = |(name, outcome): TopicOutcome| match outcome {
-        Ok(topic) => created(name, topic),
+        Ok(topic) if access.allows(AclOperation::DescribeConfigs, ResourceType::Topic, &name) => {
+            created(name, topic)
+        }
+        Ok(topic) => created_without_configs(name, &topic),
         Err(rejection) => error_result(name, rejection),
     };
-    let topics = outcomes.into_iter().map(result).collect();
+    let denied = denied.into_iter().map(|topic| CreatableTopicResult {
+        name: topic.name,
+        error_code: ErrorCode::TopicAuthorizationFailed as i16,
+        error_message: Some("Authorization failed.".to_owned()),
+        ..CreatableTopicResult::default()
+    });
+    let topics = outcomes.into_iter().map(result).chain(denied).collect();
     let response = CreateTopicsResponse { throttle_time_ms: throttle_ms(throttle), topics };
     Ok(Outcome::Ready(crate::handlers::common::encode_controller_response(
         &request_ctx,
@@ -84,6 +105,17 @@ fn created(name: String, topic: CreatedTopic) -> CreatableTopicResult {
         replication_factor: topic.replication_factor,
         configs: Some(topic.configs.into_iter().map(config).collect()),
         error_message: None,
+        ..CreatableTopicResult::default()
+    }
+}
+
+/// The result for a client that lacks DescribeConfigs on the new topic.
+fn created_without_configs(name: String, topic: &CreatedTopic) -> CreatableTopicResult {
+    CreatableTopicResult {
+        name,
+        topic_id: topic.id.0,
+        error_message: None,
+        topic_config_error_code: ErrorCode::TopicAuthorizationFailed as i16,
         ..CreatableTopicResult::default()
     }
 }

@@ -9,11 +9,13 @@
 //!   (KIP-599).
 
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+    Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
 use crate::kraft::{Handle, error_codes};
 use crate::quotas::{Mutator, throttle_ms};
-use controller::{ApiError, DeletedTopic, Reason, TopicToDelete};
+use crate::security::Access;
+use controller::{ApiError, ClusterImage, DeletedTopic, Reason, TopicToDelete};
+use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use model::{TopicId, Uuid};
 use protocol::ErrorCode;
@@ -36,23 +38,72 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.topics.iter().map(|_| 0).chain(request.topic_names.iter().map(|_| 0)))?;
     let topics = convert(request, request_ctx.version);
+    let access = request_ctx.access();
+    let (mut submitted, mut denied) = (topics.clone(), Vec::new());
+    if !access.allows_cluster(AclOperation::Delete) {
+        let image = metadata.security_image().loaded().ok_or(RequestError::AclsNotLoaded)?;
+        denied = remove_denied(image.visible(), &access, &mut submitted);
+    }
     let mutator = Mutator {
         principal: request_ctx.principal.clone(),
         client: request_ctx.client_id.clone(),
         is_strict: request_ctx.version >= STRICT_FROM,
     };
-    let outcome = metadata.delete_topics(topics.clone(), mutator).await;
+    let outcome = metadata.delete_topics(submitted, mutator).await;
     let not_controller = error_codes::is_not_controller(&outcome);
     let (outcomes, throttle) = outcome.unwrap_or_else(|rejection| {
+        denied.clear();
         let rejected = |topic: TopicToDelete| {
             let TopicToDelete { name, id } = topic;
             DeletedTopic { name, id, outcome: Err(rejection.clone()) }
         };
         (topics.into_iter().map(rejected).collect(), Duration::ZERO)
     });
-    let responses = outcomes.into_iter().map(|topic| result(topic, request_ctx.version)).collect();
+    let responses =
+        outcomes.into_iter().map(|topic| result(topic, request_ctx.version)).chain(denied).collect();
     let response = DeleteTopicsResponse { throttle_time_ms: throttle_ms(throttle), responses };
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
+}
+
+/// Removes the topics that the client may not delete, and returns their results. These reveal a topic's name
+/// or its absence only to a client that may describe it. Malformed and repeated entries stay, because the
+/// controller rejects them without looking them up.
+fn remove_denied(
+    image: &ClusterImage,
+    access: &Access,
+    topics: &mut Vec<TopicToDelete>,
+) -> Vec<DeletableTopicResult> {
+    let repeated = denial::repeated(topics.iter().map(|topic| (topic.name.clone(), topic.id)));
+    let may_describe = |name: &str| access.authorize(AclOperation::Describe, ResourceType::Topic, name);
+    let may_delete = |name: &str| access.authorize(AclOperation::Delete, ResourceType::Topic, name);
+    let mut denied = Vec::new();
+    topics.retain(|TopicToDelete { name, id }| {
+        let (code, name) = match (name, id.0 != Uuid::ZERO) {
+            _ if repeated.contains(&(name.clone(), *id)) => return true,
+            (None, false) | (Some(_), true) => return true,
+            (None, true) => match image.topic(*id).map(|topic| &*topic.name) {
+                None => (ErrorCode::UnknownTopicId, None),
+                Some(name) if may_delete(name) => return true,
+                Some(name) => (ErrorCode::TopicAuthorizationFailed, may_describe(name).then_some(name)),
+            },
+            (Some(name), false) if !may_describe(name) => {
+                (ErrorCode::TopicAuthorizationFailed, Some(&**name))
+            }
+            (Some(name), false) if may_delete(name) => return true,
+            (Some(name), false) => match image.topic_named(name) {
+                Some(_) => (ErrorCode::TopicAuthorizationFailed, Some(&**name)),
+                None => (ErrorCode::UnknownTopicOrPartition, Some(&**name)),
+            },
+        };
+        denied.push(DeletableTopicResult {
+            name: name.map(str::to_owned),
+            topic_id: id.0,
+            error_code: code as i16,
+            error_message: denial::message(code),
+        });
+        false
+    });
+    denied
 }
 
 /// The topics that a request deletes.

@@ -18,6 +18,7 @@ use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::messages::Message;
 use bytes::Bytes;
 use controller::INTERNAL_TOPICS;
+use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use model::{Offset, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
@@ -53,6 +54,7 @@ async fn apply(
     request_ctx: RequestContext,
     request: DeleteRecordsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deadline = request_ctx.arrived + timeout.max(TIMEOUT_MIN);
@@ -63,9 +65,11 @@ async fn apply(
     let mut by_shard: Vec<Vec<DeletePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
     for (name, offsets) in last_offsets(request) {
         let known = find_topic(&image, &name, Uuid::ZERO);
+        let is_allowed = access.authorize(AclOperation::Delete, ResourceType::Topic, &name);
         let mut partitions = Vec::with_capacity(offsets.len());
         for (index, offset) in offsets {
             let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
+                _ if !is_allowed => ErrorCode::TopicAuthorizationFailed,
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(_) if INTERNAL_TOPICS.contains(&&*name) => ErrorCode::InvalidTopicException,
                 Some(topic) => {

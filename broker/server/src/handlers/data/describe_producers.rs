@@ -8,11 +8,15 @@
 //!   INVALID_REQUEST. Kafka has no such limit.
 
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode, find_topic};
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, denial, encode, find_topic,
+};
+use crate::security::Access;
 use crate::shard::messages::Message;
 use crate::shard::produce::describe_producers::{ActiveProducer, DescribeProducers, Described};
 use controller::check_topic_name;
 use log::producers::PRODUCERS_MAX;
+use model::security::{AclOperation, ResourceType};
 use model::{PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
@@ -29,16 +33,21 @@ pub(crate) fn apply(
     request_ctx: RequestContext,
     request: DescribeProducersRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partition_indexes.len()))?;
     let context = context.clone();
     // The response may be large, so it is built only when the connection is ready to send it.
     Ok(Outcome::Delayed(Box::pin(async move {
-        let response = describe(&context, request).await;
+        let response = describe(&context, &access, request).await;
         encode(&request_ctx, &response, Vec::new())
     })))
 }
 
-async fn describe(context: &Context, request: DescribeProducersRequest) -> DescribeProducersResponse {
+async fn describe(
+    context: &Context,
+    access: &Access,
+    request: DescribeProducersRequest,
+) -> DescribeProducersResponse {
     let image = context.image();
     let mut topics: Vec<TopicResponse> = Vec::with_capacity(request.topics.len());
     // The position in the response of each partition that is sent to a shard.
@@ -46,12 +55,14 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
     let mut by_shard: Vec<Vec<(usize, PartitionKey)>> = vec![Vec::new(); context.shards.count()];
     for topic in request.topics {
         let valid = check_topic_name(&topic.name).is_ok();
+        let is_denied = valid && !access.authorize(AclOperation::Read, ResourceType::Topic, &topic.name);
         let known = find_topic(&image, &topic.name, Uuid::ZERO);
         let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
         for partition_index in topic.partition_indexes {
             let index = PartitionIndex(partition_index);
             let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
                 _ if !valid => ErrorCode::InvalidTopicException,
+                _ if is_denied => ErrorCode::TopicAuthorizationFailed,
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(topic) => {
                     let key = topic.key(index);
@@ -64,6 +75,7 @@ async fn describe(context: &Context, request: DescribeProducersRequest) -> Descr
             partitions.push(PartitionResponse {
                 partition_index,
                 error_code: error as i16,
+                error_message: if is_denied { denial::message(error) } else { None },
                 ..PartitionResponse::default()
             });
         }

@@ -11,10 +11,12 @@
 //!   ID gets INVALID_REQUEST.
 
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, denial, encode};
 use crate::handlers::transaction::code_for_version;
+use crate::security::Access;
 use coordinator::transaction::{Operation, Producer, Success};
 use model::ProducerId;
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use std::sync::Arc;
@@ -29,8 +31,10 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: InitProducerIdRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let respond = move |result| encode(&request_ctx, &response(result, request_ctx.version), Vec::new());
-    let current = match check(&request, context.settings.transactions.timeout_ms_max) {
+    let timeout_ms_max = context.settings.transactions.timeout_ms_max;
+    let current = match authorize(&access, &request).and_then(|()| check(&request, timeout_ms_max)) {
         Ok(current) => current,
         Err(code) => return Ok(Outcome::Ready(respond(Err(code)))),
     };
@@ -49,6 +53,15 @@ pub(crate) async fn apply(
             other => unreachable!("unexpected result of InitProducerId: {other:?}"),
         }))
     })))
+}
+
+fn authorize(access: &Access, request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
+    if let Some(id) = &request.transactional_id {
+        return denial::of_transactional_id(access, AclOperation::Write, id).map_or(Ok(()), Err);
+    }
+    let is_allowed = access.allows_any(AclOperation::Write, ResourceType::Topic)
+        || access.authorize_cluster(AclOperation::IdempotentWrite);
+    if is_allowed { Ok(()) } else { Err(ErrorCode::ClusterAuthorizationFailed) }
 }
 
 /// The checks that any broker makes, in Kafka's order. Returns the producer's current ID and epoch, if any.

@@ -11,7 +11,7 @@
 //! * Clients see no record at or above the high watermark. A new leader whose high watermark may still lag
 //!   its predecessor's returns OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below version 5 (KIP-207).
 //!   Replicas see the whole log, and replica ID -2 (`DEBUGGING_REPLICA_ID`) sees the whole log of any
-//!   replica.
+//!   replica. Both need ClusterAction for that, and otherwise count as consumers. Kafka requires only Describe.
 //! * With `read_committed`, the last stable offset takes the place of the high watermark.
 
 use super::offset_queries::OffsetQueries;
@@ -24,6 +24,7 @@ use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
+use model::security::{AclOperation, ResourceType};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
@@ -33,6 +34,9 @@ use protocol::messages::list_offsets::{
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
+
+/// The replica ID of a consumer.
+const CONSUMER: i32 = -1;
 
 /// Waits for the connection's own acks=0 writes, then applies the request.
 pub(crate) async fn handle(
@@ -52,13 +56,17 @@ async fn apply(
     request_ctx: RequestContext,
     request: ListOffsetsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let duplicates = duplicates(&request.topics);
     let image = context.image();
     let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
-    let mut queries = OffsetQueries::new(context, requester(request.replica_id, request.isolation_level));
+    let is_node = request.replica_id != CONSUMER && access.allows_cluster(AclOperation::ClusterAction);
+    let replica_id = if is_node { request.replica_id } else { CONSUMER };
+    let mut queries = OffsetQueries::new(context, requester(replica_id, request.isolation_level));
     for (at, topic) in request.topics.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, model::Uuid::ZERO);
+        let is_allowed = access.authorize(AclOperation::Describe, ResourceType::Topic, &topic.name);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for (position, partition) in topic.partitions.into_iter().enumerate() {
             let index = PartitionIndex(partition.partition_index);
@@ -68,6 +76,7 @@ async fn apply(
                 target(partition.timestamp, request_ctx.version),
                 known,
             ) {
+                _ if !is_allowed => ErrorCode::TopicAuthorizationFailed,
                 (Some(Duplicate::Again), ..) => continue,
                 (Some(Duplicate::First), ..) => ErrorCode::InvalidRequest,
                 (None, Err(code), _) => code,

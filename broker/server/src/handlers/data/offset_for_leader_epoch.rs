@@ -11,7 +11,7 @@
 //!   the epoch does not exist.
 //! * An extension to Kafka, from version 3 on: any replica of a leaderless partition reports where its
 //!   records end to replica ID -2, if the request has the partition's current epoch. The controller uses this
-//!   to compare logs in unclean recovery.
+//!   to compare logs in unclean recovery. It needs ClusterAction.
 //! * A duplicated partition gets two results.
 
 use super::offset_queries::OffsetQueries;
@@ -21,28 +21,49 @@ use crate::handlers::common::{
 };
 use crate::shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
 use controller::{ClusterImage, Topic};
+use model::security::{AclOperation, ResourceType};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     DEBUGGER, EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
+    OffsetForLeaderPartition, OffsetForLeaderTopic, OffsetForLeaderTopicResult,
 };
 use std::sync::Arc;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
-    request: OffsetForLeaderEpochRequest,
+    mut request: OffsetForLeaderEpochRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
+    let mut denied = Vec::new();
+    if !access.allows_cluster(AclOperation::ClusterAction) {
+        // Only the controller may compare logs.
+        request.replica_id = request.replica_id.max(-1);
+        let is_denied = |topic: &str| !access.authorize(AclOperation::Describe, ResourceType::Topic, topic);
+        denied.extend(request.topics.extract_if(.., |topic| is_denied(&topic.topic)).map(denied_topic));
+    }
     if !has_future_epoch(&context.image(), &request) {
-        return Ok(Outcome::Ready(respond(context, &request_ctx, request, true).await));
+        return Ok(Outcome::Ready(respond(context, &request_ctx, (request, denied), true).await));
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let is_current = context.is_current(request_ctx.arrived).await;
-        respond(&context, &request_ctx, request, is_current).await
+        respond(&context, &request_ctx, (request, denied), is_current).await
     })))
+}
+
+fn denied_topic(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult {
+    let denied = |requested: OffsetForLeaderPartition| EpochEndOffset {
+        error_code: ErrorCode::TopicAuthorizationFailed as i16,
+        partition: requested.partition,
+        ..EpochEndOffset::default()
+    };
+    OffsetForLeaderTopicResult {
+        topic: topic.topic,
+        partitions: topic.partitions.into_iter().map(denied).collect(),
+    }
 }
 
 /// Whether the request has an epoch above a partition's leader epoch in this broker's image.
@@ -63,7 +84,7 @@ fn has_future_epoch(image: &ClusterImage, request: &OffsetForLeaderEpochRequest)
 async fn respond(
     context: &Context,
     request_ctx: &RequestContext,
-    request: OffsetForLeaderEpochRequest,
+    (request, denied): (OffsetForLeaderEpochRequest, Vec<OffsetForLeaderTopicResult>),
     is_current: bool,
 ) -> ResponseResult {
     let image = context.image();
@@ -108,6 +129,7 @@ async fn respond(
     {
         set_result(&mut topics[topic].partitions[partition], result);
     }
+    topics.extend(denied);
     let response = OffsetForLeaderEpochResponse { topics, ..OffsetForLeaderEpochResponse::default() };
     encode(request_ctx, &response, Vec::new())
 }

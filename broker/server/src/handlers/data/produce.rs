@@ -34,7 +34,7 @@ use super::leader_hints::{LeaderEndpoint, LeaderHints};
 use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
+    Outcome, RequestContext, RequestError, check_entry_count, decode, denial, encode, find_topic,
 };
 use crate::handlers::connection_state::ConnectionState;
 use crate::quotas;
@@ -46,6 +46,7 @@ use crate::shard::messages::{
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, INTERNAL_TOPICS};
+use model::security::AclOperation;
 use model::time::Duration;
 use model::{Instant, PartitionIndex, PartitionKey};
 use own_writes::OwnWrites;
@@ -56,12 +57,15 @@ use protocol::messages::produce::{
 };
 use records::batch::ProduceValidationError;
 use runtime::{Acks, Event};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 use validation::{RulesCache, Validator};
 
 /// The first version with leader hints (KIP-951).
 const HINTS_FROM: i16 = 10;
+/// The first version that identifies topics by ID.
+const IDS_FROM: i16 = 13;
 
 /// Maximum record errors in one response, in addition to the first of each partition. A small request can
 /// contain millions of invalid records, and the response may have to wait for other partitions.
@@ -167,7 +171,9 @@ async fn apply(
         -1 => Ok(Acks::All),
         _ => Err(ErrorCode::InvalidRequiredAcks),
     };
-    let producer = transactional::producer(&request);
+    let access = request_ctx.access();
+    let producer =
+        transactional::authorize(&access, &request).and_then(|()| transactional::producer(&request));
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let mut topic_responses = Vec::with_capacity(request.topic_data.len());
     let mut slots = Vec::new();
@@ -180,11 +186,21 @@ async fn apply(
         results: Vec::new(),
     };
     let image = image_for_request(context, &request).await;
+    // The positions of the topics that the client may not write to.
+    let mut denied = BTreeSet::new();
+    if access.is_enforced() && producer.is_ok() {
+        denied.extend(request.topic_data.iter().enumerate().filter_map(|(at, topic)| {
+            let known = find_topic(&image, &topic.name, topic.topic_id);
+            let requested = (&*topic.name, request_ctx.version >= IDS_FROM);
+            denial::is_topic_denied(&access, AclOperation::Write, known, requested).then_some(at)
+        }));
+    }
     let checks = match producer {
         Ok(Some(producer)) if acks.is_ok() => {
             let request = (&request, request_ctx.version);
             // Boxed, to keep the future of other requests small.
-            Box::pin(transactional::verify_batches((context, &image), request, producer, memory)).await
+            Box::pin(transactional::verify_batches((context, &image), request, &denied, producer, memory))
+                .await
         }
         _ => transactional::Checks::new(),
     };
@@ -197,13 +213,14 @@ async fn apply(
             let partition = known
                 .filter(|topic| topic.partitions.contains_key(&PartitionIndex(data.index)))
                 .map(|topic| PartitionKey { topic: topic.id, index: PartitionIndex(data.index) });
-            let unknown = if request_ctx.version >= 13 {
+            let unknown = if request_ctx.version >= IDS_FROM {
                 ErrorCode::UnknownTopicId
             } else {
                 ErrorCode::UnknownTopicOrPartition
             };
             let part: Result<ProducePart, AppendRejection> = match (partition, acks) {
                 _ if producer.is_err() => Err(producer.expect_err("checked").into()),
+                _ if denied.contains(&at) => Err(ErrorCode::TopicAuthorizationFailed.into()),
                 (None, _) if known.is_some() => Err(ErrorCode::UnknownTopicOrPartition.into()),
                 (None, _) => Err(unknown.into()),
                 (Some(_), Err(code)) => {

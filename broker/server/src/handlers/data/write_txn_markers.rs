@@ -161,7 +161,10 @@ fn group_error(code: ErrorCode) -> ErrorCode {
 
 /// Builds the response, with one result for each producer and partition. If the request repeats one, an
 /// error takes precedence.
-fn respond(request: &WriteTxnMarkersRequest, codes: Vec<ErrorCode>) -> WriteTxnMarkersResponse {
+pub(crate) fn respond(
+    request: &WriteTxnMarkersRequest,
+    codes: impl IntoIterator<Item = ErrorCode>,
+) -> WriteTxnMarkersResponse {
     let requested =
         request.markers.iter().flat_map(|marker| partitions(marker).map(|at| (marker.producer_id, at)));
     let mut results: BTreeMap<i64, BTreeMap<&str, BTreeMap<i32, ErrorCode>>> = BTreeMap::new();

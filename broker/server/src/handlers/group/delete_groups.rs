@@ -7,6 +7,7 @@ use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use coordinator::{GroupRequest, GroupResponse};
+use model::security::AclOperation;
 use protocol::ErrorCode;
 use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
 use std::sync::Arc;
@@ -16,19 +17,26 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     mut request: DeleteGroupsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.groups_names.iter().map(|_| 0))?;
     // Otherwise a duplicate would be reported first as deleted and then as not found.
     routing::deduplicate(&mut request.groups_names);
     let mut pending = Vec::with_capacity(request.groups_names.len());
     for group in request.groups_names {
-        let response = context.coordinators.send(&group, GroupRequest::Delete(group.clone())).await;
+        let response = routing::send_if_allowed(
+            context,
+            (&access, AclOperation::Delete),
+            &group,
+            GroupRequest::Delete(group.clone()),
+        )
+        .await;
         pending.push((group, response));
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut results = Vec::with_capacity(pending.len());
         for (group_id, pending) in pending {
-            let code = match routing::result(&context, pending).await {
+            let code = match async { routing::result(&context, pending?).await }.await {
                 Ok(GroupResponse::Deleted(deleted)) => {
                     deleted.map_or_else(error_codes::group, |()| ErrorCode::None)
                 }

@@ -2,14 +2,14 @@
 //!
 //! * Versions 0 to 6. An unknown group has the state `Dead` and no error. From version 6 on, it also gets
 //!   GROUP_ID_NOT_FOUND (KIP-1043).
-//! * Authorized operations, if requested, include all operations: there is no authorizer yet. They are
-//!   omitted for a group with an error.
+//! * Authorized operations are omitted for a group with an error.
 
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use coordinator::{DescribedMember, Description, GroupError, GroupRequest, GroupResponse};
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
@@ -24,20 +24,26 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     mut request: DescribeGroupsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.groups.iter().map(|_| 0))?;
     // A description can be much longer than the group's name, so describe each group only once.
     routing::deduplicate(&mut request.groups);
     let mut pending = Vec::with_capacity(request.groups.len());
     for group in request.groups {
-        let response = context.coordinators.send(&group, GroupRequest::Describe(group.clone())).await;
+        let response = routing::send_if_allowed(
+            context,
+            (&access, AclOperation::Describe),
+            &group,
+            GroupRequest::Describe(group.clone()),
+        )
+        .await;
         pending.push((group, response));
     }
     let context = context.clone();
-    let operations = if request.include_authorized_operations { GROUP_OPERATIONS } else { i32::MIN };
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut groups = Vec::with_capacity(pending.len());
         for (group_id, pending) in pending {
-            let described = match routing::result(&context, pending).await {
+            let described = match async { routing::result(&context, pending?).await }.await {
                 Ok(GroupResponse::Described(Ok(description))) => describe(description),
                 Ok(GroupResponse::Described(Err(GroupError::GroupIdNotFound))) => {
                     dead(&group_id, request_ctx.version)
@@ -46,7 +52,11 @@ pub(crate) async fn apply(
                 Ok(other) => routing::unexpected_response(&other),
                 Err(code) => error_result(code),
             };
-            let authorized_operations = if described.error_code == 0 { operations } else { i32::MIN };
+            let authorized_operations =
+                match request.include_authorized_operations && described.error_code == 0 {
+                    true => access.operations(GROUP_OPERATIONS, ResourceType::Group, &group_id),
+                    false => i32::MIN,
+                };
             groups.push(DescribedGroup { group_id, authorized_operations, ..described });
         }
         let response = DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() };

@@ -19,17 +19,18 @@ use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
 use crate::handlers::admin::metadata::wait_for_suspected_leaders;
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, encode, metadata_view,
+    Outcome, RequestContext, RequestError, check_entry_count, denial, encode, metadata_view,
 };
 use crate::handlers::forward;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::ClusterImage;
 use model::PartitionIndex;
 use model::config::BrokerSettings;
+use model::security::AclOperation;
 use model::time::Duration;
+use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
-use protocol::{ErrorCode, Message};
 use std::sync::Arc;
 use tracing::{debug, info};
 
@@ -48,6 +49,7 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: FindCoordinatorRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.coordinator_keys.iter().map(|_| 0))?;
     let topic = match request.key_type {
         0 => Ok(OFFSETS_TOPIC),
@@ -55,7 +57,17 @@ pub(crate) async fn apply(
         2 => Err(ErrorCode::UnsupportedVersion),
         _ => Err(ErrorCode::InvalidRequest),
     };
+    let keys = if request_ctx.version >= BATCHED_FROM { request.coordinator_keys } else { vec![request.key] };
+    let topic_of = |key: &str| {
+        let denied = match topic? {
+            OFFSETS_TOPIC => denial::of_group(&access, AclOperation::Describe, key),
+            _ => denial::of_transactional_id(&access, AclOperation::Describe, key),
+        };
+        denied.map_or(topic, Err)
+    };
+    let keys: Vec<_> = keys.into_iter().map(|key| (topic_of(&key), key)).collect();
     if let Ok(topic) = topic
+        && (!access.is_enforced() || keys.iter().any(|(topic, _)| topic.is_ok()))
         && context.image().topic_named(topic).is_none()
     {
         create(context, topic).await;
@@ -66,15 +78,15 @@ pub(crate) async fn apply(
             wait_for_suspected_leaders(&context).await;
         }
         let image = context.image();
-        let find = |key: &String| match topic {
+        let find = |(topic, key): &(Result<&str, ErrorCode>, String)| match *topic {
             Err(code) => error_result(key, code),
             Ok(topic) => find(&image, topic, request_ctx.listener_name(&context), key),
         };
         let response = if request_ctx.version >= BATCHED_FROM {
-            let coordinators = request.coordinator_keys.iter().map(find).collect();
+            let coordinators = keys.iter().map(find).collect();
             FindCoordinatorResponse { coordinators, ..FindCoordinatorResponse::default() }
         } else {
-            let Coordinator { node_id, host, port, error_code, error_message, .. } = find(&request.key);
+            let Coordinator { node_id, host, port, error_code, error_message, .. } = find(&keys[0]);
             let coordinators = Vec::new();
             FindCoordinatorResponse {
                 throttle_time_ms: 0,
@@ -190,9 +202,8 @@ pub(crate) async fn create(context: &Arc<Context>, name: &str) {
         }
     };
     let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
-    let version = CreateTopicsRequest::SCHEMA.versions.max;
     let deadline = context.now() + CREATE_TIMEOUT;
-    if let Err(why) = forward::send(context, None, version, &request, deadline).await {
+    if let Err(why) = forward::create_topics(context, None, &request, deadline).await {
         debug!(%why, "failed to create {name}");
     }
 }

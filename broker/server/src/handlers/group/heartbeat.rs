@@ -21,7 +21,7 @@ pub(crate) async fn apply(
         instance: request.group_instance_id,
         generation: request.generation_id,
     };
-    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Heartbeat(member), |response| {
+    Ok(routing::submit_as_member(context, request_ctx, &group, GroupRequest::Heartbeat(member), |response| {
         let code = match response {
             Ok(GroupResponse::Alive(alive)) => alive.map_or_else(error_codes::group, |()| ErrorCode::None),
             Ok(other) => routing::unexpected_response(&other),

@@ -46,13 +46,14 @@ pub(crate) async fn apply(
         can_skip_assignment: version >= SKIP_FROM,
     };
     let group_request = GroupRequest::Join(join);
-    Ok(routing::submit(context, request_ctx, &request.group_id, group_request, move |result| {
+    Ok(routing::submit_as_member(context, request_ctx, &request.group_id, group_request, move |result| {
         let response = match result {
             Ok(GroupResponse::Joined(Ok(joined))) => return joined_response(joined),
             Ok(GroupResponse::Joined(Err(JoinGroupError { refusal: rejection, member }))) => {
                 error_response(error_codes::group(rejection), member)
             }
             Ok(other) => routing::unexpected_response(&other),
+            Err(code @ ErrorCode::GroupAuthorizationFailed) => error_response(code, String::new()),
             Err(code) => error_response(code, request.member_id),
         };
         JoinGroupResponse { protocol_name: (version < NULL_FROM).then(String::new), ..response }

@@ -29,7 +29,7 @@ pub(crate) async fn apply(
         vec![(request.member_id, None)]
     };
     let group_request = GroupRequest::Leave(Leave { group: group.clone(), members: members.clone() });
-    Ok(routing::submit(context, request_ctx, &group, group_request, move |response| {
+    Ok(routing::submit_as_member(context, request_ctx, &group, group_request, move |response| {
         let left = match response {
             Ok(GroupResponse::Left(left)) => left.map_err(error_codes::group),
             Ok(other) => routing::unexpected_response(&other),

@@ -8,6 +8,7 @@ use super::routing;
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use coordinator::{GroupRequest, GroupResponse, List};
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use std::sync::Arc;
@@ -17,6 +18,7 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: ListGroupsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let list = List { states: request.states_filter, types: request.types_filter };
     let pending = context.coordinators.broadcast(&GroupRequest::List(list)).await;
     let context = context.clone();
@@ -37,6 +39,11 @@ pub(crate) async fn apply(
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(code) => response.error_code = code as i16,
             }
+        }
+        if !access.allows_cluster(AclOperation::Describe) {
+            response
+                .groups
+                .retain(|group| access.allows(AclOperation::Describe, ResourceType::Group, &group.group_id));
         }
         encode(&request_ctx, &response, Vec::new())
     })))

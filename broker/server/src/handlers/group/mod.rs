@@ -1,5 +1,6 @@
 //! Handlers of the group membership and committed offset APIs.
 
+mod commit_offsets;
 pub(crate) mod delete_groups;
 pub(crate) mod describe_groups;
 pub(crate) mod error_codes;

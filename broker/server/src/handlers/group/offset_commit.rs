@@ -7,14 +7,16 @@
 //! * The response is sent when the offsets are committed. After `offsets.commit.timeout.ms` it is
 //!   COORDINATOR_NOT_AVAILABLE, which clients retry.
 
+use super::commit_offsets::{CommitOffsets, RequestedOffset, merge_results};
 use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode, find_topic};
-use coordinator::{Commit, CommitOffset, GroupRequest, GroupResponse};
-use model::{LeaderEpoch, Offset, PartitionIndex};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
+use coordinator::{Commit, GroupRequest, GroupResponse};
+use model::security::AclOperation;
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitResponse, OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+    OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse, OffsetCommitResponsePartition,
+    OffsetCommitResponseTopic,
 };
 use std::sync::Arc;
 
@@ -28,41 +30,38 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: OffsetCommitRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let (image, version) = (context.image(), request_ctx.version);
     let group = request.group_id;
-    let mut topics = Vec::with_capacity(request.topics.len());
-    // The offsets to commit, and their positions in the response.
-    let (mut offsets, mut positions) = (Vec::new(), Vec::new());
-    for topic in request.topics {
-        let known = find_topic(&image, &topic.name, topic.topic_id);
-        let unknown = if known.is_none() && version >= IDS_FROM {
-            ErrorCode::UnknownTopicId
-        } else {
-            ErrorCode::UnknownTopicOrPartition
-        };
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for partition in topic.partitions {
-            let index = PartitionIndex(partition.partition_index);
-            let known = known.filter(|topic| topic.partitions.contains_key(&index));
-            if let Some(known) = known {
-                positions.push((topics.len(), partitions.len()));
-                offsets.push(CommitOffset {
-                    topic: known.name.to_string(),
-                    topic_id: known.id,
-                    partition: index,
-                    offset: Offset(partition.committed_offset),
-                    epoch: LeaderEpoch(partition.committed_leader_epoch),
-                    metadata: partition.committed_metadata.unwrap_or_default(),
-                });
-            }
-            partitions.push(OffsetCommitResponsePartition {
-                partition_index: index.0,
-                error_code: if known.is_some() { ErrorCode::None } else { unknown } as i16,
-            });
+    let denied = denial::of_group(&access, AclOperation::Read, &group);
+    let mut commits = CommitOffsets {
+        image: &image,
+        access: &access,
+        denied,
+        by_id: version >= IDS_FROM,
+        offsets: Vec::new(),
+    };
+    let topic = |topic: OffsetCommitRequestTopic| {
+        let requested = topic.partitions.into_iter().map(|partition| RequestedOffset {
+            index: partition.partition_index,
+            offset: partition.committed_offset,
+            leader_epoch: partition.committed_leader_epoch,
+            metadata: partition.committed_metadata,
+        });
+        let partitions = commits.add_topic((&topic.name, topic.topic_id), requested).into_iter();
+        let partitions = partitions.map(|(partition_index, error_code)| OffsetCommitResponsePartition {
+            partition_index,
+            error_code,
+        });
+        OffsetCommitResponseTopic {
+            name: topic.name,
+            topic_id: topic.topic_id,
+            partitions: partitions.collect(),
         }
-        topics.push(OffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions });
-    }
+    };
+    let mut topics: Vec<_> = request.topics.into_iter().map(topic).collect();
+    let (count, offsets) = (commits.offsets.len(), commits.offsets);
     if offsets.is_empty() {
         // Skip the coordinator, so that a commit for a misspelled topic does not create a group.
         let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
@@ -88,11 +87,10 @@ pub(crate) async fn apply(
                 committed.into_iter().map(code).collect()
             }
             Ok(other) => routing::unexpected_response(&other),
-            Err(code) => vec![code; positions.len()],
+            Err(code) => vec![code; count],
         };
-        for ((topic, partition), code) in positions.into_iter().zip(codes) {
-            topics[topic].partitions[partition].error_code = code as i16;
-        }
+        let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+        merge_results(partitions.map(|partition| &mut partition.error_code), codes.into_iter());
         OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }
     })
     .await)

@@ -6,9 +6,10 @@
 
 use super::{error_codes, routing};
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use coordinator::{DeleteOffsets, GroupRequest, GroupResponse};
 use model::PartitionIndex;
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
@@ -20,13 +21,21 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: OffsetDeleteRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let image = context.image();
     let group = request.group_id;
+    if let Some(code) = denial::of_group(&access, AclOperation::Delete, &group) {
+        let response = OffsetDeleteResponse { error_code: code as i16, ..OffsetDeleteResponse::default() };
+        return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
+    }
     let mut topics = Vec::with_capacity(request.topics.len());
     let (mut requested, mut positions) = (Vec::new(), Vec::new());
     for topic in request.topics {
-        let known = image.topic_named(&topic.name);
+        let (known, error) = match access.authorize(AclOperation::Read, ResourceType::Topic, &topic.name) {
+            true => (image.topic_named(&topic.name), ErrorCode::UnknownTopicOrPartition),
+            false => (None, ErrorCode::TopicAuthorizationFailed),
+        };
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in topic.partitions {
             let index = PartitionIndex(partition.partition_index);
@@ -35,7 +44,7 @@ pub(crate) async fn apply(
                 positions.push((topics.len(), partitions.len()));
                 requested.push((topic.name.clone(), index));
             }
-            let code = if exists { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
+            let code = if exists { ErrorCode::None } else { error };
             partitions
                 .push(OffsetDeleteResponsePartition { partition_index: index.0, error_code: code as i16 });
         }

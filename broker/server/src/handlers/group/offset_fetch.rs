@@ -16,9 +16,11 @@
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::groups::CoordinatorResponse;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
+use crate::security::Access;
 use controller::ClusterImage;
 use coordinator::{CommittedOffset, FetchOffsets, GroupRequest, GroupResponse, Offsets};
+use model::security::{AclOperation, ResourceType};
 use model::{PartitionIndex, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::offset_fetch::{
@@ -39,6 +41,7 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: OffsetFetchRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let (version, stable) = (request_ctx.version, request.require_stable);
     let mut groups = if version >= BATCHED_FROM { request.groups } else { vec![single_group(request)] };
     let named = groups.iter().flat_map(|group| group.topics.iter().flatten());
@@ -49,7 +52,12 @@ pub(crate) async fn apply(
     groups.iter_mut().filter_map(|group| group.topics.as_deref_mut()).for_each(deduplicate_partitions);
     let mut pending = Vec::with_capacity(groups.len());
     for group in groups {
-        let requested = RequestedGroup::of(&context.image(), group, version);
+        let mut requested = RequestedGroup::of(&context.image(), group, version);
+        if let Some(code) = denial::of_group(&access, AclOperation::Describe, &requested.group) {
+            pending.push((requested, Err(code)));
+            continue;
+        }
+        requested.authorize_topics(&access);
         let fetch = FetchOffsets {
             group: requested.group.clone(),
             member: requested.member.clone(),
@@ -60,14 +68,14 @@ pub(crate) async fn apply(
             stable,
         };
         let submitted = context.coordinators.send(&requested.group, GroupRequest::Fetch(fetch)).await;
-        pending.push((requested, submitted));
+        pending.push((requested, Ok(submitted)));
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut groups = Vec::with_capacity(pending.len());
         for (requested, pending) in pending {
             let mut unstable_partitions = BTreeSet::new();
-            let found = match routing::response(&context, pending).await {
+            let mut found = match async { routing::response(&context, pending?).await }.await {
                 Ok(CoordinatorResponse { body: GroupResponse::Offsets(offsets), unstable }) => {
                     unstable_partitions = unstable;
                     offsets.map_err(error_codes::group)
@@ -78,6 +86,9 @@ pub(crate) async fn apply(
                 Err(ErrorCode::CoordinatorNotAvailable) => Err(ErrorCode::NotCoordinator),
                 Err(code) => Err(code),
             };
+            if let (None, Ok(all)) = (&requested.topics, &mut found) {
+                all.retain(|(topic, _)| access.allows(AclOperation::Describe, ResourceType::Topic, topic));
+            }
             groups.push(requested.into_response(&context.image(), found, &unstable_partitions, version));
         }
         let response = if version >= BATCHED_FROM {
@@ -128,12 +139,14 @@ struct QueriedTopic {
     /// The ID, or zero if the request has an unknown topic name.
     id: Uuid,
     partitions: Vec<i32>,
+    /// Whether the client lacks Describe on the topic.
+    is_denied: bool,
 }
 
 impl QueriedTopic {
     fn to_query(&self) -> Option<(String, TopicId, Vec<PartitionIndex>)> {
         let partitions = self.partitions.iter().copied().map(PartitionIndex).collect();
-        Some((self.name.clone()?, TopicId(self.id), partitions))
+        Some((self.name.clone().filter(|_| !self.is_denied)?, TopicId(self.id), partitions))
     }
 }
 
@@ -143,16 +156,28 @@ impl RequestedGroup {
             let OffsetFetchRequestTopics { name, topic_id, partition_indexes: partitions } = topic;
             if version >= IDS_FROM {
                 let known = image.topic(TopicId(topic_id));
-                QueriedTopic { name: known.map(|known| known.name.to_string()), id: topic_id, partitions }
+                QueriedTopic {
+                    name: known.map(|known| known.name.to_string()),
+                    id: topic_id,
+                    partitions,
+                    is_denied: false,
+                }
             } else {
                 let id = image.topic_named(&name).map_or(Uuid::ZERO, |known| known.id.0);
-                QueriedTopic { name: Some(name), id, partitions }
+                QueriedTopic { name: Some(name), id, partitions, is_denied: false }
             }
         };
         RequestedGroup {
             group: group.group_id,
             member: group.member_id.map(|member| (member, group.member_epoch)),
             topics: group.topics.map(|topics| topics.into_iter().map(topic).collect()),
+        }
+    }
+
+    fn authorize_topics(&mut self, access: &Access) {
+        let is_denied = |name: &String| !access.authorize(AclOperation::Describe, ResourceType::Topic, name);
+        for topic in self.topics.iter_mut().flatten() {
+            topic.is_denied = topic.name.as_ref().is_some_and(is_denied);
         }
     }
 
@@ -198,6 +223,10 @@ impl RequestedGroup {
             Some(requested) => requested
                 .into_iter()
                 .map(|topic| match topic.name {
+                    Some(name) if topic.is_denied => {
+                        let none = |index| partition(index, None, ErrorCode::TopicAuthorizationFailed);
+                        topics(Some(name), topic.id, topic.partitions.into_iter().map(none).collect())
+                    }
                     Some(name) => {
                         let (_, partitions) = found.next().expect("one result for each requested topic");
                         topics(Some(name), topic.id, partitions)

@@ -4,8 +4,10 @@
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
 use crate::groups::CoordinatorResponse;
-use crate::handlers::common::{Outcome, RequestContext, encode};
+use crate::handlers::common::{Outcome, RequestContext, denial, encode};
+use crate::security::Access;
 use coordinator::{GroupRequest, GroupResponse};
+use model::security::AclOperation;
 use protocol::{ErrorCode, Response};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,6 +16,33 @@ use std::sync::Arc;
 pub(crate) fn deduplicate(groups: &mut Vec<String>) {
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.clone()));
+}
+
+/// As [`submit`], if the client has Read on the group. Otherwise `respond` gets GROUP_AUTHORIZATION_FAILED.
+pub(crate) async fn submit_as_member<T: Response>(
+    context: &Arc<Context>,
+    request_ctx: RequestContext,
+    group: &str,
+    group_request: GroupRequest,
+    respond: impl FnOnce(Result<GroupResponse, ErrorCode>) -> T + Send + 'static,
+) -> Outcome {
+    match denial::of_group(&request_ctx.access(), AclOperation::Read, group) {
+        Some(code) => Outcome::Ready(encode(&request_ctx, &respond(Err(code)), Vec::new())),
+        None => submit(context, request_ctx, group, group_request, respond).await,
+    }
+}
+
+/// Sends a request to the coordinator of `group`, if the client may perform `operation` on the group.
+pub(crate) async fn send_if_allowed(
+    context: &Context,
+    (access, operation): (&Access, AclOperation),
+    group: &str,
+    group_request: GroupRequest,
+) -> Result<PendingResponse<CoordinatorResponse>, ErrorCode> {
+    match denial::of_group(access, operation, group) {
+        Some(code) => Err(code),
+        None => Ok(context.coordinators.send(group, group_request).await),
+    }
 }
 
 /// Submits a request to the coordinator of `group`. `respond` converts the result into the response message.

@@ -20,6 +20,8 @@ pub(crate) async fn apply(
     request: SyncGroupRequest,
 ) -> Result<Outcome, RequestError> {
     if !has_required_protocol(&request, request_ctx.version) {
+        // As in Kafka, this precedes authorization. The response says nothing about the group.
+        let _ = request_ctx.access();
         let rejected = error_response(ErrorCode::InconsistentGroupProtocol);
         return Ok(Outcome::Ready(encode(&request_ctx, &rejected, Vec::new())));
     }
@@ -37,16 +39,20 @@ pub(crate) async fn apply(
         protocol: request.protocol_name,
         assignments: assignments.collect(),
     };
-    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Sync(sync), |response| match response {
-        Ok(GroupResponse::Synced(Ok(Synced { protocol_type, protocol, assignment }))) => SyncGroupResponse {
-            protocol_type: Some(protocol_type),
-            protocol_name: Some(protocol),
-            assignment,
-            ..SyncGroupResponse::default()
-        },
-        Ok(GroupResponse::Synced(Err(rejected))) => error_response(error_codes::group(rejected)),
-        Ok(other) => routing::unexpected_response(&other),
-        Err(code) => error_response(code),
+    Ok(routing::submit_as_member(context, request_ctx, &group, GroupRequest::Sync(sync), |response| {
+        match response {
+            Ok(GroupResponse::Synced(Ok(Synced { protocol_type, protocol, assignment }))) => {
+                SyncGroupResponse {
+                    protocol_type: Some(protocol_type),
+                    protocol_name: Some(protocol),
+                    assignment,
+                    ..SyncGroupResponse::default()
+                }
+            }
+            Ok(GroupResponse::Synced(Err(rejected))) => error_response(error_codes::group(rejected)),
+            Ok(other) => routing::unexpected_response(&other),
+            Err(code) => error_response(code),
+        }
     })
     .await)
 }

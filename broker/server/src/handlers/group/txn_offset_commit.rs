@@ -8,15 +8,18 @@
 //! * The response is sent when the records are committed in the log. The offsets are pending until the
 //!   transaction's marker arrives.
 
+use super::commit_offsets::{CommitOffsets, RequestedOffset, merge_results};
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, TxnCommit, partition_of};
 use crate::handlers::common::transaction_verification::{self, ClientProtocol, Transaction};
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
+use crate::security::Access;
 use crate::shard::messages::TransactionCheck;
 use controller::ClusterImage;
 use coordinator::{Commit, CommitOffset, GroupError, GroupResponse};
-use model::{LeaderEpoch, Offset, PartitionIndex, ProducerId};
+use model::security::AclOperation;
+use model::{PartitionIndex, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
@@ -36,9 +39,10 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     mut request: TxnOffsetCommitRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let version = request_ctx.version;
-    let (offsets, mut response) = known_offsets(&context.image(), std::mem::take(&mut request.topics));
+    let (offsets, mut response) = select_offsets(&context.image(), &access, &mut request);
     if offsets.is_empty() {
         return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
     }
@@ -77,47 +81,42 @@ pub(crate) async fn apply(
     })))
 }
 
-/// Returns the offsets of existing partitions, and a response in which only the other partitions have an
-/// error.
-fn known_offsets(
+/// Takes the request's topics. Returns the offsets for the coordinator, and a response in which only the
+/// other partitions have an error.
+fn select_offsets(
     image: &ClusterImage,
-    topics: Vec<TxnOffsetCommitRequestTopic>,
+    access: &Access,
+    request: &mut TxnOffsetCommitRequest,
 ) -> (Vec<CommitOffset>, TxnOffsetCommitResponse) {
-    let (mut offsets, mut response) = (Vec::new(), TxnOffsetCommitResponse::default());
-    for topic in topics {
-        let known = image.topic_named(&topic.name);
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for partition in topic.partitions {
-            let index = PartitionIndex(partition.partition_index);
-            let known = known.filter(|topic| topic.partitions.contains_key(&index));
-            offsets.extend(known.map(|known| CommitOffset {
-                topic: known.name.to_string(),
-                topic_id: known.id,
-                partition: index,
-                offset: Offset(partition.committed_offset),
-                epoch: LeaderEpoch(partition.committed_leader_epoch),
-                metadata: partition.committed_metadata.unwrap_or_default(),
-            }));
-            let code = if known.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
-            partitions
-                .push(TxnOffsetCommitResponsePartition { partition_index: index.0, error_code: code as i16 });
-        }
-        response.topics.push(TxnOffsetCommitResponseTopic {
-            name: topic.name,
-            partitions,
-            ..Default::default()
+    let denied = denial::of_transactional_id(access, AclOperation::Write, &request.transactional_id)
+        .or_else(|| denial::of_group(access, AclOperation::Read, &request.group_id));
+    let mut commits = CommitOffsets { image, access, denied, by_id: false, offsets: Vec::new() };
+    let topic = |topic: TxnOffsetCommitRequestTopic| {
+        let requested = topic.partitions.into_iter().map(|partition| RequestedOffset {
+            index: partition.partition_index,
+            offset: partition.committed_offset,
+            leader_epoch: partition.committed_leader_epoch,
+            metadata: partition.committed_metadata,
         });
-    }
-    (offsets, response)
+        let partitions = commits.add_topic((&topic.name, topic.topic_id), requested).into_iter();
+        let partitions = partitions.map(|(partition_index, error_code)| TxnOffsetCommitResponsePartition {
+            partition_index,
+            error_code,
+        });
+        TxnOffsetCommitResponseTopic {
+            name: topic.name,
+            topic_id: topic.topic_id,
+            partitions: partitions.collect(),
+        }
+    };
+    let topics = std::mem::take(&mut request.topics).into_iter().map(topic).collect();
+    (commits.offsets, TxnOffsetCommitResponse { topics, ..TxnOffsetCommitResponse::default() })
 }
 
 /// Sets the codes of the partitions that have no error yet, in order.
 fn set_codes(response: &mut TxnOffsetCommitResponse, codes: impl Iterator<Item = ErrorCode>) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-    let known = partitions.filter(|partition| partition.error_code == ErrorCode::None as i16);
-    for (partition, code) in known.zip(codes) {
-        partition.error_code = code as i16;
-    }
+    merge_results(partitions.map(|partition| &mut partition.error_code), codes);
 }
 
 /// Makes sure that the group's partition is in the producer's transaction. Returns what the shard checks when

@@ -6,10 +6,11 @@
 use super::code_for_version;
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
-use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, denial, encode};
 use crate::handlers::group::find_coordinator;
 use coordinator::transaction::{Operation, Producer, Protocol};
 use model::ProducerId;
+use model::security::AclOperation;
 use protocol::ErrorCode;
 use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use std::sync::Arc;
@@ -22,10 +23,16 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: AddOffsetsToTxnRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let respond = move |code| {
         let error_code = code_for_version(code, request_ctx.version, FENCED_FROM);
         encode(&request_ctx, &AddOffsetsToTxnResponse { throttle_time_ms: 0, error_code }, Vec::new())
     };
+    let denied = denial::of_transactional_id(&access, AclOperation::Write, &request.transactional_id)
+        .or_else(|| denial::of_group(&access, AclOperation::Read, &request.group_id));
+    if let Some(code) = denied {
+        return Ok(Outcome::Ready(respond(code)));
+    }
     if context.image().topic_named(OFFSETS_TOPIC).is_none() {
         find_coordinator::create(context, OFFSETS_TOPIC).await;
     }

@@ -2,22 +2,26 @@
 //!
 //! * Versions up to 3 come from producers and name one transaction. Later ones come from partition leaders
 //!   and name several (KIP-890).
-//! * If a partition is unknown, or is internal and named by a producer, the transaction's other partitions
-//!   get OPERATION_NOT_ATTEMPTED. The request first waits briefly for metadata that this broker has fetched.
+//! * If a partition is unknown, denied, or internal and named by a producer, the transaction's other
+//!   partitions get OPERATION_NOT_ATTEMPTED.
+//! * The request first waits briefly for metadata that this broker has fetched.
 //! * An addition waits briefly for the producer's previous transaction to complete. Kafka responds with
 //!   CONCURRENT_TRANSACTIONS, and the client backs off.
 
 use super::code_for_version;
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
+use crate::security::Access;
 use crate::transactions::PendingPartitions;
 use coordinator::transaction::Protocol;
 use model::PartitionIndex;
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 };
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The first version with PRODUCER_FENCED.
@@ -31,6 +35,12 @@ pub(crate) async fn apply(
     request: AddPartitionsToTxnRequest,
 ) -> Result<Outcome, RequestError> {
     let version = request_ctx.version;
+    let access = request_ctx.access();
+    if version >= BATCHED_FROM && !access.authorize_cluster(AclOperation::ClusterAction) {
+        let error_code = ErrorCode::ClusterAuthorizationFailed as i16;
+        let response = AddPartitionsToTxnResponse { error_code, ..AddPartitionsToTxnResponse::default() };
+        return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
+    }
     let (transactions, protocol) = match version >= BATCHED_FROM {
         true => (request.transactions, Protocol::EpochBump),
         false => (vec![only_transaction(request)], Protocol::Classic),
@@ -51,10 +61,12 @@ pub(crate) async fn apply(
     let mut pending = Vec::with_capacity(transactions.len());
     for transaction in transactions {
         let id = transaction.transactional_id.clone();
-        pending.push((
-            id,
-            PendingPartitions::submit(&context.transactions, &image, transaction, protocol).await,
-        ));
+        let denied = if version < BATCHED_FROM { denials(&access, &transaction) } else { None };
+        let partitions = match denied {
+            Some(denied) => PendingPartitions::denied(&image, transaction, &denied),
+            None => PendingPartitions::submit(&context.transactions, &image, transaction, protocol).await,
+        };
+        pending.push((id, partitions));
     }
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut response = AddPartitionsToTxnResponse::default();
@@ -74,6 +86,24 @@ pub(crate) async fn apply(
         }
         encode(&request_ctx, &response, Vec::new())
     })))
+}
+
+/// The errors by topic, if a producer may not write to its transactional id or to one of the topics.
+fn denials(
+    access: &Access,
+    transaction: &AddPartitionsToTxnTransaction,
+) -> Option<BTreeMap<String, ErrorCode>> {
+    let topics =
+        transaction.topics.iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| &topic.name);
+    if let Some(code) =
+        denial::of_transactional_id(access, AclOperation::Write, &transaction.transactional_id)
+    {
+        return Some(topics.map(|topic| (topic.clone(), code)).collect());
+    }
+    let denied = topics.filter(|topic| !access.authorize(AclOperation::Write, ResourceType::Topic, topic));
+    let denied: BTreeMap<_, _> =
+        denied.map(|topic| (topic.clone(), ErrorCode::TopicAuthorizationFailed)).collect();
+    (!denied.is_empty()).then_some(denied)
 }
 
 fn only_transaction(request: AddPartitionsToTxnRequest) -> AddPartitionsToTxnTransaction {

@@ -4,9 +4,11 @@
 //! already have their marker.
 
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::handlers::group::routing::deduplicate;
+use crate::security::Access;
 use crate::transactions::{TransactionRequest, TransactionResponse};
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData, TransactionState,
@@ -19,24 +21,29 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: DescribeTransactionsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     let mut ids = request.transactional_ids;
     check_entry_count(ids.iter().map(|_| 0))?;
     deduplicate(&mut ids);
     let mut pending = Vec::with_capacity(ids.len());
     for id in &ids {
-        pending.push(context.transactions.send(id, TransactionRequest::Describe(id.clone())).await);
+        pending.push(match denial::of_transactional_id(&access, AclOperation::Describe, id) {
+            Some(code) => Err(code),
+            None => Ok(context.transactions.send(id, TransactionRequest::Describe(id.clone())).await),
+        });
     }
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut response = DescribeTransactionsResponse::default();
         for (transactional_id, pending) in ids.into_iter().zip(pending) {
-            let found = match pending.response().await {
+            let found = match async { pending?.response().await }.await {
+                Err(code @ ErrorCode::TransactionalIdAuthorizationFailed) => Err(code),
                 _ if transactional_id.is_empty() => Err(ErrorCode::InvalidRequest),
                 Ok(TransactionResponse::Describe(value)) => value.ok_or(ErrorCode::TransactionalIdNotFound),
                 Ok(other) => unreachable!("unexpected response type from the coordinator: {other:?}"),
                 Err(code) => Err(code),
             };
             response.transaction_states.push(match found {
-                Ok(value) => described(transactional_id, value),
+                Ok(value) => described(&access, transactional_id, value),
                 Err(code) => {
                     TransactionState { transactional_id, error_code: code as i16, ..Default::default() }
                 }
@@ -46,8 +53,10 @@ pub(crate) async fn apply(
     })))
 }
 
-fn described(transactional_id: String, value: TransactionValue) -> TransactionState {
+fn described(access: &Access, transactional_id: String, value: TransactionValue) -> TransactionState {
     let topics = value.partitions.into_iter();
+    let topics =
+        topics.filter(|(topic, _)| access.allows(AclOperation::Describe, ResourceType::Topic, topic));
     let topics =
         topics.map(|(topic, indexes)| TopicData { topic, partitions: indexes.into_iter().collect() });
     TransactionState {

@@ -6,9 +6,10 @@
 
 use super::code_for_version;
 use crate::context::Context;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, denial, encode};
 use coordinator::transaction::{Operation, Producer, Protocol, Success};
 use model::ProducerId;
+use model::security::AclOperation;
 use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use std::sync::Arc;
 
@@ -22,6 +23,11 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: EndTxnRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
+    if let Some(code) = denial::of_transactional_id(&access, AclOperation::Write, &request.transactional_id) {
+        let response = EndTxnResponse { error_code: code as i16, ..EndTxnResponse::default() };
+        return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
+    }
     let producer = Producer { id: ProducerId(request.producer_id), epoch: request.producer_epoch };
     let protocol =
         if request_ctx.version >= EPOCH_BUMP_FROM { Protocol::EpochBump } else { Protocol::Classic };

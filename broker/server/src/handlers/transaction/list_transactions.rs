@@ -10,6 +10,7 @@ use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry
 use crate::transactions::{TransactionRequest, TransactionResponse};
 use coordinator::transaction::ListFilter;
 use model::ProducerId;
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::{self, ListTransactionsRequest, ListTransactionsResponse};
 use records::transaction::TransactionState;
@@ -27,6 +28,7 @@ pub(crate) async fn apply(
     request_ctx: RequestContext,
     request: ListTransactionsRequest,
 ) -> Result<Outcome, RequestError> {
+    let access = request_ctx.access();
     check_entry_count([request.state_filters.len(), request.producer_id_filters.len()].into_iter())?;
     let respond = move |result: Result<ListTransactionsResponse, ErrorCode>| {
         let error = |code| ListTransactionsResponse { error_code: code as i16, ..Default::default() };
@@ -51,6 +53,13 @@ pub(crate) async fn apply(
                 Err(code) => return respond(Err(code)),
             };
             for listing in listings {
+                if !access.allows(
+                    AclOperation::Describe,
+                    ResourceType::TransactionalId,
+                    &listing.transactional_id,
+                ) {
+                    continue;
+                }
                 if let Some(pattern) = &pattern {
                     matched_bytes += listing.transactional_id.len();
                     if matched_bytes > MATCH_BYTES_MAX {

@@ -1,15 +1,21 @@
 //! Decides whether a fetch has enough data to complete, and delays it in the shards while it has not.
 
 use super::session::FetchSession;
+use super::slots::{CountedRead, FetchSlot};
 use crate::context::{ColdReads, Context};
-use crate::handlers::data::fetch::{CountedRead, FetchSlot, leader_throttle};
-use crate::quotas::Throttle;
+use crate::quotas::{QuotaType, Throttle};
 use crate::shard::fetch::messages::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
 use crate::shard::messages::Message;
 use crate::shard::purgatory::WatchedOffset;
 use model::{BrokerEpoch, BrokerId, Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use tokio::sync::mpsc;
+
+/// The throttle of the followers that fetch from this broker, if `leader.replication.throttled.rate` is set.
+fn leader_throttle(context: &Context) -> Option<Throttle> {
+    let per_second = context.request_settings().led_per_second?;
+    Some(Throttle::new(QuotaType::LeaderReplication, per_second, context.image(), context.settings.node_id))
+}
 
 /// While the replication throttle is exceeded, withholds the records of throttled partitions from an
 /// out-of-sync follower.

@@ -1,7 +1,7 @@
 //! The memory of a fetch response. It is leased before records are read from disk, and the fetch holds no
 //! records while it waits for the lease. Also the memory of a fetch session.
 
-use super::{CountedRead, FetchSlot, query_shards};
+use super::slots::{CountedRead, FetchSlot, query_shards};
 use crate::context::Context;
 use crate::shard::fetch::messages::{PartitionRead, Records};
 use crate::shard::fetch::watchers::Watcher;

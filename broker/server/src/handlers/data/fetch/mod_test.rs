@@ -1,12 +1,17 @@
 //! Tests for when a fetch completes, its memory, and the error codes for old clients.
 
+use super::delay::can_complete;
 use super::memory::{Allowance, SESSION_PARTITION_BYTES};
 use super::response::error_for_version;
+use super::session::TopicName;
+use super::slots::{CountedRead, FetchSlot};
 use super::*;
 use crate::context::ColdReads;
+use crate::shard::fetch::messages::{FetchPart, PartitionRead, Records, ReplicaFetch, ServingReplicas};
 use crate::support::client_pools::UNPOOLED_BYTES;
 use bytes::Bytes;
-use model::{TopicId, Uuid};
+use model::{LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
+use protocol::ErrorCode;
 use std::task::{Context, Poll, Waker};
 use sync::Pool;
 

@@ -1,8 +1,78 @@
 //! Selects the preferred read replica for a consumer: one in its rack (KIP-392), unless that replica lags.
 
+use super::follower;
+use super::slots::FetchSlot;
+use crate::context::Context;
+use crate::handlers::common::RequestContext;
+use crate::shard::fetch::messages::{PartitionRead, Records, ServingReplicas};
 use controller::ClusterImage;
+use model::time::Duration;
 use model::{BrokerId, Offset, PartitionKey};
+use protocol::ErrorCode;
+use protocol::messages::fetch::FetchRequest;
 use std::cmp::Reverse;
+
+/// The first version in which a consumer can fetch from a follower (KIP-392).
+const FOLLOWERS_FROM: i16 = 11;
+
+/// How long after losing contact with its leader a follower sends consumers back to the leader. By then the
+/// leader no longer redirects consumers to it, and after an ordinary failure there is a new leader.
+const LEADER_LOST_AFTER: Duration = Duration::from_secs(5);
+
+/// Which replicas may serve the request.
+pub(super) fn eligible_replicas(
+    context: &Context,
+    request_ctx: &RequestContext,
+    request: &FetchRequest,
+) -> ServingReplicas {
+    if follower(request).is_some() || request_ctx.version < FOLLOWERS_FROM {
+        ServingReplicas::Leader
+    } else if context.settings.replication.by_rack && !request.rack_id.is_empty() {
+        ServingReplicas::Nearest
+    } else {
+        ServingReplicas::Any
+    }
+}
+
+/// Returns the preferred read replica for each slot, and drops the records of the slots that have one.
+pub(super) fn preferred_read_replicas(
+    context: &Context,
+    rack: &str,
+    found: &mut [Result<PartitionRead, ErrorCode>],
+) -> Vec<Option<BrokerId>> {
+    let image = context.image();
+    let one = |found: &mut Result<PartitionRead, ErrorCode>| {
+        let found = found.as_mut().ok()?;
+        let nearest = nearest(&image, context.settings.node_id, rack, &found.followers)?;
+        (found.records, found.is_isolated) = (Records::None, false);
+        Some(nearest)
+    };
+    found.iter_mut().map(one).collect()
+}
+
+/// Sends caught-up consumers back to the leader if this follower may get no new records for a long time.
+pub(super) fn redirect_to_leader(
+    context: &Context,
+    slots: &[FetchSlot],
+    found: &mut [Result<PartitionRead, ErrorCode>],
+) {
+    let all = slots.iter().zip(found);
+    let mut idle = all
+        .filter_map(|(slot, found)| Some((slot.part.as_ref().ok()?, found.as_mut().ok()?)))
+        .filter(|(part, found)| !found.is_led && part.from >= found.read_limit)
+        .peekable();
+    if idle.peek().is_none() {
+        return;
+    }
+    let (now, image) = (context.now(), context.image());
+    let lost = context.suspect_leaders.lost_for(now, LEADER_LOST_AFTER);
+    // With a full disk, this broker does not even learn that it has left the ISR.
+    let is_stuck = context.metadata.is_stuck(now);
+    for (part, found) in idle {
+        found.is_isolated =
+            is_stuck || is_stale_follower(&image, context.settings.node_id, part.partition, &lost);
+    }
+}
 
 /// Returns the most caught-up of the eligible `followers` in `rack`. Returns `None` if there is none, or if
 /// the leader is in that rack.

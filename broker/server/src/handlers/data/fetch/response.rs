@@ -1,8 +1,8 @@
 //! Builds a fetch response: reads the records into memory and fills in each partition.
 
-use super::FetchSlot;
 use super::memory::Allowance;
 use super::session::{FetchSession, SessionAction};
+use super::slots::FetchSlot;
 use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
 use crate::handlers::common::{EncodedResponse, RequestContext, ResponseResult, encode};

@@ -94,6 +94,8 @@ pub struct FetchSession {
     activated: Vec<u64>,
     /// The time up to which refreshes have been done, and the ID with which they continue.
     refreshed: Option<(Instant, u64)>,
+    /// The value of `Access::acl_changes` for which the idle partitions are authorized.
+    acl_changes: u64,
 }
 
 /// A fetch request, resolved against its session.
@@ -157,6 +159,7 @@ impl FetchSession {
             unwatched: Vec::new(),
             activated: Vec::new(),
             refreshed: None,
+            acl_changes: 0,
         };
         for (topic, partition) in partitions {
             session.upsert(topic, partition);
@@ -231,6 +234,19 @@ impl FetchSession {
         self.unwatched.clear();
         self.activated = self.active.values().copied().collect();
         self.take_activated(0)
+    }
+
+    /// Makes all partitions active if the ACLs have changed since the last fetch, so that the current fetch
+    /// authorizes them again.
+    pub fn authorize_again_after(&mut self, acl_changes: u64) {
+        if std::mem::replace(&mut self.acl_changes, acl_changes) == acl_changes {
+            return;
+        }
+        for (id, cached) in &self.partitions {
+            if self.active.insert(cached.position, *id).is_none() {
+                self.activated.push(*id);
+            }
+        }
     }
 
     /// Returns further partitions for the current fetch, which has `slots` so far: those that have changed,

@@ -4,19 +4,32 @@
 //! behind this one, and no shard or other client waits.
 
 use crate::context::Context;
-use crate::handlers::common::find_topic;
 use crate::handlers::common::transaction_verification::{ClientProtocol, Transaction, verify};
+use crate::handlers::common::{denial, find_topic};
+use crate::security::Access;
 use crate::shard::messages::TransactionCheck;
 use crate::support::request_memory::Reservation;
 use controller::{ClusterImage, INTERNAL_TOPICS};
+use model::security::AclOperation;
 use model::{PartitionIndex, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use records::batch::BatchHeader;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The checks of a request's transactional batches, by their positions among the request's partitions.
 pub(super) type Checks = BTreeMap<usize, TransactionCheck>;
+
+/// Fails if the request has a transactional batch, and the client lacks Write on its transactional id.
+pub(super) fn authorize(access: &Access, request: &ProduceRequest) -> Result<(), ErrorCode> {
+    let mut batches = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    match &request.transactional_id {
+        Some(id) if access.is_enforced() && batches.any(|data| transactional_header(data).is_some()) => {
+            denial::of_transactional_id(access, AclOperation::Write, id).map_or(Ok(()), Err)
+        }
+        _ => Ok(()),
+    }
+}
 
 /// The producer ID and epoch of the request's transactional batches, if it has any. An error fails every
 /// partition of the request.
@@ -35,16 +48,18 @@ pub(super) fn producer(request: &ProduceRequest) -> Result<Option<(ProducerId, i
     Ok(found)
 }
 
-/// Verifies the transactional batches, which belong to `producer`.
+/// Verifies the transactional batches, which belong to `producer`. The topics at the `denied` positions are
+/// left out, because a verification may add its partition to the transaction.
 pub(super) async fn verify_batches(
     (context, image): (&Context, &ClusterImage),
     (request, version): (&ProduceRequest, i16),
+    denied: &BTreeSet<usize>,
     (producer_id, producer_epoch): (ProducerId, i16),
     memory: &mut Reservation,
 ) -> Checks {
-    let batches = request.topic_data.iter().flat_map(|topic| {
+    let batches = request.topic_data.iter().enumerate().flat_map(|(at, topic)| {
         let known = find_topic(image, &topic.name, topic.topic_id);
-        let known = known.filter(|topic| !INTERNAL_TOPICS.contains(&&*topic.name));
+        let known = known.filter(|topic| !denied.contains(&at) && !INTERNAL_TOPICS.contains(&&*topic.name));
         topic.partition_data.iter().map(move |data| {
             let index = PartitionIndex(data.index);
             let topic = known.filter(|topic| topic.partitions.contains_key(&index))?;

@@ -1,0 +1,190 @@
+//! The responses that fail a whole request, for the APIs that need an operation on the cluster. They have the
+//! form of Kafka's `getErrorResponse`, and contain nothing but what the request contained.
+
+use super::common::denial::message;
+use super::data::write_txn_markers;
+use protocol::messages::{
+    allocate_producer_ids, alter_client_quotas, alter_partition, alter_partition_reassignments as reassign,
+    alter_replica_log_dirs as move_replicas, assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat,
+    broker_registration, controller_registration, create_acls, delete_acls, describe_acls,
+    describe_client_quotas, describe_cluster, describe_log_dirs, describe_quorum,
+    describe_user_scram_credentials as describe_users, elect_leaders, end_quorum_epoch, envelope, fetch,
+    fetch_snapshot, list_config_resources, list_partition_reassignments as list_reassignments,
+    unregister_broker, update_features, vote, write_txn_markers::WriteTxnMarkersRequest,
+};
+use protocol::{ErrorCode, Request};
+
+/// A request that can fail as a whole.
+pub trait Rejectable: Request {
+    /// The response that fails the request with `code`.
+    fn rejected(self, version: i16, code: ErrorCode) -> Self::Response;
+}
+
+/// Implements [`Rejectable`] with the top-level error code, and with the error message if a field follows.
+macro_rules! at_top_level {
+    ($($request:ty $(: $message:ident)?,)+) => {$(
+        impl Rejectable for $request {
+            fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+                type Response = <$request as Request>::Response;
+                Response { error_code: code as i16, $($message: message(code),)? ..Default::default() }
+            }
+        }
+    )+};
+}
+
+at_top_level! {
+    allocate_producer_ids::AllocateProducerIdsRequest,
+    alter_partition::AlterPartitionRequest,
+    assign_replicas_to_dirs::AssignReplicasToDirsRequest,
+    begin_quorum_epoch::BeginQuorumEpochRequest,
+    broker_heartbeat::BrokerHeartbeatRequest,
+    broker_registration::BrokerRegistrationRequest,
+    controller_registration::ControllerRegistrationRequest: error_message,
+    describe_acls::DescribeAclsRequest: error_message,
+    describe_cluster::DescribeClusterRequest: error_message,
+    describe_log_dirs::DescribeLogDirsRequest,
+    describe_quorum::DescribeQuorumRequest: error_message,
+    end_quorum_epoch::EndQuorumEpochRequest,
+    envelope::EnvelopeRequest,
+    fetch::FetchRequest,
+    fetch_snapshot::FetchSnapshotRequest,
+    list_config_resources::ListConfigResourcesRequest,
+    unregister_broker::UnregisterBrokerRequest: error_message,
+    update_features::UpdateFeaturesRequest: error_message,
+    vote::VoteRequest,
+}
+
+impl Rejectable for alter_client_quotas::AlterClientQuotasRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let entries = self.entries.into_iter().map(|entry| alter_client_quotas::AnsweredEntryData {
+            error_code: code as i16,
+            error_message: message(code),
+            entity: entry.entity,
+        });
+        Self::Response { entries: entries.collect(), ..Default::default() }
+    }
+}
+
+impl Rejectable for describe_client_quotas::DescribeClientQuotasRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        Self::Response {
+            error_code: code as i16,
+            error_message: message(code),
+            entries: None,
+            ..Default::default()
+        }
+    }
+}
+
+impl Rejectable for reassign::AlterPartitionReassignmentsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let partition =
+            |partition: reassign::ReassignablePartition| reassign::ReassignablePartitionResponse {
+                partition_index: partition.partition_index,
+                error_code: code as i16,
+                error_message: message(code),
+            };
+        let topics = self.topics.into_iter().map(|topic| reassign::ReassignableTopicResponse {
+            name: topic.name,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        let responses = topics.collect();
+        Self::Response {
+            error_code: code as i16,
+            error_message: message(code),
+            responses,
+            ..Default::default()
+        }
+    }
+}
+
+impl Rejectable for list_reassignments::ListPartitionReassignmentsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let partition = |partition_index| list_reassignments::OngoingPartitionReassignment {
+            partition_index,
+            ..Default::default()
+        };
+        let topics =
+            self.topics.into_iter().flatten().map(|topic| list_reassignments::OngoingTopicReassignment {
+                name: topic.name,
+                partitions: topic.partition_indexes.into_iter().map(partition).collect(),
+            });
+        let topics = topics.collect();
+        Self::Response { error_code: code as i16, error_message: message(code), topics, ..Default::default() }
+    }
+}
+
+impl Rejectable for move_replicas::AlterReplicaLogDirsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let partition = |partition_index| move_replicas::AlterReplicaLogDirPartitionResult {
+            partition_index,
+            error_code: code as i16,
+        };
+        let topics = self.dirs.into_iter().flat_map(|dir| dir.topics);
+        let results = topics.map(|topic| move_replicas::AlterReplicaLogDirTopicResult {
+            topic_name: topic.name,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        Self::Response { results: results.collect(), ..Default::default() }
+    }
+}
+
+impl Rejectable for elect_leaders::ElectLeadersRequest {
+    fn rejected(self, version: i16, code: ErrorCode) -> Self::Response {
+        let partition = |partition_id| elect_leaders::PartitionResult {
+            partition_id,
+            error_code: code as i16,
+            error_message: message(code),
+        };
+        let topics = self.topic_partitions.into_iter().flatten();
+        let results = topics.map(|topic| elect_leaders::ReplicaElectionResult {
+            topic: topic.topic,
+            partition_result: topic.partitions.into_iter().map(partition).collect(),
+        });
+        // Version 0 has no top-level error code.
+        let error_code = if version > 0 { code as i16 } else { 0 };
+        Self::Response { error_code, replica_election_results: results.collect(), ..Default::default() }
+    }
+}
+
+impl Rejectable for WriteTxnMarkersRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        write_txn_markers::respond(&self, std::iter::repeat(code))
+    }
+}
+
+impl Rejectable for create_acls::CreateAclsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let result =
+            |_| create_acls::AclCreationResult { error_code: code as i16, error_message: message(code) };
+        Self::Response { results: self.creations.iter().map(result).collect(), ..Default::default() }
+    }
+}
+
+impl Rejectable for delete_acls::DeleteAclsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let result = |_| delete_acls::DeleteAclsFilterResult {
+            error_code: code as i16,
+            error_message: message(code),
+            ..Default::default()
+        };
+        Self::Response { filter_results: self.filters.iter().map(result).collect(), ..Default::default() }
+    }
+}
+
+impl Rejectable for describe_users::DescribeUserScramCredentialsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        let result = |_| describe_users::DescribeUserScramCredentialsResult {
+            error_code: code as i16,
+            error_message: message(code),
+            ..Default::default()
+        };
+        let results = self.users.iter().flatten().map(result).collect();
+        Self::Response {
+            error_code: code as i16,
+            error_message: message(code),
+            results,
+            ..Default::default()
+        }
+    }
+}

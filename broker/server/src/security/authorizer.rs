@@ -1,0 +1,228 @@
+//! Decides whether a client may perform an operation on a resource, as Kafka's StandardAuthorizer does.
+//!
+//! The first of these rules that applies decides:
+//!
+//! 1. Without `authorizer.class.name`, everything is allowed.
+//! 2. A principal in `super.users` may do everything.
+//! 3. Until this node has loaded the ACLs (`kraft::security_image`), everything is denied.
+//! 4. An ACL that denies the operation, or else one that allows it.
+//! 5. If the resource has no ACLs at all, `allow.everyone.if.no.acl.found`. Otherwise the operation is denied.
+//!
+//! Each decision uses the ACLs that are committed at that moment, as far as this node knows.
+
+use super::audit::{Action, Audit};
+use crate::kraft::SecurityImage;
+use crate::support::principal::Principal;
+use controller::{AclVerdict, ClusterImage};
+use model::config::AuthorizerSettings;
+use model::security::{AclBinding, AclOperation, CLUSTER_NAME, ResourceType};
+use protocol::ApiKey;
+use std::fmt;
+use std::net::IpAddr;
+use std::sync::Arc;
+use sync::Counter;
+
+/// A node's authorizer, if it has one.
+pub struct Authorizer(Option<Arc<Rules>>);
+
+struct Rules {
+    settings: AuthorizerSettings,
+    image: Arc<SecurityImage>,
+    audit: Arc<Audit>,
+}
+
+impl Authorizer {
+    /// Creates the authorizer. Without `settings` it allows everything.
+    pub fn new(settings: Option<AuthorizerSettings>, image: Arc<SecurityImage>, audit: Arc<Audit>) -> Self {
+        Authorizer(settings.map(|settings| Arc::new(Rules { settings, image, audit })))
+    }
+
+    /// What the client at `address` may do in a request of this API.
+    pub fn access(&self, principal: &Principal, address: IpAddr, api: ApiKey) -> Access {
+        Access(self.0.as_ref().map(|rules| {
+            let is_super_user = rules.settings.super_users.contains(principal.as_kafka());
+            let (rules, principal, taken) = (rules.clone(), principal.clone(), Counter::default());
+            Arc::new(Client { rules, principal, address: address.to_canonical(), api, is_super_user, taken })
+        }))
+    }
+}
+
+/// What the client of one request may do. Cheap to clone. Without an authorizer, each method is one branch.
+///
+/// `authorize` is for an operation that the client asked for: the audit log records the decision. `allows` is
+/// for filtering a list, and for the first of two ACLs that each suffice: it records nothing.
+#[derive(Clone)]
+pub struct Access(Option<Arc<Client>>);
+
+struct Client {
+    rules: Arc<Rules>,
+    principal: Principal,
+    address: IpAddr,
+    api: ApiKey,
+    is_super_user: bool,
+    /// How often a handler has called [`Access::take`].
+    taken: Counter,
+}
+
+impl Access {
+    /// Allows everything. It is for the requests that a node makes on its own behalf.
+    pub const UNRESTRICTED: Access = Access(None);
+
+    /// Whether an authorizer decides.
+    pub fn is_enforced(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Whether everything is denied only because this node has not loaded the ACLs yet.
+    pub fn awaits_acls(&self) -> bool {
+        self.0.as_ref().is_some_and(|client| !client.is_super_user && !client.rules.image.is_loaded())
+    }
+
+    /// A number that changes when decisions may have changed.
+    pub fn acl_changes(&self) -> u64 {
+        self.restricted().map_or(0, |client| client.rules.image.acl_changes())
+    }
+
+    /// Whether the client may perform an operation that it asked for. The audit log records the decision.
+    #[must_use]
+    pub fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        let Some(client) = &self.0 else { return true };
+        let image = client.rules.image.loaded();
+        let rule = client.rule(image.as_deref(), operation, resource_type, name);
+        let action = Action {
+            principal: client.principal.as_kafka().as_str(),
+            address: client.address,
+            api: client.api,
+            operation,
+            resource_type,
+            resource_name: name,
+            rule: &rule,
+        };
+        match rule.allows() {
+            true => client.rules.audit.allowed(&action),
+            false => client.rules.audit.denied(&action),
+        }
+        rule.allows()
+    }
+
+    /// As [`Access::authorize`], for the cluster.
+    #[must_use]
+    pub fn authorize_cluster(&self, operation: AclOperation) -> bool {
+        self.authorize(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Whether the client may perform an operation. The audit log records nothing.
+    #[must_use]
+    pub fn allows(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        let Some(client) = self.restricted() else { return true };
+        client.rule(client.rules.image.loaded().as_deref(), operation, resource_type, name).allows()
+    }
+
+    /// As [`Access::allows`], for the cluster.
+    #[must_use]
+    pub fn allows_cluster(&self, operation: AclOperation) -> bool {
+        self.allows(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Whether the client may perform an operation on at least one resource of a type.
+    #[must_use]
+    pub fn allows_any(&self, operation: AclOperation, resource_type: ResourceType) -> bool {
+        let Some(client) = self.restricted() else { return true };
+        let Some(image) = client.rules.image.loaded() else { return false };
+        let acls = image.visible().acls();
+        (client.rules.settings.allow_if_no_acl && acls.default_applies_to_any(resource_type))
+            || acls.allows_any(client.principal.as_kafka().as_str(), client.address, operation, resource_type)
+    }
+
+    /// Those of the `supported` operations that the client may perform on a resource. Both are Kafka's bit
+    /// field of authorized operations.
+    pub fn operations(&self, supported: i32, resource_type: ResourceType, name: &str) -> i32 {
+        if self.restricted().is_none() {
+            return supported;
+        }
+        let bit = |operation: &AclOperation| supported & (1 << operation.id());
+        let allowed =
+            AclOperation::ALL.iter().filter(|it| bit(it) != 0 && self.allows(**it, resource_type, name));
+        allowed.map(bit).sum()
+    }
+
+    /// Hands the access to a handler, which thereby takes on authorizing the request's resources.
+    pub fn take(&self) -> Access {
+        self.0.iter().for_each(|client| client.taken.add(1));
+        self.clone()
+    }
+
+    /// Whether an authorizer decides, and no handler has called [`Access::take`].
+    pub fn was_ignored(&self) -> bool {
+        self.0.as_ref().is_some_and(|client| client.taken.get() == 0)
+    }
+
+    fn restricted(&self) -> Option<&Client> {
+        self.0.as_deref().filter(|client| !client.is_super_user)
+    }
+}
+
+impl fmt::Debug for Access {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Access").field(&self.0.as_ref().map(|client| &client.principal)).finish()
+    }
+}
+
+impl Client {
+    /// The rule that decides. `image` is `None` until it is loaded.
+    fn rule<'a>(
+        &self,
+        image: Option<&'a ClusterImage>,
+        operation: AclOperation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> Rule<'a> {
+        if self.is_super_user {
+            return Rule::SuperUser;
+        }
+        let Some(image) = image else { return Rule::NotLoaded };
+        let principal = self.principal.as_kafka().as_str();
+        match image.visible().acls().decide(principal, self.address, operation, resource_type, name) {
+            AclVerdict::Allowed(acl) => Rule::Allow(acl),
+            AclVerdict::Denied(acl) => Rule::Deny(acl),
+            AclVerdict::NoMatch => Rule::NoMatch,
+            AclVerdict::NoAclsForResource => Rule::NoAcls { allows: self.rules.settings.allow_if_no_acl },
+        }
+    }
+}
+
+/// The reason for a decision.
+enum Rule<'a> {
+    SuperUser,
+    NotLoaded,
+    Allow(&'a AclBinding),
+    Deny(&'a AclBinding),
+    NoMatch,
+    NoAcls { allows: bool },
+}
+
+impl Rule<'_> {
+    fn allows(&self) -> bool {
+        matches!(self, Rule::SuperUser | Rule::Allow(_) | Rule::NoAcls { allows: true })
+    }
+}
+
+impl fmt::Display for Rule<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Rule::SuperUser => f.write_str("the principal is in super.users"),
+            Rule::NotLoaded => f.write_str(
+                "this node has not loaded the ACLs yet, so only super.users pass; controllers must be among them",
+            ),
+            Rule::Allow(acl) | Rule::Deny(acl) => write!(f, "{acl}"),
+            Rule::NoMatch => f.write_str("no ACL of the resource allows it"),
+            Rule::NoAcls { allows } => {
+                write!(f, "the resource has no ACLs, and allow.everyone.if.no.acl.found is {allows}")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "authorizer_test.rs"]
+mod tests;
