@@ -28,6 +28,9 @@ DEADLINE_S = 120.0
 """An unanswered record is given up after this time, and so is a reading that makes no progress."""
 UNANSWERED_MAX = 300
 """Records that wait for an answer: what a producer may leave in doubt."""
+WAIT_MAX_S = 10.0
+"""The producer sends nothing while a record has waited this long. librdkafka sends one request per partition, and not
+in the order of the records, so with many partitions new records can keep an old one waiting until it times out."""
 POLL_MAX = 500
 """Records of one poll."""
 POLL_S = 0.1
@@ -55,7 +58,9 @@ class Producing:
 
     def __init__(self, options, history):
         self.options, self.history, self.client = options, history, f"p{options.number}"
-        self.counter, self.unanswered, self.errors = 0, 0, []
+        self.counter, self.errors = 0, []
+        # When each unanswered record was sent, oldest first.
+        self.unanswered: dict[str, float] = {}
         config = {"bootstrap.servers": options.bootstrap, "enable.idempotence": True, "acks": "all", "linger.ms": 1}
         config |= {"message.timeout.ms": int(DEADLINE_S * 1000), "reconnect.backoff.max.ms": 200, "log_level": 0}
         self.producer = Producer(config)
@@ -65,7 +70,7 @@ class Producing:
         due = time.monotonic()
         while not stopping.is_set():
             wait = due - time.monotonic()
-            if wait > 0 or self.unanswered == UNANSWERED_MAX:
+            if wait > 0 or self.is_backlogged():
                 self.producer.poll(min(max(wait, 0.001), POLL_S))
                 continue
             # What was missed while nothing was answered is not made up for.
@@ -73,9 +78,14 @@ class Producing:
             self.send()
             self.producer.poll(0)
         self.producer.flush(2 * DEADLINE_S)
-        if self.unanswered != 0:
-            raise SystemExit(f"{self.client}: {self.unanswered} records without an answer")
+        if self.unanswered:
+            raise SystemExit(f"{self.client}: {len(self.unanswered)} records without an answer")
         print(f"errors: {len(self.errors)}", *self.errors[:ERRORS_SHOWN], sep="\n")
+
+    def is_backlogged(self) -> bool:
+        now = time.monotonic()
+        oldest = next(iter(self.unanswered.values()), now)
+        return len(self.unanswered) == UNANSWERED_MAX or now - oldest > WAIT_MAX_S
 
     def send(self):
         label, partition = f"{self.options.number}/{self.counter}", self.counter % self.options.partitions
@@ -84,7 +94,7 @@ class Producing:
         op = self.history.invoke(self.client, {"produce": call})
 
         def deliver(error, message):
-            self.unanswered -= 1
+            del self.unanswered[label]
             if error is None:
                 # None where the broker knows that it has the batch, and not where.
                 base = message.offset()
@@ -94,7 +104,7 @@ class Producing:
                 self.history.failed(self.client, op, None, error.str())
                 self.errors.append(f"{label}: {error.str()}")
 
-        self.unanswered += 1
+        self.unanswered[label] = time.monotonic()
         value = value_of(label, self.options.value_bytes)
         self.producer.produce(self.options.topic, partition=partition, value=value, on_delivery=deliver)
 

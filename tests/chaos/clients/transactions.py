@@ -16,10 +16,12 @@ defines the history and checks it. Transactions.java is the same workload on the
 """
 
 import argparse
+import faulthandler
 import itertools
 import json
 import os
 import random
+import signal
 import sys
 import threading
 import time
@@ -63,6 +65,9 @@ class Workload:
         self.input_ended = threading.Event()
         self.processing_ended = threading.Event()
         self.processed: set[str] = set()
+        # The current producer of each name, and the producers that have failed.
+        self.producers: dict[str, Producer] = {}
+        self.failed_producers: list[Producer] = []
 
     def run(self) -> None:
         feeder = spawn(self.feed)
@@ -83,6 +88,14 @@ class Workload:
         with self.lock:
             self.history.write(json.dumps({"event": event, **fields}) + "\n")
 
+    def on_error(self, name: str, error: KafkaException) -> None:
+        """Keeps the failed producer until the program exits.
+
+        librdkafka 2.16 corrupts the heap when it destroys a producer that was fenced in a transaction."""
+        print(f"{name}: {error}", file=sys.stderr)
+        if name in self.producers:
+            self.failed_producers.append(self.producers.pop(name))
+
     def feed(self) -> None:
         producer = None
         while True:
@@ -100,7 +113,7 @@ class Workload:
                 if time.monotonic() - began > SLOW_S:
                     producer = None
             except KafkaException as error:
-                print(f"feeder: {error}", file=sys.stderr)
+                self.on_error("feeder", error)
                 producer = None
             if is_last:
                 return
@@ -112,7 +125,7 @@ class Workload:
             try:
                 self.process_with(name, consumer)
             except KafkaException as error:
-                print(f"{name}: {error}", file=sys.stderr)
+                self.on_error(name, error)
                 time.sleep(INTERVAL_S)
             consumer.close()
 
@@ -246,6 +259,7 @@ class Workload:
         settings = {"transactional.id": f"{self.options.input}-{name}", "transaction.timeout.ms": TRANSACTION_TIMEOUT_MS}
         producer = Producer(self.settings() | settings)
         producer.init_transactions(CALL_S)
+        self.producers[name] = producer
         return producer
 
     def consumer(self, settings: dict[str, Any]) -> Consumer:
@@ -277,7 +291,13 @@ def main() -> None:
     for option in ["--bootstrap", "--input", "--output", "--history"]:
         parser.add_argument(option, required=True)
     parser.add_argument("--partitions", type=int, required=True)
-    Workload(parser.parse_args()).run()
+    # Print the stack of each thread on a crash, and on SIGQUIT as a JVM does.
+    faulthandler.enable()
+    faulthandler.register(signal.SIGQUIT)
+    workload = Workload(parser.parse_args())
+    workload.run()
+    # A normal exit would destroy the failed producers.
+    os._exit(0)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 use crate::cluster::Cluster;
 use crate::interrupt::Interrupt;
 use crate::tools::path_error;
+use rustix::process::{Pid, Signal, kill_process};
 use std::fmt;
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -17,6 +18,12 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Timeout for reading a whole topic.
 const READ_TIMEOUT: Duration = Duration::from_secs(1800);
+
+/// Timeout for a transactional workload to finish. It waits up to a minute in each of three phases.
+const TRANSACTIONS_TIMEOUT: Duration = Duration::from_secs(360);
+
+/// The time for a client to print its stacks.
+const STACK_DUMP_TIME: Duration = Duration::from_secs(1);
 
 /// The size of a record's value.
 const VALUE_BYTES: u32 = 256;
@@ -190,6 +197,19 @@ impl Client {
     /// Like [`Client::finish`], with a timeout long enough to read a whole topic.
     pub fn finish_reading(&mut self, interrupt: &Interrupt) -> Result<String, String> {
         self.wait(READ_TIMEOUT, interrupt)
+    }
+
+    /// Waits for a transactional workload to exit successfully. If it keeps running, SIGQUIT makes it print
+    /// the stack of each thread.
+    pub fn finish_transactions(&mut self, interrupt: &Interrupt) -> Result<(), String> {
+        let Err(why) = self.wait(TRANSACTIONS_TIMEOUT, interrupt) else { return Ok(()) };
+        if interrupt.check().is_err() || self.check().is_err() {
+            return Err(why);
+        }
+        kill_process(Pid::from_child(&self.child), Signal::QUIT)
+            .map_err(|error| format!("{why}: {error}"))?;
+        std::thread::sleep(STACK_DUMP_TIME);
+        Err(format!("{why}; its stacks are in {0}.err or {0}.out", self.name))
     }
 
     fn wait(&mut self, timeout: Duration, interrupt: &Interrupt) -> Result<String, String> {

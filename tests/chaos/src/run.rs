@@ -5,7 +5,8 @@
 //!     ─▶ read all topics ─▶ stop all nodes ─▶ compare replicas ─▶ merge histories ─▶ run the checkers
 //! ```
 //!
-//! A failure skips the remaining phases, but the history so far is still checked.
+//! If a client fails after the faults, the topics are still read and compared, to show whether records were
+//! lost. Any other failure skips the remaining phases, but the history so far is still checked.
 
 use crate::arguments::Arguments;
 use crate::clients::{self, Client, ClientTask, Library, Programs};
@@ -127,10 +128,14 @@ impl<'a> Run<'a> {
         println!("healed: waiting until all replicas are in sync");
         cluster.start()?;
         self.wait_until_in_sync(cluster)?;
-        self.drain()?;
-        self.transactions.finish(&self.interrupt)?;
-        self.read(cluster)?;
-        self.compare(cluster)
+        let drained = self.drain();
+        let finished = self.transactions.finish(&self.interrupt);
+        let verified =
+            self.interrupt.check().and_then(|()| self.read(cluster)).and_then(|()| self.compare(cluster));
+        let mut failures: Vec<String> =
+            [drained, finished, verified].into_iter().filter_map(Result::err).collect();
+        failures.dedup();
+        if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
     }
 
     fn form(&self, cluster: &Cluster) -> Result<(), String> {

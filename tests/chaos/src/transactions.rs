@@ -71,7 +71,7 @@ impl Workloads {
             println!("finishing the transactions");
         }
         self.clients.iter_mut().for_each(Client::request_stop);
-        self.clients.iter_mut().try_for_each(|client| client.finish_reading(interrupt).map(drop))?;
+        self.clients.iter_mut().try_for_each(|client| client.finish_transactions(interrupt))?;
         self.finished = true;
         Ok(())
     }
