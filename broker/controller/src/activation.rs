@@ -6,7 +6,7 @@
 //!
 //! The bootstrap records are a new cluster's feature levels and the cluster-wide `min.insync.replicas` from
 //! the first leader's config file. Eligible leader replicas depend on that value, so it must be the same on
-//! all brokers (KIP-966).
+//! all brokers (KIP-966). They also hold the SCRAM credentials that the first leader was formatted with.
 
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
 use crate::decision::Decision;
@@ -18,11 +18,15 @@ use model::BrokerId;
 use model::config::ElectionConfig;
 use records::metadata::{
     AbortTransactionRecord, BeginTransactionRecord, ConfigRecord, EndTransactionRecord, FeatureLevelRecord,
-    MetadataRecord,
+    MetadataRecord, UserScramCredentialRecord,
 };
 
 /// Returns the records that must be replayed into `image` before the controller handles requests.
-pub(crate) fn activate(image: &ClusterImage, settings: &Settings) -> Decision<()> {
+pub(crate) fn activate(
+    image: &ClusterImage,
+    settings: &Settings,
+    credentials: &[UserScramCredentialRecord],
+) -> Decision<()> {
     let mut records = Vec::new();
     if image.transaction().is_some() {
         let reason = Some("Controller failover".to_owned());
@@ -36,6 +40,7 @@ pub(crate) fn activate(image: &ClusterImage, settings: &Settings) -> Decision<()
             records.push(MetadataRecord::FeatureLevel(record));
         }
         records.push(min_insync_replicas(image, settings));
+        records.extend(credentials.iter().cloned().map(MetadataRecord::from));
         records.push(MetadataRecord::EndTransaction(EndTransactionRecord {}));
     }
     Decision::atomic(records, ())

@@ -20,6 +20,7 @@ use crate::brokers::sessions::Sessions;
 use crate::brokers::{heartbeat, registration};
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
+use crate::image::acls::AclFilter;
 use crate::image::replay::ReplayError;
 use crate::partitions::alter_partition::{AlterOutcome, AlterPartitions};
 use crate::partitions::elect_leaders::{ElectLeaders, ElectionOutcomes, LeaderBalancer};
@@ -30,6 +31,9 @@ use crate::partitions::{
     alter_partition, elect_leaders, lost_replicas, reassign_partitions, unclean_recovery,
 };
 use crate::producer_ids::{self, ProducerIdBlock};
+use crate::security::acls;
+use crate::security::scram::{self, AlteredCredential, CredentialOutcomes};
+use crate::security::tokens::{self, NewToken, TokenExpiry};
 use crate::settings::Settings;
 use crate::topics::create_partitions::{CreatePartitions, PartitionsOutcome};
 use crate::topics::create_topics::{CreateTopics, TopicOutcome};
@@ -37,9 +41,11 @@ use crate::topics::delete_topics::{DeletedTopic, TopicToDelete};
 use crate::topics::mutation_quota::Permits;
 use crate::topics::{create_partitions, create_topics, delete_topics};
 use crate::update_features::{self, UpdateFeatures};
+use model::security::{AclBinding, DelegationToken};
 use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
-use records::metadata::MetadataRecord;
+use records::metadata::{MetadataRecord, UserScramCredentialRecord};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The controller state machine, in either the active or the standby role.
 #[derive(Clone, Debug)]
@@ -57,6 +63,8 @@ pub struct Controller {
     sessions: Sessions,
     /// The schedule of preferred leader elections. Only the active controller uses it.
     balance: LeaderBalancer,
+    /// The credentials to write if this node is the first leader of a new cluster.
+    bootstrap_credentials: Arc<[UserScramCredentialRecord]>,
 }
 
 /// An action that the active controller takes on a timer.
@@ -82,7 +90,14 @@ impl Controller {
             active: None,
             sessions,
             balance,
+            bootstrap_credentials: Arc::default(),
         }
+    }
+
+    /// Sets the SCRAM credentials that this node writes if it becomes the first leader of a new cluster. They
+    /// must be valid, and fit in one batch with the other bootstrap records.
+    pub fn bootstrap_with(&mut self, credentials: Vec<UserScramCredentialRecord>) {
+        self.bootstrap_credentials = credentials.into();
     }
 
     /// The committed image, including any open transaction. Publish only its [`ClusterImage::visible`] part.
@@ -143,7 +158,7 @@ impl Controller {
         self.sessions.begin(now, &self.speculative);
         self.balance.begin(now);
         self.assert_invariants();
-        activation::activate(&self.speculative, &self.settings)
+        activation::activate(&self.speculative, &self.settings, &self.bootstrap_credentials)
     }
 
     /// Records that the next batch of [`Decision::batches`] was appended at `base`. On error, nothing
@@ -225,6 +240,52 @@ impl Controller {
         request: &AlterQuotas,
     ) -> Result<Decision<Vec<Result<(), ApiError>>>, ApiError> {
         Ok(alter_quotas::alter_quotas(self.ready()?, request))
+    }
+
+    /// Handles a CreateAcls request. `random` gives the bits of the new ids.
+    pub fn create_acls(
+        &self,
+        bindings: &[AclBinding],
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<Decision<Vec<Result<(), ApiError>>>, ApiError> {
+        acls::create(self.ready()?, bindings, random)
+    }
+
+    /// Handles a DeleteAcls request. The reply has the deleted ACLs of each filter.
+    pub fn delete_acls(&self, filters: &[AclFilter]) -> Result<Decision<Vec<Vec<AclBinding>>>, ApiError> {
+        acls::delete(self.ready()?, filters)
+    }
+
+    /// Handles an AlterUserScramCredentials request, with its deletions first.
+    pub fn alter_scram_credentials(
+        &self,
+        changes: &[AlteredCredential],
+    ) -> Result<Decision<CredentialOutcomes>, ApiError> {
+        scram::alter(self.ready()?, changes)
+    }
+
+    /// Handles a CreateDelegationToken request. `now_ms` is the wall clock.
+    pub fn create_token(
+        &self,
+        request: NewToken,
+        now_ms: i64,
+    ) -> Result<Decision<DelegationToken>, ApiError> {
+        tokens::create(self.ready()?, request, now_ms)
+    }
+
+    /// Handles a RenewDelegationToken request. The reply is the token's new expiry time.
+    pub fn renew_token(&self, request: &TokenExpiry, now_ms: i64) -> Result<Decision<i64>, ApiError> {
+        tokens::renew(self.ready()?, request, now_ms)
+    }
+
+    /// Handles an ExpireDelegationToken request. The reply is the token's new expiry time.
+    pub fn expire_token(&self, request: &TokenExpiry, now_ms: i64) -> Result<Decision<i64>, ApiError> {
+        tokens::expire(self.ready()?, request, now_ms)
+    }
+
+    /// Removes the delegation tokens that have expired. The reply is their number.
+    pub fn remove_expired_tokens(&self, now_ms: i64) -> Result<Decision<usize>, ApiError> {
+        Ok(tokens::remove_expired(self.ready()?, now_ms))
     }
 
     /// Handles an UpdateFeatures request.

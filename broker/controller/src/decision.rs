@@ -133,6 +133,22 @@ pub enum Reason {
     Unexpected,
     /// KAFKA_STORAGE_ERROR, which clients retry: the request is valid, but the disk is full.
     Storage,
+    /// RESOURCE_NOT_FOUND.
+    ResourceNotFound,
+    /// DUPLICATE_RESOURCE.
+    DuplicateResource,
+    /// UNACCEPTABLE_CREDENTIAL.
+    UnacceptableCredential,
+    /// UNSUPPORTED_SASL_MECHANISM.
+    UnsupportedSaslMechanism,
+    /// INVALID_PRINCIPAL_TYPE.
+    InvalidPrincipalType,
+    /// DELEGATION_TOKEN_NOT_FOUND.
+    TokenNotFound,
+    /// DELEGATION_TOKEN_OWNER_MISMATCH.
+    TokenOwnerMismatch,
+    /// DELEGATION_TOKEN_EXPIRED.
+    TokenExpired,
 }
 
 /// The error for a request or for one of its items: a kind and a human-readable message.

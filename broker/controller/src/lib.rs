@@ -42,6 +42,7 @@ mod fixture;
 mod image;
 mod partitions;
 mod producer_ids;
+mod security;
 mod settings;
 mod topics;
 mod update_features;
@@ -67,6 +68,8 @@ pub use partitions::lost_replicas::{LoseReplicas, LossOutcome};
 pub use partitions::reassign_partitions::{ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
 pub use partitions::unclean_recovery::Recovery;
 pub use producer_ids::{PRODUCER_ID_BLOCK_SIZE, ProducerIdBlock};
+pub use security::scram::{AlteredCredential, CredentialOutcomes};
+pub use security::tokens::{NewToken, TokenExpiry};
 pub use settings::Settings;
 pub use topics::create_partitions::{CreatePartitions, MorePartitions, PartitionsOutcome};
 pub use topics::create_topics::{

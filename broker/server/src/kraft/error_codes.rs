@@ -35,6 +35,14 @@ pub fn controller(reason: Reason) -> ErrorCode {
         Reason::ThrottlingQuotaExceeded => ErrorCode::ThrottlingQuotaExceeded,
         Reason::Unexpected => ErrorCode::UnknownServerError,
         Reason::Storage => ErrorCode::KafkaStorageError,
+        Reason::ResourceNotFound => ErrorCode::ResourceNotFound,
+        Reason::DuplicateResource => ErrorCode::DuplicateResource,
+        Reason::UnacceptableCredential => ErrorCode::UnacceptableCredential,
+        Reason::UnsupportedSaslMechanism => ErrorCode::UnsupportedSaslMechanism,
+        Reason::InvalidPrincipalType => ErrorCode::InvalidPrincipalType,
+        Reason::TokenNotFound => ErrorCode::DelegationTokenNotFound,
+        Reason::TokenOwnerMismatch => ErrorCode::DelegationTokenOwnerMismatch,
+        Reason::TokenExpired => ErrorCode::DelegationTokenExpired,
     }
 }
 

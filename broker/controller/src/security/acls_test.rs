@@ -1,0 +1,83 @@
+//! Tests of the creation and deletion of ACLs.
+
+use super::*;
+use crate::fixture::Fixture;
+use model::security::{AclOperation, PatternType, Permission};
+
+fn acl(topic: &str) -> AclBinding {
+    AclBinding {
+        resource_type: ResourceType::Topic,
+        resource_name: topic.to_owned(),
+        pattern_type: PatternType::Literal,
+        principal: "User:alice".to_owned(),
+        host: "*".to_owned(),
+        operation: AclOperation::Read,
+        permission: Permission::Allow,
+    }
+}
+
+/// Every request draws the same ids, so those of earlier requests collide.
+fn create(fixture: &mut Fixture, bindings: &[AclBinding]) -> Result<Vec<bool>, Reason> {
+    let mut draws = 0..;
+    let decision = fixture.controller.create_acls(bindings, &mut || draws.next().unwrap());
+    let outcomes = fixture.append(decision.map_err(|error| error.reason)?);
+    Ok(outcomes.iter().map(Result::is_ok).collect())
+}
+
+fn numbered(count: usize) -> Vec<AclBinding> {
+    (0..count).map(|n| acl(&n.to_string())).collect()
+}
+
+#[test]
+fn existing_and_repeated_acls_are_stored_once() {
+    let mut fixture = Fixture::new();
+    assert_eq!(create(&mut fixture, &[acl("a"), acl("a")]), Ok(vec![true, true]));
+    assert_eq!(create(&mut fixture, &[acl("a"), acl("b")]), Ok(vec![true, true]));
+    let stored: Vec<_> = fixture.image().acls().iter().map(|(_, acl)| acl.clone()).collect();
+    assert_eq!(stored, [acl("a"), acl("b")]);
+}
+
+#[test]
+fn invalid_acl_does_not_affect_the_others() {
+    let mut fixture = Fixture::new();
+    let from = |host: &str| AclBinding { host: host.to_owned(), ..acl("a") };
+    let bindings = [
+        acl(""),
+        AclBinding { resource_type: ResourceType::Cluster, ..acl("another-cluster") },
+        AclBinding { principal: "alice".to_owned(), ..acl("a") },
+        from(""),
+        from("10.0.0.0/33"),
+        from("10.0.0.0/8"),
+    ];
+    assert_eq!(create(&mut fixture, &bindings), Ok(vec![false, false, false, false, false, true]));
+    assert_eq!(fixture.image().acls().len(), 1);
+}
+
+#[test]
+fn request_that_exceeds_one_batch_creates_nothing() {
+    let mut fixture = Fixture::new();
+    let long: Vec<_> = (0..200).map(|n| acl(&format!("{n:30000}"))).collect();
+    for bindings in [numbered(RECORDS_MAX + 1), long] {
+        assert_eq!(create(&mut fixture, &bindings), Err(Reason::PolicyViolation));
+    }
+    assert!(fixture.image().acls().is_empty());
+}
+
+#[test]
+fn acl_that_two_filters_select_is_reported_twice_and_removed_once() {
+    let mut fixture = Fixture::new();
+    create(&mut fixture, &[acl("a"), acl("b")]).unwrap();
+    let named = |name: &str| AclFilter { resource_name: Some(name.to_owned()), ..AclFilter::default() };
+    let decision = fixture.controller.delete_acls(&[named("a"), named("c"), named("a")]).unwrap();
+    assert_eq!(fixture.append(decision), [vec![acl("a")], vec![], vec![acl("a")]]);
+    assert_eq!(fixture.image().acls().len(), 1);
+}
+
+#[test]
+fn deletion_beyond_the_limits_is_rejected() {
+    let mut fixture = Fixture::new();
+    create(&mut fixture, &numbered(RECORDS_MAX / 2 + 1)).unwrap();
+    let reason = |filters| fixture.controller.delete_acls(&vec![AclFilter::default(); filters]).err();
+    let reasons = [1, 2, 4000].map(|filters| reason(filters).map(|error| error.reason));
+    assert_eq!(reasons, [None, Some(Reason::InvalidRequest), Some(Reason::PolicyViolation)]);
+}
