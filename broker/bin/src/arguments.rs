@@ -95,6 +95,11 @@ pub struct Format {
     /// elections until it has replicated the committed metadata.
     #[arg(long)]
     pub replacement: bool,
+
+    /// A SCRAM user of a new cluster, such as 'SCRAM-SHA-256=[name=admin,password=secret]'. May be repeated.
+    /// Give the same users to all controllers.
+    #[arg(short = 'S', long, value_name = "CREDENTIAL")]
+    pub add_scram: Vec<String>,
 }
 
 /// Options of `tidemark local`.

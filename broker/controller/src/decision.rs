@@ -141,8 +141,10 @@ pub enum Reason {
     UnacceptableCredential,
     /// UNSUPPORTED_SASL_MECHANISM.
     UnsupportedSaslMechanism,
-    /// INVALID_PRINCIPAL_TYPE.
-    InvalidPrincipalType,
+    /// SECURITY_DISABLED: the controller has no authorizer.
+    SecurityDisabled,
+    /// DELEGATION_TOKEN_AUTH_DISABLED.
+    TokensDisabled,
     /// DELEGATION_TOKEN_NOT_FOUND.
     TokenNotFound,
     /// DELEGATION_TOKEN_OWNER_MISMATCH.

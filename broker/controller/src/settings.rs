@@ -1,8 +1,9 @@
 //! The broker settings that the controller's decisions depend on.
 
 use model::BrokerId;
-use model::config::{BrokerSettings, Overrides};
+use model::config::{BrokerSettings, Overrides, shown};
 use model::time::Duration;
+use std::sync::Arc;
 
 /// The parts of the node's configuration that the controller uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +14,7 @@ pub struct Settings {
     pub num_partitions: u32,
     /// `default.replication.factor`.
     pub default_replication_factor: i16,
-    /// The static configs (`BrokerSettings::given`), which dynamic configs override.
+    /// The static configs (`BrokerSettings::given`) without passwords, which dynamic configs override.
     pub fixed: Overrides,
     /// `broker.session.timeout.ms`.
     pub session_timeout: Duration,
@@ -26,11 +27,17 @@ pub struct Settings {
 impl Settings {
     /// Extracts the controller's settings from the node's settings.
     pub fn of(settings: &BrokerSettings) -> Settings {
+        let is_public = |(name, text): &(&Arc<str>, &Arc<str>)| shown(name, text) == &***text;
         Settings {
             node: settings.node_id,
             num_partitions: settings.num_partitions,
             default_replication_factor: settings.default_replication_factor as i16,
-            fixed: settings.given.clone(),
+            fixed: settings
+                .given
+                .iter()
+                .filter(is_public)
+                .map(|(name, text)| (name.clone(), text.clone()))
+                .collect(),
             session_timeout: Duration::from_millis(settings.session_timeout_ms),
             delete_topics: settings.delete_topics,
             leader_balance: settings.leader_balance_seconds.map(Duration::from_secs),

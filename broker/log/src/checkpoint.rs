@@ -108,7 +108,7 @@ pub(crate) fn non_retriable(error: DiskError) -> DiskError {
 }
 
 /// Reads a whole small file. Returns `None` if it does not exist.
-pub(crate) async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>, CheckpointError> {
+pub async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>, CheckpointError> {
     let file = match disk.open(path, OpenMode::Read).await {
         Ok(file) => file,
         Err(error) if error.kind == DiskErrorKind::NotFound => return Ok(None),

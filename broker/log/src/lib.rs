@@ -46,7 +46,7 @@ mod truncate;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
-pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, replace};
+pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, read_whole, replace};
 pub use config::{LogConfig, Recovery};
 pub use dir::clean_shutdown::CleanShutdown;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};

@@ -136,6 +136,7 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
         let feature = |name: &str| {
             MetadataRecord::FeatureLevel(FeatureLevelRecord { name: name.to_owned(), feature_level: 1 })
         };
+        // Its resource type is 0, which is not valid.
         let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord::default());
         let mut batch = BatchBuilder::new(last.next_offset(), last.leader_epoch);
         for record in features.map(feature).into_iter().chain([acl]) {
@@ -151,7 +152,7 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
         for (overrides, more) in [(&[][..], &[][..]), (&wrong, &["cluster another", "bootstrap.servers"])] {
             let error = fixture.start(overrides).await.unwrap().unwrap_err();
             fixture.node.ended().await;
-            for reason in features.iter().chain(&["ACLs"]).chain(more) {
+            for reason in features.iter().chain(&["AccessControlEntryRecord"]).chain(more) {
                 assert!(error.contains(reason), "{reason} is not in: {error}");
             }
             assert!(fixture.files() == before, "the directory has changed after: {error}");

@@ -7,8 +7,10 @@ use crate::exit::Exit;
 use crate::settings;
 use model::ClusterId;
 use model::text::escape;
+use runtime::Runtime;
 use runtime_tokio::Threads;
-use server::{Formatted, Formatting};
+use sasl::scram::{ScramUser, parse_add_scram};
+use server::{Formatted, Formatting, StartError};
 use std::hash::{BuildHasher, RandomState};
 
 /// Formats the data directory of one node.
@@ -22,8 +24,11 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
     local::reject_cluster_dir(&data_dir)?;
     let threads = Threads { workers: 1, ..Threads::default() };
-    let formatted =
-        threads.run(&data_dir, |rt| async move { server::format(&rt, &settings, formatting).await });
+    let credentials = options.add_scram.clone();
+    let formatted = threads.run(&data_dir, |rt| async move {
+        let users: Result<Vec<_>, _> = credentials.iter().map(|text| scram_user(&rt, text)).collect();
+        server::format_with_users(&rt, &settings, formatting, &users?).await
+    });
     let formatted =
         formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
     let at = data_dir.display();
@@ -33,6 +38,12 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     };
     println!("{}", escape(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)));
     Ok(())
+}
+
+/// Parses one `--add-scram` argument.
+fn scram_user(rt: &impl Runtime, argument: &str) -> Result<ScramUser, StartError> {
+    let random = std::array::from_fn(|_| rt.draw() as u8);
+    parse_add_scram(argument, &random).map_err(|error| StartError::Settings(error.to_string()))
 }
 
 /// Generates an ID for a new cluster.

@@ -76,6 +76,9 @@ fn record(image: &ClusterImage, change: &AlteredCredential) -> Result<MetadataRe
             unacceptable("Too many iterations")
         }
         Some(new) if new.salt.len() > SALT_BYTES_MAX => unacceptable("The salt is too long"),
+        Some(new) if new.stored_key.expose().is_empty() => {
+            unacceptable("The salted password must not be empty")
+        }
         Some(new) => Ok(scram_record(user, mechanism, new).into()),
         None if image.scram_credential(user, mechanism).is_some() => {
             Ok(RemoveUserScramCredentialRecord { name: user.to_owned(), mechanism: mechanism.id() }.into())

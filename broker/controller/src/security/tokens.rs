@@ -50,9 +50,6 @@ pub(crate) fn create(
     now_ms: i64,
 ) -> Result<Decision<DelegationToken>, ApiError> {
     let NewToken { id, owner, requester, renewers, lifetime_ms, period_ms } = request;
-    if renewers.iter().any(|renewer| renewer.principal_type() != KafkaPrincipal::USER) {
-        return Err(ApiError::new(Reason::InvalidPrincipalType, "A renewer must be a user."));
-    }
     if image.delegation_token(&id).is_some() {
         return Err(ApiError::new(Reason::Unexpected, "The random token id is in use."));
     }

@@ -82,6 +82,5 @@ fn requester_at_its_limit_does_not_block_others() {
     let renewed_by = |renewer| NewToken { renewers: vec![renewer], ..other.clone() };
     assert_eq!(error(request("new")), Some(Reason::PolicyViolation));
     assert_eq!(error(other.clone()), None);
-    assert_eq!(error(renewed_by(KafkaPrincipal::new("Group", "g"))), Some(Reason::InvalidPrincipalType));
     assert_eq!(error(renewed_by(KafkaPrincipal::user(&"x".repeat(4096)))), Some(Reason::PolicyViolation));
 }

@@ -9,16 +9,18 @@
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
+use crate::storage::bootstrap;
 use crate::support::node_client::NodeClient;
 use bytes::Bytes;
 use controller::{ClusterImage, METADATA_TOPIC, NodeEndpoint, ReplayError, features};
 use log::PartitionName;
 use log::snapshot::{SnapshotError, Snapshots};
 use model::config::BrokerSettings;
+use model::security::{ScramCredential, ScramMechanism};
 use model::time::Duration;
 use model::{ClusterId, Offset, PartitionIndex};
 use records::batch::records;
-use records::metadata::MetadataRecord;
+use records::metadata::{MetadataRecord, UserScramCredentialRecord};
 use records::snapshot::Part;
 use runtime::{Disk, DiskErrorKind, Runtime};
 use std::collections::BTreeMap;
@@ -35,6 +37,13 @@ pub struct Inspection {
     pub errors: Vec<String>,
     /// The end of the last batch that Kafka cannot read (`timestamps`).
     pub(super) timestamp_deltas_end: Option<Offset>,
+    /// The SCRAM credentials in the local metadata, committed or not; before there is any, those that the
+    /// directory was formatted with. Controllers need them to log in to each other and form a quorum.
+    pub credentials: BTreeMap<(String, ScramMechanism), ScramCredential>,
+    /// The credentials that the directory was formatted with.
+    pub(super) bootstrap: Vec<UserScramCredentialRecord>,
+    /// Why those cannot be read, if the cluster may need them.
+    pub(super) bootstrap_error: Option<String>,
 }
 
 /// Inspects the metadata log of the runtime's data directory. Writes nothing.
@@ -72,7 +81,44 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Inspectio
     {
         errors.push(error.0);
     }
-    Inspection { errors, timestamp_deltas_end }
+    let image = findings.image.visible();
+    if !image.acls().is_empty() && settings.security().authorizer.is_none() {
+        warn!(
+            acls = image.acls().len(),
+            "the metadata has ACLs, but this node does not enforce them and allows every request: set \
+             authorizer.class.name to org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        );
+    }
+    // The bootstrap records in a log without a snapshot may be uncommitted, and may have to be written again.
+    let may_bootstrap = settings.roles.controller && from == Offset::ZERO;
+    let (bootstrap, bootstrap_error) = match may_bootstrap {
+        true => {
+            bootstrap::read(disk).await.map_or_else(|error| (Vec::new(), Some(error)), |read| (read, None))
+        }
+        false => (Vec::new(), None),
+    };
+    let bootstrap_error = bootstrap_error.filter(|_| !image.is_bootstrapped());
+    let credentials = credentials(image, &bootstrap);
+    Inspection { errors, timestamp_deltas_end, credentials, bootstrap, bootstrap_error }
+}
+
+/// See [`Inspection::credentials`]. A user that was deleted does not come back from the bootstrap file.
+fn credentials(
+    image: &ClusterImage,
+    bootstrap: &[UserScramCredentialRecord],
+) -> BTreeMap<(String, ScramMechanism), ScramCredential> {
+    let mut image = image.clone();
+    if !image.is_bootstrapped() {
+        for record in bootstrap {
+            image
+                .replay(image.end(), &record.clone().into())
+                .expect("reading the file has checked the record");
+        }
+    }
+    image
+        .scram_credentials()
+        .map(|(user, mechanism, it)| ((user.to_owned(), mechanism), it.clone()))
+        .collect()
 }
 
 /// The findings in the latest snapshot that is complete, and its end offset.
@@ -102,7 +148,7 @@ async fn latest_snapshot<D: Disk>(disk: &D, dir: &Path) -> (Findings, Offset) {
 
 /// What the records so far contain that this software cannot replay.
 struct Findings {
-    /// Holds features, configs and quotas. Topics and brokers are skipped, since they never prevent a start.
+    /// Holds features, configs, quotas, ACLs and credentials. Topics and brokers never prevent a start.
     image: ClusterImage,
     /// Finalized features that change the format of records, with their last unsupported level.
     formats: BTreeMap<String, i16>,
@@ -134,10 +180,13 @@ impl Findings {
     fn record(&mut self, record: &MetadataRecord) {
         use MetadataRecord as M;
         let unsupported = match record {
-            M::AccessControlEntry(_) | M::RemoveAccessControlEntry(_) => "ACLs",
-            M::UserScramCredential(_) | M::RemoveUserScramCredential(_) => "SCRAM credentials",
-            M::DelegationToken(_) | M::RemoveDelegationToken(_) => "delegation tokens",
-            M::FeatureLevel(_)
+            M::AccessControlEntry(_)
+            | M::RemoveAccessControlEntry(_)
+            | M::UserScramCredential(_)
+            | M::RemoveUserScramCredential(_)
+            | M::DelegationToken(_)
+            | M::RemoveDelegationToken(_)
+            | M::FeatureLevel(_)
             | M::Config(_)
             | M::ClientQuota(_)
             | M::BeginTransaction(_)

@@ -2,8 +2,8 @@
 
 use super::*;
 use records::metadata::{
-    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, FeatureLevelRecord,
-    UserScramCredentialRecord,
+    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord, EntityData,
+    FeatureLevelRecord, RemoveUserScramCredentialRecord,
 };
 
 fn feature(name: &str, feature_level: i16) -> MetadataRecord {
@@ -19,10 +19,11 @@ fn findings(records: &[MetadataRecord]) -> Findings {
 #[test]
 fn every_kind_of_unsupported_record_is_named() {
     let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord::default());
-    let scram = MetadataRecord::UserScramCredential(UserScramCredentialRecord::default());
-    let refusals = findings(&[feature("metadata.version", 21), acl.clone(), scram, acl]).errors();
+    let entity = vec![EntityData { entity_type: "tenant".to_owned(), entity_name: None }];
+    let quota = MetadataRecord::ClientQuota(ClientQuotaRecord { entity, ..Default::default() });
+    let refusals = findings(&[feature("metadata.version", 21), quota.clone(), acl, quota]).errors();
     let expected =
-        ["metadata.version is finalized at level 21", "2 record(s) of ACLs", "1 record(s) of SCRAM"];
+        ["metadata.version is finalized at level 21", "2 record(s) of a quota", "AccessControlEntryRecord"];
     assert_eq!(refusals.len(), expected.len(), "{refusals:?}");
     assert!(refusals.iter().zip(expected).all(|(refusal, part)| refusal.contains(part)), "{refusals:?}");
 }
@@ -44,4 +45,26 @@ fn features_count_at_their_last_committed_level() {
     assert!(refusal.contains("(group.version=1, transaction.version=3)"), "{refusal}");
     assert!(refusal.contains("downgrade --feature group.version=0 --feature transaction.version=0`"));
     assert_eq!(feature_error(&[]), None);
+}
+
+#[test]
+fn bootstrap_credentials_count_only_until_the_log_has_metadata() {
+    let user = |name: &str| UserScramCredentialRecord {
+        name: name.to_owned(),
+        mechanism: 1,
+        iterations: 4096,
+        ..Default::default()
+    };
+    let users = |records: &[MetadataRecord]| {
+        let found = findings(records);
+        assert_eq!(found.errors(), [""; 0]);
+        credentials(found.image.visible(), &[user("first")])
+            .into_keys()
+            .map(|(name, _)| name)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(users(&[]), ["first"]);
+    let version = feature("metadata.version", features::METADATA_VERSION_4_3);
+    let removal = RemoveUserScramCredentialRecord { name: "first".to_owned(), mechanism: 1 };
+    assert_eq!(users(&[version, user("first").into(), user("later").into(), removal.into()]), ["later"]);
 }

@@ -87,6 +87,12 @@ pub async fn open<R: Runtime>(
     let config = Config { me, voters, timeouts: timeouts(&settings.quorum) };
     let quorum = Quorum::new(config, state, view);
     let mut controller = Controller::new(meta.cluster.clone(), controller::Settings::of(settings));
+    if let Some(error) = &inspection.bootstrap_error {
+        return Err(BootError(format!(
+            "cannot read the SCRAM users that the directory was formatted with: {error}"
+        )));
+    }
+    controller.bootstrap_with(inspection.bootstrap.clone());
     if let Some(image) = image {
         controller.load(image);
     }

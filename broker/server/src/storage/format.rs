@@ -2,21 +2,24 @@
 //! start.
 //!
 //! ```text
-//! new ──▶ quorum-state, for a voter of a new cluster ──▶ meta.properties: formatted
+//! new ──▶ quorum-state, for a voter of a new cluster ──▶ bootstrap.checkpoint ──▶ meta.properties: formatted
 //! ```
 //!
 //! In a quorum of several, a voter without `quorum-state` cannot know whether it has voted, because its disk
 //! may have been replaced. It does not vote until it has contacted the other voters. So the voters of a new
 //! cluster are formatted with that file, and a voter with a replaced disk is formatted without it.
 
+use super::bootstrap::{self, CREDENTIAL_BYTES_MAX, CREDENTIALS_MAX};
 use crate::error::StartError;
 use bytes::Bytes;
 use controller::METADATA_TOPIC;
 use log::{Directory, MetaProperties, PartitionName};
 use model::config::BrokerSettings;
-use model::{ClusterId, DirectoryId, PartitionIndex, Uuid};
+use model::security::ScramMechanism;
+use model::{ClusterId, DirectoryId, PartitionIndex, Timestamp, Uuid};
 use raft::{ELECTION_FILE_NAME, ElectionState};
 use runtime::{Disk, DiskErrorKind, EntryKind, Runtime};
+use sasl::scram::ScramUser;
 use std::path::Path;
 use tracing::info;
 
@@ -46,6 +49,18 @@ pub async fn format<R: Runtime>(
     settings: &BrokerSettings,
     formatting: Formatting,
 ) -> Result<Formatted, StartError> {
+    format_with_users(rt, settings, formatting, &[]).await
+}
+
+/// As [`format()`], with the SCRAM users of a new cluster. The first active controller writes its users to
+/// the metadata log, so give all controllers the same ones. Until then, each controller accepts its own.
+pub async fn format_with_users<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    formatting: Formatting,
+    users: &[ScramUser],
+) -> Result<Formatted, StartError> {
+    check_users(users).map_err(StartError::Settings)?;
     if has_other_nodes(settings) && settings.cluster_id.is_none() {
         let why =
             "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
@@ -78,9 +93,29 @@ pub async fn format<R: Runtime>(
         false => remove_election_state(rt.disk()).await,
     };
     written.map_err(|error| StartError::Directory(error.into()))?;
+    let written = bootstrap::write(rt.disk(), users, Timestamp(rt.wall_ms())).await;
+    written.map_err(|error| StartError::Directory(error.into()))?;
     let meta = meta_properties(rt, settings);
     directory.format(meta.clone()).await.map_err(|error| StartError::Directory(error.into()))?;
     Ok(Formatted::Now(meta))
+}
+
+fn check_users(users: &[ScramUser]) -> Result<(), String> {
+    if users.len() > CREDENTIALS_MAX {
+        return Err(format!("a new cluster can start with at most {CREDENTIALS_MAX} SCRAM credentials"));
+    }
+    let is_valid = |user: &ScramUser| {
+        !user.name.is_empty()
+            && user.name.len() + user.credential.salt.len() <= CREDENTIAL_BYTES_MAX
+            && ScramMechanism::ITERATIONS.contains(&user.credential.iterations)
+    };
+    match users.iter().all(is_valid) {
+        true => Ok(()),
+        false => Err(format!(
+            "a SCRAM credential needs a name, {:?} iterations, and at most {CREDENTIAL_BYTES_MAX} bytes of name and salt",
+            ScramMechanism::ITERATIONS
+        )),
+    }
 }
 
 /// Reads the identity of the runtime's data directory; `None` if it is not formatted. The directory may be in

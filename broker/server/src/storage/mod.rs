@@ -1,5 +1,6 @@
 //! The log directory: its format, checkpoints and deletions, and full, stalled or failed disks.
 
+pub(crate) mod bootstrap;
 pub(crate) mod checkpoints;
 pub(crate) mod dir_deletion;
 pub(crate) mod dir_failure;
