@@ -267,6 +267,22 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::DescribeLogDirs, describe_log_dirs::DescribeLogDirsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreatePartitions, create_partitions::CreatePartitionsRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::CreateDelegationToken,
+            create_delegation_token::CreateDelegationTokenRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::RenewDelegationToken,
+            renew_delegation_token::RenewDelegationTokenRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ExpireDelegationToken,
+            expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DescribeDelegationToken,
+            describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA.versions,
+        ),
         // Version 3 was added in Kafka 4.4.
         Supported {
             max: 2,
@@ -297,6 +313,10 @@ pub fn supported() -> &'static [Supported] {
         Supported::of(
             ApiKey::DescribeUserScramCredentials,
             describe_user_scram_credentials::DescribeUserScramCredentialsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::AlterUserScramCredentials,
+            alter_user_scram_credentials::AlterUserScramCredentialsRequest::SCHEMA.versions,
         ),
         Supported::of(ApiKey::DescribeQuorum, describe_quorum::DescribeQuorumRequest::SCHEMA.versions),
         Supported::of(ApiKey::UpdateFeatures, update_features::UpdateFeaturesRequest::SCHEMA.versions),
@@ -335,9 +355,24 @@ pub fn supported_by_controllers() -> &'static [Supported] {
         Supported::of(ApiKey::ApiVersions, api_versions::ApiVersionsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateTopics, create_topics::CreateTopicsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteTopics, delete_topics::DeleteTopicsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::DescribeAcls, describe_acls::DescribeAclsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::CreateAcls, create_acls::CreateAclsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::DeleteAcls, delete_acls::DeleteAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DescribeConfigs, describe_configs::DescribeConfigsRequest::SCHEMA.versions),
         Supported::of(ApiKey::AlterConfigs, alter_configs::AlterConfigsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreatePartitions, create_partitions::CreatePartitionsRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::CreateDelegationToken,
+            create_delegation_token::CreateDelegationTokenRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::RenewDelegationToken,
+            renew_delegation_token::RenewDelegationTokenRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ExpireDelegationToken,
+            expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA.versions,
+        ),
         Supported::of(ApiKey::ElectLeaders, elect_leaders::ElectLeadersRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::IncrementalAlterConfigs,
@@ -354,6 +389,10 @@ pub fn supported_by_controllers() -> &'static [Supported] {
         Supported::of(
             ApiKey::AlterClientQuotas,
             alter_client_quotas::AlterClientQuotasRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::AlterUserScramCredentials,
+            alter_user_scram_credentials::AlterUserScramCredentialsRequest::SCHEMA.versions,
         ),
         Supported::of(ApiKey::Vote, vote::VoteRequest::SCHEMA.versions),
         Supported::of(ApiKey::BeginQuorumEpoch, begin_quorum_epoch::BeginQuorumEpochRequest::SCHEMA.versions),

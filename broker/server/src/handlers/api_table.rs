@@ -8,7 +8,7 @@ use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
-use super::{admin, controller, data, envelope, group, transaction};
+use super::{admin, controller, data, envelope, group, security, transaction};
 use model::security::AclOperation::*;
 use protocol::ApiKey;
 use protocol::messages::*;
@@ -114,16 +114,7 @@ const APIS: &[ApiSpec] = &[
         .on_broker(Local(handler!(sync admin::list_partition_reassignments::apply)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::list_partition_reassignments::apply)))
         .forwarded_by_kafka(),
-    // Placeholders: the responses are those of a Kafka broker with no authorizer, no users and one log
-    // directory.
-    api(ApiKey::DescribeAcls, cluster::<describe_acls::DescribeAclsRequest>(Describe))
-        .on_broker(Local(handler!(sync admin::security_disabled::describe_acls))),
-    api(ApiKey::CreateAcls, cluster::<create_acls::CreateAclsRequest>(Alter))
-        .on_broker(Local(handler!(sync admin::security_disabled::create_acls))),
-    api(ApiKey::DeleteAcls, cluster::<delete_acls::DeleteAclsRequest>(Alter))
-        .on_broker(Local(handler!(sync admin::security_disabled::delete_acls))),
-    api(ApiKey::DescribeUserScramCredentials, cluster::<describe_user_scram_credentials::DescribeUserScramCredentialsRequest>(Describe))
-        .on_broker(Local(handler!(sync admin::security_disabled::describe_user_scram_credentials))),
+    // A placeholder: the responses are those of a Kafka broker with one log directory.
     api(ApiKey::AlterReplicaLogDirs, cluster::<alter_replica_log_dirs::AlterReplicaLogDirsRequest>(Alter))
         .on_broker(Local(handler!(sync admin::alter_replica_log_dirs::apply))),
     // Admin requests to the active controller.
@@ -172,6 +163,26 @@ const APIS: &[ApiSpec] = &[
         .on_controller(ControllerRoute::Local(handler!(controller::assign_replicas_to_dirs::apply))),
     api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
         .on_controller(ControllerRoute::Local(handler!(envelope::apply))),
+    // ACLs, SCRAM credentials and delegation tokens.
+    api(ApiKey::DescribeAcls, cluster::<describe_acls::DescribeAclsRequest>(Describe))
+        .on_broker(Local(handler!(sync security::describe_acls::apply)))
+        .on_controller(ControllerRoute::Local(handler!(sync security::describe_acls::apply))),
+    api(ApiKey::CreateAcls, cluster::<create_acls::CreateAclsRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(security::create_acls::apply))),
+    api(ApiKey::DeleteAcls, cluster::<delete_acls::DeleteAclsRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(security::delete_acls::apply))),
+    api(ApiKey::DescribeUserScramCredentials, cluster::<describe_user_scram_credentials::DescribeUserScramCredentialsRequest>(Describe))
+        .on_broker(Local(handler!(sync security::describe_user_scram_credentials::apply))),
+    api(ApiKey::AlterUserScramCredentials, cluster::<alter_user_scram_credentials::AlterUserScramCredentialsRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(security::alter_user_scram_credentials::apply))),
+    api(ApiKey::CreateDelegationToken, Resources("CreateTokens on the owner, if that is another user"))
+        .forwarded(ControllerRoute::Write(handler!(security::create_delegation_token::apply))),
+    api(ApiKey::RenewDelegationToken, Acl::None)
+        .forwarded(ControllerRoute::Write(handler!(security::token_expiry::renew))),
+    api(ApiKey::ExpireDelegationToken, Acl::None)
+        .forwarded(ControllerRoute::Write(handler!(security::token_expiry::expire))),
+    api(ApiKey::DescribeDelegationToken, Resources("Describe on each token of others, or DescribeTokens on its owner"))
+        .on_broker(Local(handler!(sync security::describe_delegation_token::apply))),
 ];
 
 /// One more than the highest API key in Kafka, rounded up.

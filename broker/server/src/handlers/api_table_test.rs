@@ -5,13 +5,8 @@ use crate::handlers::ListenerType;
 use crate::support::request_memory::RequestKind;
 use std::fmt::Write as _;
 
-const PLACEHOLDERS: [(ApiKey, &str); 5] = [
-    (ApiKey::DescribeAcls, "Returns `SECURITY_DISABLED`."),
-    (ApiKey::CreateAcls, "Returns `SECURITY_DISABLED`."),
-    (ApiKey::DeleteAcls, "Returns `SECURITY_DISABLED`."),
-    (ApiKey::DescribeUserScramCredentials, "Finds no user."),
-    (ApiKey::AlterReplicaLogDirs, "Moves no replica, because a broker has one log directory."),
-];
+const PLACEHOLDERS: [(ApiKey, &str); 1] =
+    [(ApiKey::AlterReplicaLogDirs, "Moves no replica, because a broker has one log directory.")];
 
 fn rows() -> impl Iterator<Item = &'static ApiSpec> {
     BY_KEY.into_iter().flatten()

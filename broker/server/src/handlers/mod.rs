@@ -21,6 +21,7 @@ mod group;
 mod parsed_request;
 mod rejections;
 mod request_quota;
+mod security;
 mod transaction;
 
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};

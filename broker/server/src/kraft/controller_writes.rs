@@ -16,7 +16,7 @@ use controller::{
 };
 use log::AppendError;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Offset, PartitionIndex, PartitionKey, TopicId};
+use model::{BrokerEpoch, BrokerId, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId};
 use raft::Input;
 use records::batch::BatchBuilder;
 use records::metadata::MetadataRecord;
@@ -94,6 +94,7 @@ impl<R: Runtime> KraftDriver<R> {
         decide(&mut WriteContext {
             controller: &mut self.controller,
             now: rt.now(),
+            wall: Timestamp(rt.wall_ms()),
             next: self.log.end().0,
             me: self.settings.node_id,
             mutations: &mut self.mutations,

@@ -16,6 +16,7 @@ use controller::{
     ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, TopicDraws, TopicOutcome,
     TopicToDelete, UpdateFeatures,
 };
+use model::config::SecuritySettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Timestamp};
 use raft::Quorum;
@@ -36,6 +37,8 @@ pub struct WriteContext<'a> {
     pub controller: &'a mut Controller,
     /// The monotonic clock.
     pub now: Instant,
+    /// The wall clock.
+    pub wall: Timestamp,
     /// The offset that the next record will have.
     pub next: Offset,
     /// This node.
@@ -108,6 +111,7 @@ pub struct Handle {
     pub(super) applied: PublisherHandle,
     pub(super) security_image: Arc<SecurityImage>,
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
+    pub(super) security: Arc<SecuritySettings>,
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
     /// The error message, if this handle rejects all writes.
@@ -366,7 +370,7 @@ impl Handle {
     }
 
     /// Runs a write on the active controller, and waits until this broker has applied it.
-    async fn change<T: Send + 'static>(
+    pub(super) async fn change<T: Send + 'static>(
         &self,
         decide: impl FnOnce(&mut WriteContext<'_>) -> Result<Decision<T>, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {

@@ -31,6 +31,7 @@ mod peers;
 mod raft_effects;
 mod replica_limit;
 mod security_image;
+mod security_writes;
 mod snapshot;
 mod startup;
 mod timestamps;

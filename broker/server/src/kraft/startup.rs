@@ -170,6 +170,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             applied,
             security_image,
             leadership,
+            security: Arc::new(settings.security()),
             alerts,
             recoveries,
             rejects_writes: None,
@@ -179,13 +180,16 @@ impl<R: Runtime> RecoveredQuorum<R> {
 }
 
 impl ControllerTasks {
-    /// Starts unclean recovery and the failure detector, if this node is a controller.
+    /// Starts unclean recovery, the removal of expired tokens and the failure detector, if this node is a controller.
     pub fn start<R: Runtime>(self, rt: &R, settings: &BrokerSettings) {
         if !settings.roles.controller {
             return;
         }
         let recoveries = UncleanRecoveryManager::new(rt.clone(), settings, self.handle.clone());
         rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
+        if self.handle.token_key().is_ok() {
+            rt.spawn_detached("tokens", self.handle.clone().remove_expired_tokens(rt.clone()));
+        }
         // Without a controller listener no other broker can register, so there is none to probe.
         if !settings.controller_listeners.is_empty() {
             let probes = FailureDetector::new(rt.clone(), settings, self.handle, self.alert_receiver);

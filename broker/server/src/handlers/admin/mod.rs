@@ -11,4 +11,3 @@ pub(crate) mod describe_topic_partitions;
 pub(crate) mod list_config_resources;
 pub(crate) mod list_partition_reassignments;
 pub(crate) mod metadata;
-pub(crate) mod security_disabled;

@@ -58,15 +58,33 @@ fn metadata_change_responses_start_with_throttle_time() {
         starts_with_throttle_time::<messages::elect_leaders::ElectLeadersRequest>(),
         starts_with_throttle_time::<messages::unregister_broker::UnregisterBrokerRequest>(),
         starts_with_throttle_time::<messages::update_features::UpdateFeaturesRequest>(),
+        starts_with_throttle_time::<messages::create_acls::CreateAclsRequest>(),
+        starts_with_throttle_time::<messages::delete_acls::DeleteAclsRequest>(),
+        starts_with_throttle_time::<messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest>(
+        ),
     ];
-    assert_eq!(changes, [true; 10]);
+    assert_eq!(changes, [true; 13]);
     assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
     assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "the Produce handler sets it");
     assert_eq!(
         supported()
             .iter()
             .filter(|range| api_table::find(range.key as i16).unwrap().is_metadata_write())
+            .filter(|range| !is_last_field(range.key))
             .count(),
         changes.len()
     );
+}
+
+#[test]
+fn throttle_time_of_a_token_response_is_set_at_its_end() {
+    use messages::create_delegation_token::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
+    let response = CreateDelegationTokenResponse { hmac: vec![9; 64].into(), ..Default::default() };
+    for version in 1..=3 {
+        let mut parts = Frame::response(7, version, &response).unwrap();
+        raise_throttle_time(&mut parts, ApiKey::CreateDelegationToken, version, Duration::from_millis(5));
+        let frame = Bytes::from(parts.concat()).slice(LENGTH_LEN..);
+        let (_, decoded) = Frame::decode_response::<CreateDelegationTokenRequest>(frame, version).unwrap();
+        assert_eq!(decoded, CreateDelegationTokenResponse { throttle_time_ms: 5, ..response.clone() });
+    }
 }

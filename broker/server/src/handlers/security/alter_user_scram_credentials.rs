@@ -1,0 +1,85 @@
+//! AlterUserScramCredentials (key 51): sets and deletes SCRAM credentials, through the controller (KIP-554).
+//!
+//! The client sends a salted password. Only the two keys that are derived from it reach the metadata log.
+
+use super::error_fields;
+use crate::handlers::common::denial::message;
+use crate::handlers::common::{
+    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+};
+use crate::handlers::rejections::Rejectable;
+use crate::kraft::{Handle, error_codes};
+use controller::AlteredCredential;
+use model::security::{ScramCredential, ScramMechanism, Secret};
+use protocol::ErrorCode;
+use protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult,
+    ScramCredentialUpsertion,
+};
+use sasl::scram::credential_from_salted_password;
+use std::collections::BTreeSet;
+
+pub(crate) async fn apply(
+    metadata: &Handle,
+    request_ctx: RequestContext,
+    request: AlterUserScramCredentialsRequest,
+) -> Result<Outcome, RequestError> {
+    check_entry_count(std::iter::repeat_n(0, request.deletions.len() + request.upsertions.len()))?;
+    let deletions = request.deletions.iter().map(|deletion| AlteredCredential {
+        user: deletion.name.clone(),
+        mechanism: ScramMechanism::from_id(deletion.mechanism),
+        credential: None,
+    });
+    let changes = deletions.chain(request.upsertions.iter().map(upsertion)).collect();
+    let decided = metadata.alter_scram_credentials(changes).await;
+    let not_controller = error_codes::is_not_controller(&decided);
+    let response = match decided {
+        Ok(outcomes) => {
+            response(outcomes.into_iter().map(|(user, outcome)| (user, error_fields(outcome.err()))))
+        }
+        Err(rejection) => failed(request, error_fields(Some(rejection))),
+    };
+    Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
+}
+
+fn upsertion(entry: &ScramCredentialUpsertion) -> AlteredCredential {
+    let mechanism = ScramMechanism::from_id(entry.mechanism);
+    let iterations = u32::try_from(entry.iterations).unwrap_or(0);
+    let credential = mechanism.map(|mechanism| {
+        let credential =
+            credential_from_salted_password(mechanism, &entry.salted_password, &entry.salt, iterations);
+        // Any client can derive the keys of an empty salted password. The controller rejects an empty key.
+        match entry.salted_password.is_empty() {
+            true => ScramCredential { stored_key: Secret::default(), ..credential },
+            false => credential,
+        }
+    });
+    AlteredCredential { user: entry.name.clone(), mechanism, credential }
+}
+
+fn response(
+    results: impl Iterator<Item = (String, (i16, Option<String>))>,
+) -> AlterUserScramCredentialsResponse {
+    let results = results.map(|(user, (error_code, error_message))| AlterUserScramCredentialsResult {
+        user,
+        error_code,
+        error_message,
+    });
+    AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
+}
+
+/// The response that gives each user of the request the same error.
+fn failed(
+    request: AlterUserScramCredentialsRequest,
+    error: (i16, Option<String>),
+) -> AlterUserScramCredentialsResponse {
+    let deleted = request.deletions.into_iter().map(|entry| entry.name);
+    let users: BTreeSet<_> = deleted.chain(request.upsertions.into_iter().map(|entry| entry.name)).collect();
+    response(users.into_iter().map(|user| (user, error.clone())))
+}
+
+impl Rejectable for AlterUserScramCredentialsRequest {
+    fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+        failed(self, (code as i16, message(code)))
+    }
+}
