@@ -1,13 +1,20 @@
-//! The admin client: lists, describes, creates and deletes topics.
+//! The admin client: lists, describes, creates and deletes topics. Submodules manage SCRAM users and ACLs.
 //!
 //! Any broker accepts these requests and forwards changes to the active controller. A broker that does not
 //! know whether a change was made returns NOT_CONTROLLER, and the client retries. On a retry, "topic already
 //! exists" (create) and "unknown topic" (delete) count as success.
 
+mod acls;
+mod users;
+
+pub use acls::AclFilter;
+pub use users::ScramUser;
+
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
-use crate::link::Link;
+use crate::link::{Link, SecuredLinkError};
+use crate::security::Security;
 use model::time::{Duration, Instant};
 use model::{TopicId, Uuid};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
@@ -29,6 +36,7 @@ pub struct Admin<R: Runtime> {
     runtime: R,
     link: Link<R>,
     config: ClusterConfig,
+    security: Security,
 }
 
 /// The current state of a topic.
@@ -106,11 +114,25 @@ pub enum AdminError {
 impl<R: Runtime> Admin<R> {
     /// Connects to the first reachable bootstrap server.
     pub async fn connect(runtime: R, config: ClusterConfig) -> Result<Admin<R>, AdminError> {
+        Admin::connect_secured(runtime, config, Security::default()).await
+    }
+
+    /// Like [`Admin::connect`], with TLS or SASL. A failed login or certificate check is returned at once, as
+    /// [`AdminError::Refused`].
+    pub async fn connect_secured(
+        runtime: R,
+        config: ClusterConfig,
+        security: Security,
+    ) -> Result<Admin<R>, AdminError> {
         let mut last_error = String::new();
         for endpoint in &config.bootstrap {
             let deadline = runtime.now() + config.setup_timeout;
-            match Link::open(&runtime, endpoint, &config.client_id, deadline).await {
-                Ok(link) => return Ok(Admin { runtime, link, config }),
+            match Link::open_secured(&runtime, endpoint, &config.client_id, &security, deadline).await {
+                Ok(link) => return Ok(Admin { runtime, link, config, security }),
+                Err(SecuredLinkError::Rejected(why)) => {
+                    let words = Some(format!("{endpoint}: {why}"));
+                    return Err(AdminError::Refused { code: why.code(), words });
+                }
                 Err(why) => last_error = format!("{endpoint}: {why}"),
             }
         }
@@ -261,13 +283,13 @@ impl<R: Runtime> Admin<R> {
     /// Opens a separate connection to one specific broker.
     pub(crate) async fn connect_to(&self, endpoint: Endpoint) -> Result<Admin<R>, AdminError> {
         let config = ClusterConfig { bootstrap: vec![endpoint], ..self.config.clone() };
-        Admin::connect(self.runtime.clone(), config).await
+        Admin::connect_secured(self.runtime.clone(), config, self.security.clone()).await
     }
 
     /// Opens another connection to the cluster, with `timeout` as its request timeout.
     pub(crate) async fn connect_with_timeout(&self, timeout: Duration) -> Result<Admin<R>, AdminError> {
         let config = ClusterConfig { request_timeout: timeout, ..self.config.clone() };
-        Admin::connect(self.runtime.clone(), config).await
+        Admin::connect_secured(self.runtime.clone(), config, self.security.clone()).await
     }
 
     pub(crate) async fn call<Q: Request>(&mut self, request: &Q) -> Result<Q::Response, AdminError> {
@@ -333,6 +355,18 @@ fn check(code: i16, message: Option<String>) -> Result<(), AdminError> {
     }
 }
 
+/// Whether an error code reports a failed authorization.
+pub(crate) fn is_denial(code: ErrorCode) -> bool {
+    use ErrorCode as E;
+    matches!(
+        code,
+        E::TopicAuthorizationFailed
+            | E::GroupAuthorizationFailed
+            | E::ClusterAuthorizationFailed
+            | E::TransactionalIdAuthorizationFailed
+    )
+}
+
 impl AdminError {
     /// Whether the error means that the topic does not exist.
     pub fn is_unknown_topic(&self) -> bool {
@@ -342,6 +376,15 @@ impl AdminError {
     /// Whether the error means that the topic already exists.
     pub fn is_existing_topic(&self) -> bool {
         matches!(self, AdminError::Refused { code: ErrorCode::TopicAlreadyExists, .. })
+    }
+
+    /// Whether the error means that an ACL is missing, or that one denies the operation.
+    pub fn is_denied(&self) -> bool {
+        matches!(self, AdminError::Refused { code, .. } if is_denial(*code))
+    }
+
+    fn is_not_controller(&self) -> bool {
+        matches!(self, AdminError::Refused { code: ErrorCode::NotController, .. })
     }
 
     fn rejected(code: ErrorCode) -> AdminError {

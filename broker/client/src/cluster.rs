@@ -17,8 +17,9 @@ use crate::backoff::Backoff;
 use crate::broker_rotation::BrokerRotation;
 use crate::endpoint::Endpoint;
 use crate::error::{CallError, Ending};
-use crate::link::{Link, LinkError};
+use crate::link::{Link, SecuredLinkError};
 use crate::metadata::{Freshness, Metadata};
+use crate::security::{AuthenticationError, Security};
 use model::time::{Duration, Instant};
 use protocol::Request;
 use protocol::messages::metadata::MetadataResponse;
@@ -84,7 +85,7 @@ pub enum Peer {
 pub struct Event<R: Runtime, T>(EventKind<R, T>);
 
 enum EventKind<R: Runtime, T> {
-    Opened { peer: Peer, connection_id: u64, result: Result<Link<R>, LinkError> },
+    Opened { peer: Peer, connection_id: u64, result: Result<Link<R>, SecuredLinkError> },
     Metadata { peer: Peer, connection_id: u64, result: Result<MetadataResponse, CallError> },
     Response { peer: Peer, connection_id: u64, broken: bool, response: T },
 }
@@ -113,6 +114,7 @@ enum ConnectionState<R: Runtime> {
 pub struct Cluster<R: Runtime, T> {
     runtime: R,
     config: ClusterConfig,
+    security: Security,
     metadata: Metadata,
     connections: BTreeMap<Peer, ConnectionState<R>>,
     /// The next connection ID. IDs distinguish successive connections to the same broker.
@@ -120,7 +122,9 @@ pub struct Cluster<R: Runtime, T> {
     /// The brokers to skip for Metadata requests: already tried since the last response, or unresponsive.
     tried: BTreeSet<Peer>,
     /// The most recent connection failure, for error messages.
-    trouble: Option<(Endpoint, LinkError)>,
+    trouble: Option<(Endpoint, SecuredLinkError)>,
+    /// A failed login or certificate check that the owner has not taken yet.
+    rejection: Option<AuthenticationError>,
     sender: mpsc::Sender<Event<R, T>>,
     events: mpsc::Receiver<Event<R, T>>,
 }
@@ -128,16 +132,23 @@ pub struct Cluster<R: Runtime, T> {
 impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     /// Creates a cluster view without connecting to any broker.
     pub fn new(runtime: R, config: ClusterConfig) -> Cluster<R, T> {
+        Cluster::secured(runtime, config, Security::default())
+    }
+
+    /// Like [`Cluster::new`], with TLS or SASL.
+    pub fn secured(runtime: R, config: ClusterConfig, security: Security) -> Cluster<R, T> {
         assert!(!config.bootstrap.is_empty(), "the bootstrap list must not be empty");
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         Cluster {
             metadata: Metadata::new(config.freshness()),
             runtime,
             config,
+            security,
             connections: BTreeMap::new(),
             next_connection_id: 0,
             tried: BTreeSet::new(),
             trouble: None,
+            rejection: None,
             sender,
             events,
         }
@@ -161,6 +172,11 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
     /// Describes the most recent connection failure, for the caller's timeout error.
     pub fn last_connection_error(&self) -> Option<String> {
         self.trouble.as_ref().map(|(endpoint, why)| format!("{endpoint}: {why}"))
+    }
+
+    /// Takes the latest failed login or certificate check. The owner should fail its pending operations.
+    pub fn take_authentication_error(&mut self) -> Option<AuthenticationError> {
+        self.rejection.take()
     }
 
     /// Waits for the next event. This method is cancel-safe.
@@ -447,11 +463,11 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         };
         let connection_id = self.next_connection_id;
         self.next_connection_id += 1;
-        let (runtime, sender) = (self.runtime.clone(), self.sender.clone());
+        let (runtime, sender, security) = (self.runtime.clone(), self.sender.clone(), self.security.clone());
         let (client_id, to) = (self.config.client_id.clone(), endpoint.clone());
         let deadline = now + self.config.setup_timeout;
         self.runtime.spawn_detached("client-opening", async move {
-            let result = Link::open(&runtime, &to, &client_id, deadline).await;
+            let result = Link::open_secured(&runtime, &to, &client_id, &security, deadline).await;
             let _ = sender.send(Event(EventKind::Opened { peer, connection_id, result })).await;
         });
         self.connections
@@ -459,7 +475,13 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         false
     }
 
-    fn opened(&mut self, peer: Peer, connection_id: u64, result: Result<Link<R>, LinkError>, now: Instant) {
+    fn opened(
+        &mut self,
+        peer: Peer,
+        connection_id: u64,
+        result: Result<Link<R>, SecuredLinkError>,
+        now: Instant,
+    ) {
         let Some(ConnectionState::Opening { connection_id: awaited, endpoint, failures, .. }) =
             self.connections.get(&peer)
         else {
@@ -472,6 +494,9 @@ impl<R: Runtime, T: Send + 'static> Cluster<R, T> {
         let state = match result {
             Ok(link) => ConnectionState::Open { connection_id, endpoint, link },
             Err(why) => {
+                if let SecuredLinkError::Rejected(error) = &why {
+                    self.rejection = Some(error.clone());
+                }
                 self.trouble = Some((endpoint, why));
                 let failures = failures.saturating_add(1);
                 // An unreachable broker may have lost its leaderships.

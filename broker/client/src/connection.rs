@@ -4,6 +4,8 @@
 //! to its caller. Kafka responds in request order, so an out-of-order response closes the connection, as in
 //! Kafka's own clients. A queued request is sent even if its caller no longer waits for the response.
 
+mod secured;
+
 use crate::error::{CallError, ConnectError, Ending};
 use bytes::{Buf, BufMut, Bytes};
 use model::time::Instant;
@@ -37,6 +39,8 @@ pub struct Connection<R: Runtime> {
     expect: mpsc::Sender<Expected>,
     writer: R::Task<()>,
     reader: R::Task<()>,
+    /// Whether the connection has TLS or SASL. Its writer may then end it, after a failed login.
+    is_secured: bool,
 }
 
 /// A frame to write and the caller that waits for its response.
@@ -73,22 +77,33 @@ impl<R: Runtime> Connection<R> {
             () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut),
         };
         let (reader, writer) = stream.into_split();
+        Ok(Connection::start(runtime, client_id, reader, |outgoing, expect| write(writer, outgoing, expect)))
+    }
+
+    /// Starts the two tasks. `writer` returns the future of the one that writes.
+    fn start<F: Future<Output = ()> + Send + 'static>(
+        runtime: &R,
+        client_id: &str,
+        reader: impl AsyncRead + Send + Unpin + 'static,
+        writer: impl FnOnce(mpsc::Receiver<Outgoing>, mpsc::Sender<Expected>) -> F,
+    ) -> Connection<R> {
         let (outbox, outgoing) = mpsc::channel(IN_FLIGHT_MAX);
         let (expect, expected) = mpsc::channel(IN_FLIGHT_MAX);
-        Ok(Connection {
+        Connection {
             runtime: runtime.clone(),
             client_id: client_id.to_string(),
             next_correlation_id: 0,
             outbox,
             expect: expect.clone(),
-            writer: runtime.spawn("client-writer", write(writer, outgoing, expect)),
+            writer: runtime.spawn("client-writer", writer(outgoing, expect)),
             reader: runtime.spawn("client-reader", read(reader, expected)),
-        })
+            is_secured: false,
+        }
     }
 
     /// Whether the connection is still open, as far as this side knows.
     pub fn is_open(&self) -> bool {
-        !self.expect.is_closed()
+        !(self.expect.is_closed() || self.is_secured && self.outbox.is_closed())
     }
 
     /// Queues a request for writing. Use [`Pending::response`] to wait for the response.

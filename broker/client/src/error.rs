@@ -58,12 +58,22 @@ pub enum Ending {
     },
 }
 
+impl Ending {
+    /// Whether the invalid length is the start of a TLS alert or handshake record.
+    pub(crate) fn is_tls_record(&self) -> bool {
+        matches!(self, Ending::Length(length) if matches!(length.to_be_bytes(), [0x15 | 0x16, 3, ..]))
+    }
+}
+
 impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Ending::Here => f.write_str("closed by the client"),
             Ending::There => f.write_str("closed by the broker"),
             Ending::Failed(kind) => write!(f, "connection lost: {kind}"),
+            Ending::Length(_) if self.is_tls_record() => {
+                f.write_str("the listener uses TLS: set security.protocol to SSL or SASL_SSL")
+            }
             Ending::Length(length) => write!(f, "invalid response length of {length} bytes"),
             Ending::Order { due, came } => write!(f, "received correlation ID {came}, expected {due}"),
         }

@@ -8,11 +8,13 @@
 //!  └─ TransactionalProducer                      producer/transaction/manager is pure
 //! Consumer      positions, validation, resets    consumer/position is pure
 //! Member        a consumer in a group            group/membership is pure: joins and revokes partitions
-//! admin         topics: list, describe, create, delete
+//! admin         topics, SCRAM users and ACLs
 //! status        the state of brokers, partitions and groups
 //!  └─ Cluster  one connection per broker, responses as events
 //!       └─ Metadata   pure: partition leaders and the refresh schedule
 //! ```
+//!
+//! Each layer has a constructor that takes a [`Security`], for TLS and SASL.
 //!
 //! The behaviour follows Apache Kafka's Java clients. Each config field names its Kafka equivalent.
 
@@ -27,12 +29,20 @@ mod deprecated;
 mod endpoint;
 mod error;
 pub mod group;
+pub mod http;
+#[cfg(test)]
+#[path = "http_fixture_test.rs"]
+mod http_fixture;
 mod link;
 mod metadata;
 #[cfg(test)]
 #[path = "mock_runtime_test.rs"]
 mod mock_runtime;
 pub mod producer;
+#[cfg(test)]
+#[path = "secured_fixture_test.rs"]
+mod secured_fixture;
+mod security;
 pub mod several;
 pub mod single;
 pub mod status;
@@ -43,8 +53,9 @@ pub use cluster::{Cluster, ClusterConfig, Event, Peer};
 pub use connection::{Connection, Pending, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{CallError, ConnectError, Ending};
-pub use link::{Link, LinkError};
+pub use link::{Link, LinkError, SecuredLinkError};
 pub use metadata::{Freshness, Leader, Metadata, Topic};
+pub use security::{AuthenticationError, Lookup, OpenError, Security, SecurityConfigError};
 
 #[doc(hidden)]
 pub use deprecated::*;

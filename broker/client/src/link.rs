@@ -3,6 +3,7 @@
 use crate::connection::{Connection, Pending, attempt_deadline};
 use crate::endpoint::Endpoint;
 use crate::error::{CallError, ConnectError};
+use crate::security::{AuthenticationError, OpenError, Security};
 use model::time::{Duration, Instant};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ErrorCode, Message, Request};
@@ -36,6 +37,30 @@ pub enum LinkError {
     Refused(ErrorCode),
 }
 
+/// The reason a [`Link`] with TLS or SASL could not be opened.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SecuredLinkError {
+    /// A failure that a plaintext link can have too.
+    #[error(transparent)]
+    Link(#[from] LinkError),
+    /// See [`OpenError::Interrupted`].
+    #[error("{0}")]
+    Interrupted(String),
+    /// See [`OpenError::Rejected`].
+    #[error(transparent)]
+    Rejected(AuthenticationError),
+}
+
+impl From<OpenError> for SecuredLinkError {
+    fn from(error: OpenError) -> SecuredLinkError {
+        match error {
+            OpenError::Connect(error) => SecuredLinkError::Link(LinkError::Connect(error)),
+            OpenError::Interrupted(why) => SecuredLinkError::Interrupted(why),
+            OpenError::Rejected(error) => SecuredLinkError::Rejected(error),
+        }
+    }
+}
+
 impl<R: Runtime> Link<R> {
     /// Connects and negotiates API versions, or times out at `deadline`.
     pub async fn open(
@@ -44,19 +69,37 @@ impl<R: Runtime> Link<R> {
         client_id: &str,
         deadline: Instant,
     ) -> Result<Link<R>, LinkError> {
+        let opened = Link::open_secured(runtime, endpoint, client_id, &Security::default(), deadline).await;
+        opened.map_err(|error| match error {
+            SecuredLinkError::Link(error) => error,
+            error => unreachable!("a plaintext connection has no handshake: {error}"),
+        })
+    }
+
+    /// Like [`Link::open`], with the TLS handshake and the login that `security` asks for.
+    pub async fn open_secured(
+        runtime: &R,
+        endpoint: &Endpoint,
+        client_id: &str,
+        security: &Security,
+        deadline: Instant,
+    ) -> Result<Link<R>, SecuredLinkError> {
         let addresses = tokio::select! {
             biased;
             found = runtime.resolve(&endpoint.host, endpoint.port) => {
                 found.map_err(|error| LinkError::Name(error.kind()))?
             }
-            () = runtime.sleep_until(deadline) => return Err(LinkError::Connect(ConnectError::TimedOut)),
+            () = runtime.sleep_until(deadline) => return Err(LinkError::Connect(ConnectError::TimedOut).into()),
         };
-        let mut failed = LinkError::Name(io::ErrorKind::NotFound);
+        let mut failed = LinkError::Name(io::ErrorKind::NotFound).into();
         // The broker may listen on only some addresses of its name, and another address may never respond.
         for (tried, address) in addresses.iter().enumerate() {
             let attempt_deadline = attempt_deadline(runtime.now(), deadline, addresses.len() - tried);
-            match Link::open_at(runtime, *address, client_id, attempt_deadline).await {
+            match Link::open_at(runtime, *address, &endpoint.host, client_id, security, attempt_deadline)
+                .await
+            {
                 Ok(link) => return Ok(link),
+                Err(error @ SecuredLinkError::Rejected(_)) => return Err(error),
                 Err(error) => failed = error,
             }
         }
@@ -66,11 +109,14 @@ impl<R: Runtime> Link<R> {
     async fn open_at(
         runtime: &R,
         address: SocketAddr,
+        host: &str,
         client_id: &str,
+        security: &Security,
         deadline: Instant,
-    ) -> Result<Link<R>, LinkError> {
-        let connection = Connection::open(runtime, address, client_id, deadline).await;
-        Link::negotiate_versions(connection.map_err(LinkError::Connect)?, deadline).await
+    ) -> Result<Link<R>, SecuredLinkError> {
+        let connection =
+            Connection::open_secured(runtime, address, host, client_id, security, deadline).await?;
+        Ok(Link::negotiate_versions(connection, deadline).await?)
     }
 
     async fn negotiate_versions(
@@ -162,6 +208,7 @@ impl fmt::Display for LinkError {
                 "connected, but the request timed out: if the broker is still starting, see its /ready \
                  page",
             ),
+            LinkError::Hello(CallError::Closed(ending)) if ending.is_tls_record() => ending.fmt(f),
             LinkError::Hello(why) => {
                 write!(f, "connected, but ApiVersions failed ({why}): is it a Kafka listener?")
             }

@@ -120,6 +120,13 @@ impl Metadata {
         self.topics.get(name)?.error
     }
 
+    /// Discards the error of a topic after it has been reported, and schedules a refresh.
+    pub(crate) fn clear_error(&mut self, name: &str) {
+        if let Some(tracked) = self.topics.get_mut(name) {
+            (tracked.error, self.stale) = (None, true);
+        }
+    }
+
     /// The duration for which every response has reported the topic as unknown. A single such response may
     /// come from a broker with stale metadata.
     pub fn unknown_for(&self, name: &str) -> Option<Duration> {

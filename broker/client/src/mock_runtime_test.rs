@@ -19,6 +19,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
+use tokio::sync::mpsc;
 
 /// A mock host: maps a request header to the response frame, or to `None` to send no response.
 pub(crate) type MockHost = Box<dyn Fn(&RequestHeader) -> Option<Vec<Bytes>> + Send + Sync>;
@@ -33,6 +34,9 @@ struct Inner {
     started: tokio::time::Instant,
     tried: Mutex<Vec<SocketAddr>>,
     random_counter: Mutex<u64>,
+    /// The addresses whose connections a test serves itself.
+    acceptors: Mutex<BTreeMap<SocketAddr, mpsc::UnboundedSender<Pipe>>>,
+    files: Mutex<BTreeMap<String, String>>,
 }
 
 /// Runs a test with these DNS names and hosts. Connections to other addresses are refused.
@@ -50,7 +54,9 @@ pub(crate) fn run<T>(
     executor.expect("the tokio runtime builds").block_on(async move {
         let (started, tried, random_counter) =
             (tokio::time::Instant::now(), Mutex::default(), Mutex::default());
-        test(MockRuntime(Arc::new(Inner { names, hosts, started, tried, random_counter }))).await
+        let (acceptors, files) = (Mutex::default(), Mutex::default());
+        test(MockRuntime(Arc::new(Inner { names, hosts, started, tried, random_counter, acceptors, files })))
+            .await
     })
 }
 
@@ -80,6 +86,22 @@ impl MockRuntime {
         self.0.tried.lock().expect("mutex is not poisoned").clone()
     }
 
+    /// Returns the server's side of each connection to `at`.
+    pub(crate) fn accept_at(&self, at: &str) -> mpsc::UnboundedReceiver<Pipe> {
+        let (sender, streams) = mpsc::unbounded_channel();
+        self.0
+            .acceptors
+            .lock()
+            .expect("mutex is not poisoned")
+            .insert(at.parse().expect("valid address"), sender);
+        streams
+    }
+
+    /// Creates or replaces a file for `read_file`.
+    pub(crate) fn write_file(&self, path: &str, text: &str) {
+        self.0.files.lock().expect("mutex is not poisoned").insert(path.to_owned(), text.to_owned());
+    }
+
     /// Serves one connection.
     async fn serve(self, at: SocketAddr, mut stream: DuplexStream) -> io::Result<()> {
         loop {
@@ -105,7 +127,7 @@ impl Runtime for MockRuntime {
     }
 
     fn wall_ms(&self) -> i64 {
-        0
+        1_700_000_000_000
     }
 
     async fn sleep_until(&self, deadline: Instant) {
@@ -141,6 +163,11 @@ impl Runtime for MockRuntime {
 
     async fn connect(&self, at: SocketAddr) -> io::Result<Pipe> {
         self.0.tried.lock().expect("mutex is not poisoned").push(at);
+        if let Some(acceptor) = self.0.acceptors.lock().expect("mutex is not poisoned").get(&at) {
+            let (here, there) = tokio::io::duplex(1 << 16);
+            acceptor.send(Pipe(there, at)).map_err(|_| io::ErrorKind::ConnectionRefused)?;
+            return Ok(Pipe(here, at));
+        }
         if !self.0.hosts.contains_key(&at) {
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
@@ -154,6 +181,11 @@ impl Runtime for MockRuntime {
         let known = self.0.names.get(host).cloned();
         let ips = known.or_else(|| Some(vec![host.parse().ok()?])).ok_or(io::ErrorKind::NotFound)?;
         Ok(ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect())
+    }
+
+    async fn read_file(&self, path: &str, _: usize) -> io::Result<Vec<u8>> {
+        let files = self.0.files.lock().expect("mutex is not poisoned");
+        Ok(files.get(path).ok_or(io::ErrorKind::NotFound)?.clone().into_bytes())
     }
 
     fn boot(&self) -> Option<String> {

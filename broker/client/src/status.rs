@@ -107,12 +107,12 @@ struct Quorum {
 type PartitionOffsets = BTreeMap<(String, i32), i64>;
 
 impl<R: Runtime> Admin<R> {
-    /// Collects the cluster's status, querying every broker.
+    /// Collects the cluster's status, querying every broker. The client needs Describe on the cluster.
     pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
         let topics = self.topics().await?;
         let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
         let response = self.call(&request).await?;
-        let Quorum { leader: controller, behind } = self.quorum(&response).await;
+        let Quorum { leader: controller, behind } = self.quorum(&response).await?;
         let min_in_sync = self.min_in_sync(&topics).await;
         let mut peers = self.peers(&response).await;
         let mut brokers = Vec::new();
@@ -175,11 +175,16 @@ impl<R: Runtime> Admin<R> {
 
     /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
     /// the same connection, so the request uses a separate connection and a short timeout.
-    async fn quorum(&self, metadata: &MetadataResponse) -> Quorum {
-        let Ok(mut admin) = self.connect_with_timeout(QUORUM_TIMEOUT).await else { return Quorum::default() };
+    async fn quorum(&self, metadata: &MetadataResponse) -> Result<Quorum, AdminError> {
+        let Ok(mut admin) = self.connect_with_timeout(QUORUM_TIMEOUT).await else {
+            return Ok(Quorum::default());
+        };
         let partitions = vec![RequestedPartitionData { partition_index: 0 }];
         let topics = vec![RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions }];
-        match admin.call(&DescribeQuorumRequest { topics }).await {
+        Ok(match admin.call(&DescribeQuorumRequest { topics }).await {
+            Ok(response) if response.error_code == ErrorCode::ClusterAuthorizationFailed as i16 => {
+                return Err(AdminError::Refused { code: ErrorCode::ClusterAuthorizationFailed, words: None });
+            }
             Ok(response) => {
                 let partition = response.topics.first().and_then(|topic| topic.partitions.first());
                 partition.map(Quorum::from_partition).unwrap_or_default()
@@ -189,7 +194,7 @@ impl<R: Runtime> Admin<R> {
                 Quorum { leader: Some(metadata.controller_id).filter(|id| *id >= 0), behind: Vec::new() }
             }
             Err(_) => Quorum::default(),
-        }
+        })
     }
 
     async fn local_log_bytes(&mut self) -> Option<u64> {

@@ -54,6 +54,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-records",
             "tidemark-runtime",
             "tidemark-sasl",
+            "tidemark-sync",
             "tidemark-tls",
         ],
     ),

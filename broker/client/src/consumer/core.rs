@@ -186,7 +186,8 @@ impl Core {
                 .and(
                     position
                         .check_topic_exists(metadata.unknown_for(&key.0).unwrap_or_default(), &self.config),
-                );
+                )
+                .and_then(|()| position.check_authorized(metadata.error(&key.0)));
             if let Err(kind) = checked {
                 self.error(&key, kind);
                 continue;
@@ -310,6 +311,13 @@ impl Core {
             }
         }
         polled
+    }
+
+    /// Reports a failed login or certificate check once, as an error of the first partition.
+    pub(super) fn authentication_failed(&mut self, code: ErrorCode) {
+        if let Some(key) = self.positions.keys().next().cloned() {
+            self.error(&key, ConsumeErrorKind::Refused(code));
+        }
     }
 
     /// Takes the oldest error that has not been reported yet.

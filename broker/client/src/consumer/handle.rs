@@ -1,12 +1,13 @@
 //! The consumer's public handle. It performs I/O when the application polls it.
 
-use super::config::{ConsumeError, ConsumerConfig, IsolationLevel, Progress, Start};
+use super::config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, IsolationLevel, Progress, Start};
 use super::core::{Core, PartitionResult, TopicPartition};
 use super::reading::Consumed;
 use super::requests::{self, WireRequest};
 use crate::cluster::{Cluster, ClusterConfig, Event, Peer};
 use crate::error::CallError;
 use crate::metadata::Metadata;
+use crate::security::Security;
 use model::time::Instant;
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchResponse;
@@ -46,7 +47,20 @@ impl<R: Runtime> Consumer<R> {
         config: ConsumerConfig,
         isolation: IsolationLevel,
     ) -> Consumer<R> {
-        let cluster = Cluster::new(runtime.clone(), cluster);
+        Consumer::secured(runtime, cluster, Security::default(), config, isolation)
+    }
+
+    /// Like [`Consumer::with_isolation`], with TLS or SASL. A failed login or certificate check fails the
+    /// call that waits, and [`Security::last_failure`] names its cause. It stops no partition, so the next
+    /// call tries again.
+    pub fn secured(
+        runtime: R,
+        cluster: ClusterConfig,
+        security: Security,
+        config: ConsumerConfig,
+        isolation: IsolationLevel,
+    ) -> Consumer<R> {
+        let cluster = Cluster::secured(runtime.clone(), cluster, security);
         Consumer { runtime, cluster, core: Core::new(config), isolation, last_suspected: Instant(0) }
     }
 
@@ -74,7 +88,7 @@ impl<R: Runtime> Consumer<R> {
     pub async fn located(&mut self, deadline: Instant) -> Result<bool, ConsumeError> {
         loop {
             self.send_requests();
-            if let Some(error) = self.core.next_error() {
+            if let Some(error) = self.next_error() {
                 return Err(error);
             }
             if self.core.is_located() {
@@ -148,6 +162,9 @@ impl<R: Runtime> Consumer<R> {
             if let Some(known) = self.cluster.metadata().topic(topic) {
                 return Ok(Some(known.partitions.keys().copied().collect()));
             }
+            if let Some(error) = self.cluster.take_authentication_error() {
+                return Err(error.code());
+            }
             let error = self.cluster.metadata().error(topic);
             if let Some(fatal) = error.filter(|code| !code.is_retriable()) {
                 return Err(fatal);
@@ -171,13 +188,25 @@ impl<R: Runtime> Consumer<R> {
             if !records.is_empty() {
                 return Ok(records);
             }
-            if let Some(error) = self.core.next_error() {
+            if let Some(error) = self.next_error() {
                 return Err(error);
             }
             if !self.step(deadline).await {
                 return Ok(Vec::new());
             }
         }
+    }
+
+    fn next_error(&mut self) -> Option<ConsumeError> {
+        if let Some(error) = self.cluster.take_authentication_error() {
+            self.core.authentication_failed(error.code());
+        }
+        let error = self.core.next_error()?;
+        // If the application assigns the partition again, an ACL may allow it by then.
+        if error.trouble == ConsumeErrorKind::Refused(ErrorCode::TopicAuthorizationFailed) {
+            self.cluster.metadata_mut().clear_error(&error.topic);
+        }
+        Some(error)
     }
 
     /// Waits for an event or a timer. Returns false if the deadline has passed.

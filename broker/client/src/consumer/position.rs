@@ -206,6 +206,16 @@ impl Position {
         Err(ConsumeErrorKind::NoTopic)
     }
 
+    /// Stops the partition if the metadata's error for its topic is a denial.
+    pub(super) fn check_authorized(&mut self, error: Option<ErrorCode>) -> Result<(), ConsumeErrorKind> {
+        let denied = ErrorCode::TopicAuthorizationFailed;
+        if error != Some(denied) || !self.fetched.is_empty() || self.state == State::Stopped {
+            return Ok(());
+        }
+        self.in_flight = None;
+        Err(self.on_fatal_error(denied))
+    }
+
     /// Returns the next request to send to `leader`, if any.
     pub(super) fn task(&mut self, leader: Leader, now: Instant) -> Option<Task> {
         let moved = leader.epoch > self.epoch;

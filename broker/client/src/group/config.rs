@@ -158,7 +158,8 @@ pub enum MemberError {
     /// removes it shortly.
     #[error(transparent)]
     Partition(ConsumeError),
-    /// The coordinator rejected the member with a fatal error.
+    /// The coordinator rejected the member with a fatal error. A failed login and a denied topic are reported
+    /// in the same way, but a later poll may succeed.
     #[error(
         "the group coordinator rejected the member: {0:?}: {description}",
         description = .0.description()

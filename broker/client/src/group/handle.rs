@@ -6,6 +6,7 @@ use super::config::{
 use super::task;
 use crate::cluster::ClusterConfig;
 use crate::consumer::{ConsumerConfig, IsolationLevel};
+use crate::security::Security;
 use model::time::Instant;
 use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
@@ -48,9 +49,22 @@ impl Member {
         group: GroupConfig,
         isolation: IsolationLevel,
     ) -> Result<Member, GroupConfigError> {
+        Member::start_secured(runtime, cluster, Security::default(), consumer, group, isolation)
+    }
+
+    /// Like [`Member::start_with_isolation`], with TLS or SASL. A failed login or certificate check fails the
+    /// call that waits, and [`Security::last_failure`] names its cause. The next call tries again.
+    pub fn start_secured<R: Runtime>(
+        runtime: &R,
+        cluster: ClusterConfig,
+        security: Security,
+        consumer: ConsumerConfig,
+        group: GroupConfig,
+        isolation: IsolationLevel,
+    ) -> Result<Member, GroupConfigError> {
         group.check()?;
         let (commands, command_rx) = mpsc::channel(1);
-        let task = task::run(runtime.clone(), cluster, consumer, group, isolation, command_rx);
+        let task = task::run(runtime.clone(), cluster, security, consumer, group, isolation, command_rx);
         runtime.spawn_detached("member", task);
         Ok(Member { commands, polling: None })
     }

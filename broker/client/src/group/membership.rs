@@ -402,6 +402,11 @@ impl Membership {
         }
     }
 
+    /// Whether the member is the group leader and waits for metadata to compute the assignment.
+    pub(super) fn is_assigning(&self) -> bool {
+        matches!(self.state, State::Assigning { .. })
+    }
+
     /// Applies new metadata. The leader computes a pending assignment, or rejoins if a partition count
     /// changed.
     pub(super) fn on_metadata(&mut self, metadata: &Metadata) {

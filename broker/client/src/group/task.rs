@@ -18,6 +18,7 @@ use crate::consumer::{
 };
 use crate::coordinator::parse_find_coordinator;
 use crate::error::CallError;
+use crate::security::Security;
 use model::time::{Duration, Instant};
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
@@ -76,15 +77,16 @@ struct Task<R: Runtime> {
 pub(super) async fn run<R: Runtime>(
     runtime: R,
     cluster: ClusterConfig,
+    security: Security,
     consumer: ConsumerConfig,
     group: GroupConfig,
     isolation: IsolationLevel,
     mut commands: mpsc::Receiver<Command>,
 ) {
     let mut task = Task {
-        cluster: Cluster::new(runtime.clone(), cluster.clone()),
+        cluster: Cluster::secured(runtime.clone(), cluster.clone(), security.clone()),
         reset: consumer.reset,
-        reader: Consumer::with_isolation(runtime.clone(), cluster, consumer, isolation),
+        reader: Consumer::secured(runtime.clone(), cluster, security, consumer, isolation),
         core: Membership::new(group, runtime.now()),
         runtime,
         reading: BTreeSet::new(),
@@ -123,6 +125,7 @@ impl<R: Runtime> Task<R> {
         if self.has_left(now) {
             return true;
         }
+        self.report_rejection();
         self.serve_poll(now);
         self.core.tick(now, random);
         self.stop_reading_released();
@@ -141,6 +144,26 @@ impl<R: Runtime> Task<R> {
         self.send_to_coordinator(now, random);
         self.report_commit(now);
         false
+    }
+
+    /// Fails the waiting call after a failed login or certificate check, or if a subscribed topic is denied.
+    fn report_rejection(&mut self) {
+        if let Some(error) = self.cluster.take_authentication_error() {
+            self.complete_poll(Err(MemberError::Refused(error.code())));
+            if let Some((_, committed)) = self.commit.take_if(|_| self.core.cancel_commit()) {
+                let _ = committed.send(Err(CommitError::Refused(error.code())));
+            }
+        }
+        let (metadata, denied) = (self.cluster.metadata_mut(), ErrorCode::TopicAuthorizationFailed);
+        let mut topics = self.core.config().topics.iter();
+        // An assignment that is being computed needs the error, which stands for a topic with no partitions.
+        if self.poll.is_some()
+            && !self.core.is_assigning()
+            && let Some(topic) = topics.find(|topic| metadata.error(topic) == Some(denied))
+        {
+            metadata.clear_error(topic);
+            self.complete_poll(Err(MemberError::Refused(denied)));
+        }
     }
 
     /// Completes a waiting poll with an error, an assignment change or a timeout. These take priority over

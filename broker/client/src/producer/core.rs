@@ -183,6 +183,10 @@ impl Core {
             self.take_outcomes.push((ticket, Err(Undelivered { cause, definite: true })));
             return ticket;
         }
+        // The record fails, but a later one should succeed once an ACL allows it.
+        if metadata.error(&record.topic) == Some(ErrorCode::TopicAuthorizationFailed) {
+            metadata.stale();
+        }
         let waiting = WaitingRecord { ticket, record, wall_ms, created: moment.now };
         if self.waiting.contains_key(&waiting.record.topic) || metadata.topic(&waiting.record.topic).is_none()
         {

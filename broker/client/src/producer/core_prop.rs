@@ -364,7 +364,7 @@ impl World {
                     );
                 }
                 Err(undelivered) if undelivered.definite => {
-                    assert_eq!(offsets, [], "record {ticket} is definitely undelivered: {undelivered:?}");
+                    assert!(offsets.is_empty(), "record {ticket} is definitely undelivered: {undelivered:?}");
                 }
                 Err(_) => assert!(offsets.len() <= 1, "record {ticket} is at {offsets:?}"),
             }

@@ -4,6 +4,7 @@ use super::config::{ProducerConfig, ProducerConfigError};
 use super::record::{Cause, Delivered, Record, Undelivered};
 use super::task;
 use crate::cluster::ClusterConfig;
+use crate::security::Security;
 use runtime::Runtime;
 use std::future::Future;
 use std::pin::Pin;
@@ -36,9 +37,20 @@ impl Producer {
         cluster: ClusterConfig,
         config: ProducerConfig,
     ) -> Result<Producer, ProducerConfigError> {
+        Producer::start_secured(runtime, cluster, Security::default(), config)
+    }
+
+    /// Like [`Producer::start`], with TLS or SASL. After a failed login or certificate check, all pending and
+    /// later records fail with [`Cause::Refused`], which names the cause.
+    pub fn start_secured<R: Runtime>(
+        runtime: &R,
+        cluster: ClusterConfig,
+        security: Security,
+        config: ProducerConfig,
+    ) -> Result<Producer, ProducerConfigError> {
         config.check()?;
         let (commands, command_rx) = mpsc::channel(COMMANDS_MAX);
-        runtime.spawn_detached("producer", task::run(runtime.clone(), cluster, config, command_rx));
+        runtime.spawn_detached("producer", task::run(runtime.clone(), cluster, security, config, command_rx));
         Ok(Producer { commands })
     }
 

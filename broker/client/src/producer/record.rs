@@ -1,5 +1,6 @@
 //! A record to produce, and its possible outcomes.
 
+use crate::admin::is_denial;
 use bytes::Bytes;
 use protocol::ErrorCode;
 use std::fmt;
@@ -95,6 +96,11 @@ impl Cause {
         matches!(self, Cause::Refused { code: ErrorCode::TransactionAbortable, .. })
     }
 
+    /// Whether an ACL is missing, or one denies the write.
+    pub fn is_denied(&self) -> bool {
+        matches!(self, Cause::Refused { code, .. } | Cause::NoProducerId(code) if is_denial(*code))
+    }
+
     /// Whether a newer producer or the transaction's timeout has ended the record's producer epoch.
     pub fn is_fenced(&self) -> bool {
         matches!(self, Cause::Refused { code, .. } if is_fenced(*code))
@@ -124,6 +130,10 @@ impl fmt::Display for Cause {
             }
             Cause::NoPartition => f.write_str("the topic has no such partition"),
             Cause::TooManyTopics => f.write_str("too many topics for one producer"),
+            Cause::NoProducerId(ErrorCode::ClusterAuthorizationFailed) => f.write_str(
+                "cannot get a producer ID (ClusterAuthorizationFailed): no ACL allows this user to write to \
+                 any topic",
+            ),
             Cause::NoProducerId(code) => {
                 write!(f, "cannot get a producer ID ({code:?}); produce without idempotence")
             }

@@ -13,6 +13,7 @@ use super::transaction::CoordinatorResponse;
 use crate::broker_rotation::BrokerRotation;
 use crate::cluster::{Cluster, ClusterConfig, Peer};
 use crate::error::CallError;
+use crate::security::Security;
 use model::ProducerId;
 use model::time::Instant;
 use protocol::ErrorCode;
@@ -58,16 +59,22 @@ pub(super) struct Task<R: Runtime> {
     producer_id_rotation: BrokerRotation,
     /// The time of the last metadata refresh caused by an unresponsive broker.
     last_suspected: Instant,
+    /// The failed login or certificate check that has ended the producer.
+    rejection: Option<Cause>,
 }
 
 pub(super) async fn run<R: Runtime>(
     runtime: R,
     cluster: ClusterConfig,
+    security: Security,
     config: ProducerConfig,
     mut commands: mpsc::Receiver<Command>,
 ) {
-    let mut task = Task::new(runtime, cluster, Core::new(config));
+    let mut task = Task::new(runtime, cluster, security, Core::new(config));
     loop {
+        if let Some(error) = task.cluster.take_authentication_error() {
+            task.rejection = Some(Cause::Refused { code: error.code(), words: Some(error.to_string()) });
+        }
         let moment = task.moment();
         task.tick(moment);
         task.send_requests(moment);
@@ -87,9 +94,9 @@ pub(super) async fn run<R: Runtime>(
 }
 
 impl<R: Runtime> Task<R> {
-    pub(super) fn new(runtime: R, cluster: ClusterConfig, core: Core) -> Task<R> {
+    pub(super) fn new(runtime: R, cluster: ClusterConfig, security: Security, core: Core) -> Task<R> {
         Task {
-            cluster: Cluster::new(runtime.clone(), cluster),
+            cluster: Cluster::secured(runtime.clone(), cluster, security),
             runtime,
             core,
             transaction: None,
@@ -98,6 +105,7 @@ impl<R: Runtime> Task<R> {
             next_ticket: 0,
             producer_id_rotation: BrokerRotation::default(),
             last_suspected: Instant(0),
+            rejection: None,
         }
     }
 
@@ -123,6 +131,9 @@ impl<R: Runtime> Task<R> {
 
     /// Processes the core's timers, and refreshes the metadata if that is due.
     pub(super) fn tick(&mut self, moment: Moment) {
+        if let Some(cause) = &self.rejection {
+            return self.core.abort(cause);
+        }
         self.core.tick(self.cluster.metadata(), moment);
         let unresponsive = self.core.unresponsive_brokers(moment.now);
         if !unresponsive.is_empty() && self.last_suspected + self.core.config().patience <= moment.now {

@@ -7,6 +7,7 @@ use crate::cluster::ClusterConfig;
 use crate::group::{GroupMetadata, Offsets};
 use crate::producer::handle::COMMANDS_MAX;
 use crate::producer::{Delivery, Producer, ProducerConfig, Record};
+use crate::security::Security;
 use model::time::Instant;
 use runtime::Runtime;
 use tokio::sync::{mpsc, oneshot};
@@ -41,10 +42,22 @@ impl TransactionalProducer {
         config: ProducerConfig,
         transactions: TransactionConfig,
     ) -> Result<TransactionalProducer, TransactionConfigError> {
+        TransactionalProducer::start_secured(runtime, cluster, Security::default(), config, transactions)
+    }
+
+    /// Like [`TransactionalProducer::start`], with TLS or SASL. A failed login or certificate check is
+    /// [`TransactionError::Fatal`], and [`Security::last_failure`] names its cause.
+    pub fn start_secured<R: Runtime>(
+        runtime: &R,
+        cluster: ClusterConfig,
+        security: Security,
+        config: ProducerConfig,
+        transactions: TransactionConfig,
+    ) -> Result<TransactionalProducer, TransactionConfigError> {
         transactions.check(&config)?;
         let (commands, command_rx) = mpsc::channel(COMMANDS_MAX);
         let (calls, call_rx) = mpsc::channel(1);
-        let task = task::run(runtime.clone(), cluster, config, transactions, command_rx, call_rx);
+        let task = task::run(runtime.clone(), cluster, security, config, transactions, command_rx, call_rx);
         runtime.spawn_detached("transactional-producer", task);
         Ok(TransactionalProducer { records: Producer { commands }, calls, in_transaction: false })
     }

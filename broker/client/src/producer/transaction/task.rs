@@ -13,6 +13,7 @@ use crate::producer::config::ProducerConfig;
 use crate::producer::core::{Core, Moment};
 use crate::producer::handle::Command;
 use crate::producer::task::{Step, Task, TaskResponse, permanent_send_error};
+use crate::security::Security;
 use model::time::Instant;
 use protocol::ErrorCode;
 use runtime::Runtime;
@@ -41,6 +42,7 @@ struct TransactionTask<R: Runtime> {
 pub(super) async fn run<R: Runtime>(
     runtime: R,
     cluster: ClusterConfig,
+    security: Security,
     config: ProducerConfig,
     transactions: TransactionConfig,
     mut commands: mpsc::Receiver<Command>,
@@ -48,7 +50,7 @@ pub(super) async fn run<R: Runtime>(
 ) {
     let mut task = TransactionTask {
         manager: Manager::new(transactions, config.backoff),
-        producer: Task::new(runtime, cluster, Core::transactional(config)),
+        producer: Task::new(runtime, cluster, security, Core::transactional(config)),
         lookup_rotation: BrokerRotation::default(),
         waiting: None,
     };
@@ -79,6 +81,9 @@ impl<R: Runtime> TransactionTask<R> {
     fn run_once(&mut self) -> Option<Instant> {
         let moment = self.producer.moment();
         let now = moment.now;
+        if let Some(error) = self.producer.cluster.take_authentication_error() {
+            self.manager.authentication_failed(error.code(), &mut self.producer.core);
+        }
         self.producer.tick(moment);
         self.manager.tick(&mut self.producer.core, now);
         let mut lookup_retry = None;

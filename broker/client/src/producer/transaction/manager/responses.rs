@@ -47,6 +47,22 @@ impl Manager {
         }
     }
 
+    /// Ends the producer after a failed login or certificate check.
+    pub(in crate::producer::transaction) fn authentication_failed(
+        &mut self,
+        code: ErrorCode,
+        records: &mut Core,
+    ) {
+        if matches!(self.state, State::Fatal(_)) {
+            return;
+        }
+        let failure = match self.transaction.commit_attempts {
+            0 => TransactionFailure::Rejected { request: "the connection", code },
+            _ => TransactionFailure::CommitUnknown(code),
+        };
+        self.fail_producer(failure, records);
+    }
+
     /// Drops a coordinator after it denied the role or became unreachable.
     pub(in crate::producer::transaction) fn lose_coordinator(&mut self, target: &Target, moment: Moment) {
         let backoff = self.backoff;
