@@ -6,7 +6,8 @@
 //! 2. A principal in `super.users` may do everything.
 //! 3. Until this node has loaded the ACLs (`kraft::security_image`), everything is denied.
 //! 4. An ACL that denies the operation, or else one that allows it.
-//! 5. If the resource has no ACLs at all, `allow.everyone.if.no.acl.found`. Otherwise the operation is denied.
+//! 5. If the resource has no ACLs at all, `allow.everyone.if.no.acl.found`.
+//! 6. The operation is denied.
 //!
 //! Each decision uses the ACLs that are committed at that moment, as far as this node knows.
 

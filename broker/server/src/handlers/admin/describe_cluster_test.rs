@@ -18,7 +18,6 @@ fn only_brokers_with_the_requests_listener_are_listed() {
     assert_eq!((broker.broker_id, &*broker.host, broker.port), (1, "host1", 9092));
     assert_eq!((broker.rack.as_deref(), broker.is_fenced, response.brokers.len()), (Some("r"), false, 1));
     assert_eq!(response.cluster_authorized_operations, i32::MIN);
-    let response = describe_with(|request| request.include_cluster_authorized_operations = true);
 }
 
 #[test]

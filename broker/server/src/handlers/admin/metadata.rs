@@ -20,7 +20,7 @@
 //! * The broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
 //!   fenced, it reports another listed broker.
 //! * A name that the client may not describe gets TOPIC_AUTHORIZATION_FAILED whether or not it exists, and so
-//!   does a missing topic that it may not create. The list of all topics omits those that it may not describe.
+//!   does a missing topic that it may not create. The list of all topics has only those that it may describe.
 
 use crate::context::Context;
 use crate::groups::OFFSETS_TOPIC;

@@ -11,7 +11,8 @@
 //! * Clients see no record at or above the high watermark. A new leader whose high watermark may still lag
 //!   its predecessor's returns OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below version 5 (KIP-207).
 //!   Replicas see the whole log, and replica ID -2 (`DEBUGGING_REPLICA_ID`) sees the whole log of any
-//!   replica. Both need ClusterAction for that, and otherwise count as consumers. Kafka requires only Describe.
+//!   replica. Both need ClusterAction for that, and otherwise count as consumers. Kafka requires only
+//!   Describe.
 //! * With `read_committed`, the last stable offset takes the place of the high watermark.
 
 use super::offset_queries::OffsetQueries;
