@@ -35,6 +35,7 @@ use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
 use crate::support::fd_budget::FdBudget;
 use crate::support::file_records::FileRangeLimit;
+use crate::support::node_security::NodeSecurity;
 use crate::transactions::{LocalMarkerWriter, TransactionManager};
 use controller::ClusterImage;
 use log::Directory;
@@ -97,12 +98,14 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        let rejected = crate::startup_checks::invalid_settings(&settings);
+        let mut rejected = crate::startup_checks::invalid_settings(&settings);
+        let node_security =
+            NodeSecurity::load(&rt, &settings).await.map_err(|why| rejected.push(why)).unwrap_or_default();
         let listeners = match rejected.is_empty() {
             true => Listeners::bind(&rt, &settings).await?,
             false => Listeners::none(),
         };
-        let inspection = crate::startup_checks::check(&rt, &settings, rejected).await?;
+        let inspection = crate::startup_checks::check(&rt, &settings, &node_security, rejected).await?;
         let Listeners { clients, controllers } = listeners;
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
@@ -136,7 +139,8 @@ impl<R: Runtime> Broker<R> {
             corruption: corruption.clone(),
         };
         let shards = start_shards(&rt, &settings, &checkpoints, &dir_failure, &others);
-        let recovered = crate::kraft::open(&rt, &settings, &meta, &inspection, &checkpoints).await;
+        let recovered =
+            crate::kraft::open(&rt, &settings, &meta, &inspection, &node_security, &checkpoints).await;
         let recovered = recovered.map_err(|error| StartError::Metadata(error.0))?;
         let replicas = recovered.replicas.clone();
         let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
@@ -156,7 +160,8 @@ impl<R: Runtime> Broker<R> {
         let (ids, id_requests) = ProducerIds::new();
         let (calendar, image) = (checkpoints.retention_clock(), published.clone());
         let coordinators = crate::groups::start(&rt, &settings, calendar, shards.clone(), image, news);
-        let transactions = TransactionManager::new(published.clone(), transaction_news, ids.clone());
+        let transactions =
+            TransactionManager::new(published.clone(), transaction_news, ids.clone(), node_security.clone());
         let windows = Windows {
             clients: Duration::from_secs(settings.quota_window_seconds),
             replicas: Duration::from_secs(settings.throttle_window_seconds),
@@ -171,7 +176,7 @@ impl<R: Runtime> Broker<R> {
             producer_ids: ids,
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(&rt, windows),
-            remote_offsets: EndOffsetLookup::start(&rt, &settings, published.clone()),
+            remote_offsets: EndOffsetLookup::start(&rt, &settings, node_security.clone(), published.clone()),
         };
         let context = Arc::new(Context::new(
             settings.clone(),
@@ -224,6 +229,7 @@ impl<R: Runtime> Broker<R> {
                 Lifecycle::new(rt, &settings, identity, (handle, published, &replicas), disk, checkpoints);
             let cluster = Cluster {
                 settings: Arc::new(settings.clone()),
+                security: node_security.clone(),
                 epoch: lifecycle.epoch(),
                 image,
                 request_settings: for_fetches,

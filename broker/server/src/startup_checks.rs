@@ -6,6 +6,7 @@ use crate::kraft;
 use crate::kraft::Inspection;
 use crate::network::listeners;
 use crate::storage::format;
+use crate::support::node_security::NodeSecurity;
 use model::config::{BrokerSettings, Endpoint};
 use runtime::Runtime;
 
@@ -14,6 +15,7 @@ use runtime::Runtime;
 pub async fn check<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
+    security: &NodeSecurity,
     invalid_settings: Vec<String>,
 ) -> Result<Inspection, StartError> {
     let mut errors: Vec<StartError> = invalid_settings.into_iter().map(StartError::Settings).collect();
@@ -21,7 +23,7 @@ pub async fn check<R: Runtime>(
     match log::lock_existing(rt.disk()).await {
         Ok(_lock) => {
             errors.extend(format::check_identity(rt.disk(), settings).await.err());
-            inspection = kraft::inspect(rt, settings).await;
+            inspection = kraft::inspect(rt, settings, security).await;
             errors.extend(inspection.errors.drain(..).map(StartError::Metadata));
         }
         Err(error) => errors.push(StartError::Directory(error)),

@@ -2,6 +2,7 @@
 
 use crate::kraft::{Handle, QuorumMembers};
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::NodeEndpoint;
 use model::BrokerId;
 use runtime::Runtime;
@@ -21,6 +22,7 @@ pub struct ControllerChannel<R: Runtime> {
     me: BrokerId,
     metadata: Handle,
     voters: BTreeMap<BrokerId, NodeEndpoint>,
+    security: NodeSecurity,
     client_id: String,
     link: Option<(BrokerId, NodeClient<R>)>,
     /// Number of failed requests while this node may not know the leader. Selects the voter to try.
@@ -41,6 +43,7 @@ impl<R: Runtime> ControllerChannel<R> {
             me,
             metadata,
             voters: replicas.voters.clone(),
+            security: replicas.security.clone(),
             client_id,
             link: None,
             attempts: 0,
@@ -55,7 +58,9 @@ impl<R: Runtime> ControllerChannel<R> {
         }
         if self.link.as_ref().is_none_or(|(to, _)| *to != leader) {
             let at = self.voters.get(&leader)?.clone();
-            self.link = Some((leader, NodeClient::new(self.rt.clone(), at, self.client_id.clone())));
+            let link =
+                NodeClient::for_controller(self.rt.clone(), &self.security, at, self.client_id.clone());
+            self.link = Some((leader, link));
         }
         self.link.as_mut().map(|(_, link)| ControllerTarget::Remote(link))
     }

@@ -96,7 +96,8 @@ impl Forwarder {
         let others = replicas.voters.iter().filter(|(id, _)| **id != me);
         let queues = others.map(|(id, at)| {
             let (sender, requests) = mpsc::channel(QUEUE_MAX);
-            let link = NodeClient::new(rt.clone(), at.clone(), format!("broker-{me}-forward"));
+            let client_id = format!("broker-{me}-forward");
+            let link = NodeClient::for_controller(rt.clone(), &replicas.security, at.clone(), client_id);
             let forwarder = NodeForwarder { rt: rt.clone(), to: *id, link, metadata: metadata.clone() };
             rt.spawn_detached("forwarder", forwarder.run(requests));
             (*id, sender)

@@ -2,6 +2,7 @@
 //! demand, typically a few times a minute for consumer lag monitoring.
 
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -46,12 +47,13 @@ impl EndOffsetLookup {
     pub fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
+        security: NodeSecurity,
         image: Arc<Snapshot<ClusterImage>>,
     ) -> EndOffsetLookup {
         let (requests, receiver) = mpsc::channel(WAITING_MAX);
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("broker-{}-ends", settings.node_id);
-        let task = LookupTask { rt: rt.clone(), listener, client_id, image };
+        let task = LookupTask { rt: rt.clone(), listener, security, client_id, image };
         rt.spawn_detached("ends", task.run(receiver));
         EndOffsetLookup { requests }
     }
@@ -73,6 +75,7 @@ struct LookupTask<R: Runtime> {
     rt: R,
     /// The listener by which brokers reach each other.
     listener: String,
+    security: NodeSecurity,
     client_id: String,
     image: Arc<Snapshot<ClusterImage>>,
 }
@@ -94,7 +97,8 @@ impl<R: Runtime> LookupTask<R> {
             let Some(at) = image.broker(leader).and_then(|broker| broker.endpoint(&self.listener)) else {
                 continue;
             };
-            let link = NodeClient::new(self.rt.clone(), at.clone(), self.client_id.clone());
+            let link =
+                NodeClient::for_broker(self.rt.clone(), &self.security, at.clone(), self.client_id.clone());
             pending.push(self.rt.spawn("end", list_offsets(link, topics, deadline)));
         }
         let mut ends = BTreeMap::new();

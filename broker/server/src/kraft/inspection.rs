@@ -11,6 +11,7 @@ use super::startup::election_state;
 use super::timestamps::has_deltas;
 use crate::storage::bootstrap;
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use bytes::Bytes;
 use controller::{ClusterImage, METADATA_TOPIC, NodeEndpoint, ReplayError, features};
 use log::PartitionName;
@@ -47,7 +48,7 @@ pub struct Inspection {
 }
 
 /// Inspects the metadata log of the runtime's data directory. Writes nothing.
-pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Inspection {
+pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &NodeSecurity) -> Inspection {
     let (disk, dir) = (rt.disk(), PartitionName::new(METADATA_TOPIC, PartitionIndex(0)).dir());
     let (mut findings, from) = latest_snapshot(disk, &dir).await;
     let (mut timestamp_deltas_end, mut is_empty) = (None, from == Offset::ZERO);
@@ -72,7 +73,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Inspectio
         let mut unsupported = unsupported_features(findings.image.visible().finalized_features());
         let joins = is_empty && !settings.roles.controller;
         if joins || !unsupported.is_empty() {
-            unsupported = unsupported_by_controllers(rt, settings).await.unwrap_or(unsupported);
+            unsupported = unsupported_by_controllers(rt, settings, security).await.unwrap_or(unsupported);
         }
         errors.extend(feature_error(&unsupported));
     }
@@ -242,12 +243,18 @@ fn unsupported_features<'a>(finalized: impl Iterator<Item = (&'a str, i16)>) -> 
 async fn unsupported_by_controllers<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
+    security: &NodeSecurity,
 ) -> Option<Vec<(String, i16)>> {
     let mut reported = None;
     for voter in settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id) {
         let (host, port) = (voter.endpoint.host.clone(), voter.endpoint.port);
         let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
-        let mut link = NodeClient::new(rt.clone(), to, format!("broker-{}-features", settings.node_id));
+        let mut link = NodeClient::for_controller(
+            rt.clone(),
+            security,
+            to,
+            format!("broker-{}-features", settings.node_id),
+        );
         // A controller that has not loaded its metadata yet reports no features at all.
         if link.ready(link.deadline(CONTROLLER_TIMEOUT)).await.is_err()
             || link.finalized_features().next().is_none()

@@ -12,6 +12,7 @@ use super::failure_detector::probe::{ProbeResult, probe_node};
 use super::wire;
 use super::wire::{InvalidResponse, LocalReplica};
 use crate::support::node_client::{NodeClient, NodeClientError};
+use crate::support::node_security::NodeSecurity;
 use controller::NodeEndpoint;
 use model::time::Duration;
 use model::{BrokerId, Instant};
@@ -40,6 +41,8 @@ pub struct QuorumMembers {
     pub local: LocalReplica,
     /// All voters.
     pub voters: BTreeMap<BrokerId, NodeEndpoint>,
+    /// The settings for connections to them.
+    pub security: NodeSecurity,
 }
 
 /// The request queues of the other voters.
@@ -69,10 +72,11 @@ impl Peers {
         let cluster_size: Arc<Snapshot<ClusterSize>> = Arc::default();
         let start = |id: BrokerId, at: &NodeEndpoint, kind: &str| {
             let (sender, requests) = mpsc::channel(QUEUE_MAX);
+            let client = |id| NodeClient::for_controller(rt.clone(), &replicas.security, at.clone(), id);
             let peer = PeerConnection {
                 rt: rt.clone(),
-                link: NodeClient::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}")),
-                probe_client: NodeClient::new(rt.clone(), at.clone(), format!("quorum-{me}-{kind}-probe")),
+                link: client(format!("quorum-{me}-{kind}")),
+                probe_client: client(format!("quorum-{me}-{kind}-probe")),
                 alerts: alerts.clone(),
                 local: replicas.local.clone(),
                 to: ReplicaKey { id, directory: None },

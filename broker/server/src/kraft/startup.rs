@@ -23,6 +23,7 @@ use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::recovery_report;
+use crate::support::node_security::NodeSecurity;
 use controller::{Controller, METADATA_TOPIC, NodeEndpoint};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
 use model::config::{BrokerSettings, Endpoint, QuorumSettings};
@@ -56,6 +57,7 @@ pub struct ControllerTasks {
     leaderless: Arc<Notify>,
     requested: mpsc::Receiver<ElectionRequest>,
     alert_receiver: mpsc::Receiver<LivenessAlert>,
+    security: NodeSecurity,
 }
 
 /// Opens the metadata log, and restores the latest snapshot and the election state.
@@ -64,10 +66,11 @@ pub async fn open<R: Runtime>(
     settings: &BrokerSettings,
     meta: &MetaProperties,
     inspection: &Inspection,
+    security: &NodeSecurity,
     checkpoints: &Checkpoints,
 ) -> Result<RecoveredQuorum<R>, BootError> {
     let name = PartitionName::new(METADATA_TOPIC, PartitionIndex(0));
-    let replicas = replicas(settings, meta);
+    let replicas = replicas(settings, meta, security);
     let me = replicas.local.me;
     let votes = replicas.voters.is_empty() || replicas.voters.contains_key(&me.id);
     let known = checkpoints.checkpointed_state(name.clone()).await.recovery;
@@ -175,7 +178,10 @@ impl<R: Runtime> RecoveredQuorum<R> {
             recoveries,
             rejects_writes: None,
         };
-        (handle.clone(), ControllerTasks { handle, leaderless, requested, alert_receiver })
+        (
+            handle.clone(),
+            ControllerTasks { handle, leaderless, requested, alert_receiver, security: replicas.security },
+        )
     }
 }
 
@@ -185,21 +191,23 @@ impl ControllerTasks {
         if !settings.roles.controller {
             return;
         }
-        let recoveries = UncleanRecoveryManager::new(rt.clone(), settings, self.handle.clone());
+        let recoveries =
+            UncleanRecoveryManager::new(rt.clone(), settings, self.security.clone(), self.handle.clone());
         rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
         if self.handle.token_key().is_ok() {
             rt.spawn_detached("tokens", self.handle.clone().remove_expired_tokens(rt.clone()));
         }
         // Without a controller listener no other broker can register, so there is none to probe.
         if !settings.controller_listeners.is_empty() {
-            let probes = FailureDetector::new(rt.clone(), settings, self.handle, self.alert_receiver);
+            let probes =
+                FailureDetector::new(rt.clone(), settings, self.security, self.handle, self.alert_receiver);
             rt.spawn_detached("probes", probes.run());
         }
     }
 }
 
 /// Builds this replica's identity and the voter set from the settings.
-fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> QuorumMembers {
+fn replicas(settings: &BrokerSettings, meta: &MetaProperties, security: &NodeSecurity) -> QuorumMembers {
     let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
     let endpoint = |at: &Endpoint| NodeEndpoint {
         name: name.to_owned(),
@@ -218,7 +226,7 @@ fn replicas(settings: &BrokerSettings, meta: &MetaProperties) -> QuorumMembers {
             snapshot: portion(settings.quorum.fetch_snapshot_bytes_max),
         },
     };
-    QuorumMembers { local, voters }
+    QuorumMembers { local, voters, security: security.clone() }
 }
 
 fn portion(bytes: u32) -> i32 {

@@ -13,6 +13,7 @@
 
 use super::Handle;
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::{Broker, ElectLeaders, Recovery};
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -60,16 +61,22 @@ pub(super) struct UncleanRecoveryManager<R: Runtime> {
     /// The listener at which brokers are queried.
     listener: String,
     client_id: String,
+    security: NodeSecurity,
     metadata: Handle,
     /// Deadline of each partition that needs recovery. Size limit: the leaderless partitions.
     deadlines: BTreeMap<PartitionKey, Instant>,
 }
 
 impl<R: Runtime> UncleanRecoveryManager<R> {
-    pub(super) fn new(rt: R, settings: &BrokerSettings, metadata: Handle) -> UncleanRecoveryManager<R> {
+    pub(super) fn new(
+        rt: R,
+        settings: &BrokerSettings,
+        security: NodeSecurity,
+        metadata: Handle,
+    ) -> UncleanRecoveryManager<R> {
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("controller-{}-recovery", settings.node_id);
-        UncleanRecoveryManager { rt, listener, client_id, metadata, deadlines: BTreeMap::new() }
+        UncleanRecoveryManager { rt, listener, client_id, security, metadata, deadlines: BTreeMap::new() }
     }
 
     /// Runs for the life of the process. `leaderless` is notified of each commit that leaves a partition
@@ -164,7 +171,8 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
         let (mut pending, mut responded) = (Vec::new(), BTreeSet::new());
         for (id, (broker, queries)) in by_broker(recoveries).into_iter().filter(|(id, _)| filter(id)) {
             let Some(at) = broker.endpoint(&self.listener).or(broker.endpoints.first()) else { continue };
-            let link = NodeClient::new(self.rt.clone(), at.clone(), self.client_id.clone());
+            let link =
+                NodeClient::for_broker(self.rt.clone(), &self.security, at.clone(), self.client_id.clone());
             pending.push((id, self.rt.spawn("recovery", ends(link, queries))));
         }
         for (id, pending) in pending {

@@ -8,7 +8,9 @@ pub(crate) mod file_records;
 pub(crate) mod frame_pool;
 pub(crate) mod idle_fetch_wait;
 pub(crate) mod incidents;
+mod login_failures;
 pub(crate) mod node_client;
+pub(crate) mod node_security;
 pub(crate) mod principal;
 pub(crate) mod request_memory;
 #[cfg(test)]

@@ -1,7 +1,11 @@
 //! Client for another node: a connection that is opened on demand, with the API versions that the node
 //! supports.
+//!
+//! A failed TLS handshake or login is [`Failure::Lost`], never [`Failure::Refused`]: the node's process is
+//! running.
 
-use client::{CallError, ConnectError, Connection, Ending, Pending};
+use super::node_security::NodeSecurity;
+use client::{CallError, ConnectError, Connection, Ending, OpenError, Pending, Security};
 use controller::{NodeEndpoint, features};
 use model::Instant;
 use model::time::Duration;
@@ -12,16 +16,35 @@ use runtime::Runtime;
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use tracing::warn;
 
 /// Version of the initial ApiVersions request. Every broker since Kafka 2.4 supports it.
 const API_VERSIONS_VERSION: i16 = 3;
 
 /// A client for one node. At most one `call` is in progress.
 pub struct NodeClient<R: Runtime> {
+    connector: Connector<R>,
+    open: Option<OpenConnection<R>>,
+}
+
+/// Opens connections to one node.
+struct Connector<R> {
     rt: R,
     to: NodeEndpoint,
     client_id: String,
-    open: Option<OpenConnection<R>>,
+    node_security: NodeSecurity,
+    security: Security,
+    /// The reason why `security` suffices only for a probe.
+    missing_settings: Option<String>,
+}
+
+/// Why a connection could not be opened.
+enum ConnectFailure {
+    Network(Failure),
+    /// The connection ended during the TLS handshake or the login.
+    Interrupted(String),
+    /// One side rejected the other's protocol, certificate or credentials.
+    Rejected(String),
 }
 
 struct OpenConnection<R: Runtime> {
@@ -45,9 +68,29 @@ impl From<Failure> for NodeClientError {
 }
 
 impl<R: Runtime> NodeClient<R> {
-    /// Creates a client for `to` without connecting.
-    pub fn new(rt: R, to: NodeEndpoint, client_id: String) -> NodeClient<R> {
-        NodeClient { rt, to, client_id, open: None }
+    /// Creates a client for a broker's registered endpoint, without connecting.
+    pub fn for_broker(
+        rt: R,
+        node_security: &NodeSecurity,
+        to: NodeEndpoint,
+        client_id: String,
+    ) -> NodeClient<R> {
+        let ((security, missing_settings), node_security) =
+            (node_security.for_broker(&to), node_security.clone());
+        let connector = Connector { rt, to, client_id, node_security, security, missing_settings };
+        NodeClient { connector, open: None }
+    }
+
+    /// Creates a client for a controller listener, without connecting.
+    pub fn for_controller(
+        rt: R,
+        node_security: &NodeSecurity,
+        to: NodeEndpoint,
+        client_id: String,
+    ) -> NodeClient<R> {
+        let (security, node_security) = (node_security.for_controller(), node_security.clone());
+        let connector = Connector { rt, to, client_id, node_security, security, missing_settings: None };
+        NodeClient { connector, open: None }
     }
 
     /// Sends a request and waits for the response until `deadline`. `make` gets the highest version in
@@ -61,7 +104,7 @@ impl<R: Runtime> NodeClient<R> {
     ) -> Result<(i16, Q::Response), NodeClientError> {
         let mut open = match self.open.take() {
             Some(open) => open,
-            None => self.connect(deadline).await?,
+            None => self.connector.connect(deadline).await?,
         };
         let request = open.version(Q::KEY, versions).and_then(|version| Some((version, make(version)?)));
         let Some((version, request)) = request else {
@@ -77,7 +120,7 @@ impl<R: Runtime> NodeClient<R> {
     /// Connects if necessary. If this fails, no request has reached the node.
     pub async fn ready(&mut self, deadline: Instant) -> Result<(), Failure> {
         if !self.open.as_ref().is_some_and(|open| open.connection.is_open()) {
-            self.open = Some(self.connect(deadline).await?);
+            self.open = Some(self.connector.connect(deadline).await?);
         }
         Ok(())
     }
@@ -108,61 +151,136 @@ impl<R: Runtime> NodeClient<R> {
 
     /// The node's endpoint.
     pub fn to(&self) -> &NodeEndpoint {
-        &self.to
+        &self.connector.to
     }
 
-    /// Checks that the node responds to ApiVersions on a new connection.
+    /// Whether connections begin with a TLS handshake.
+    pub fn uses_tls(&self) -> bool {
+        self.connector.security.protocol().uses_tls()
+    }
+
+    /// Checks that the node responds to ApiVersions on a new connection, without a login. A rejected TLS
+    /// handshake is a response too.
     pub async fn ping(&mut self, deadline: Instant) -> Result<(), Failure> {
-        self.connect(deadline).await.map(drop)
+        self.connector.ping(deadline).await
     }
 
-    async fn connect(&mut self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
+    /// The deadline for a call that starts now.
+    pub fn deadline(&self, timeout: Duration) -> Instant {
+        self.connector.rt.now() + timeout
+    }
+}
+
+impl<R: Runtime> Connector<R> {
+    async fn ping(&self, deadline: Instant) -> Result<(), Failure> {
+        let security = self.security.without_login();
+        // Opening a connection with TLS and no login includes an ApiVersions request.
+        let pinged = match security.protocol().uses_tls() {
+            true => {
+                self.first_address(deadline, |addr, by| self.open_at(addr, &security, by)).await.map(drop)
+            }
+            false => {
+                self.first_address(deadline, |addr, by| self.connect_to(addr, &security, by)).await.map(drop)
+            }
+        };
+        match pinged {
+            Ok(()) | Err(ConnectFailure::Rejected(_)) => Ok(()),
+            Err(ConnectFailure::Interrupted(_)) => Err(Failure::Lost),
+            Err(ConnectFailure::Network(failure)) => Err(failure),
+        }
+    }
+
+    async fn connect(&self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
+        let failures = self.node_security.failures();
+        if failures.is_backing_off(&self.to, self.rt.now()) {
+            return Err(Failure::Lost);
+        }
+        let connected = match &self.missing_settings {
+            Some(why) => Err(ConnectFailure::Rejected(why.clone())),
+            None => self.first_address(deadline, |addr, by| self.connect_to(addr, &self.security, by)).await,
+        };
+        connected.map_err(|failure| match failure {
+            ConnectFailure::Network(failure) => failure,
+            ConnectFailure::Interrupted(cause) | ConnectFailure::Rejected(cause) => {
+                if failures.record(&self.to, self.rt.now()) {
+                    let (host, port) = (&self.to.host, self.to.port);
+                    warn!(host, port, cause, "authentication with another node failed; retrying");
+                }
+                Failure::Lost
+            }
+        })
+    }
+
+    /// Calls `attempt` with each address of the node and a deadline, until one call succeeds.
+    async fn first_address<T, F: Future<Output = Result<T, ConnectFailure>>>(
+        &self,
+        deadline: Instant,
+        attempt: impl Fn(SocketAddr, Instant) -> F,
+    ) -> Result<T, ConnectFailure> {
         let resolved = tokio::select! { biased;
             resolved = self.rt.resolve(&self.to.host, self.to.port) => resolved,
-            () = self.rt.sleep_until(deadline) => return Err(Failure::TimedOut),
+            () = self.rt.sleep_until(deadline) => return Err(ConnectFailure::Network(Failure::TimedOut)),
         };
-        let addrs = resolved.map_err(|_| Failure::Lost)?;
+        let addrs = resolved.map_err(|_| ConnectFailure::Network(Failure::Lost))?;
         let mut failed = None;
         // A node need not listen at every address of its name.
         for (tried, addr) in addrs.iter().enumerate() {
             let share = client::attempt_deadline(self.rt.now(), deadline, addrs.len() - tried);
-            match self.connect_to(*addr, share).await {
-                Ok(open) => return Ok(open),
+            match attempt(*addr, share).await {
+                result @ (Ok(_) | Err(ConnectFailure::Rejected(_))) => return result,
                 // Report `Refused` only if every address refuses.
-                Err(Failure::Refused) if failed.is_some() => {}
+                Err(ConnectFailure::Network(Failure::Refused)) if failed.is_some() => {}
                 Err(failure) => failed = Some(failure),
             }
         }
-        Err(failed.unwrap_or(Failure::Lost))
+        Err(failed.unwrap_or(ConnectFailure::Network(Failure::Lost)))
+    }
+
+    async fn open_at(
+        &self,
+        addr: SocketAddr,
+        security: &Security,
+        deadline: Instant,
+    ) -> Result<Connection<R>, ConnectFailure> {
+        let opened =
+            Connection::open_secured(&self.rt, addr, &self.to.host, &self.client_id, security, deadline)
+                .await;
+        opened.map_err(|error| match error {
+            OpenError::Connect(error) => ConnectFailure::Network(match error {
+                ConnectError::Failed(io::ErrorKind::ConnectionRefused) => Failure::Refused,
+                ConnectError::Failed(_) => Failure::Lost,
+                ConnectError::TimedOut => Failure::TimedOut,
+            }),
+            OpenError::Interrupted(cause) => ConnectFailure::Interrupted(cause),
+            OpenError::Rejected(cause) => ConnectFailure::Rejected(cause.to_string()),
+        })
     }
 
     async fn connect_to(
-        &mut self,
+        &self,
         addr: SocketAddr,
+        security: &Security,
         deadline: Instant,
-    ) -> Result<OpenConnection<R>, Failure> {
-        let opened = Connection::open(&self.rt, addr, &self.client_id, deadline).await;
-        let mut connection = opened.map_err(|error| match error {
-            ConnectError::Failed(io::ErrorKind::ConnectionRefused) => Failure::Refused,
-            ConnectError::Failed(_) => Failure::Lost,
-            ConnectError::TimedOut => Failure::TimedOut,
-        })?;
+    ) -> Result<OpenConnection<R>, ConnectFailure> {
+        let mut connection = self.open_at(addr, security, deadline).await?;
         let request = ApiVersionsRequest {
             client_software_name: "tidemark".to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
             ..ApiVersionsRequest::default()
         };
         let response = connection.call(API_VERSIONS_VERSION, &request, deadline).await;
-        let response = response.map_err(|error| failure(&error))?;
+        let response = response.map_err(|error| match error {
+            CallError::Closed(Ending::Length(prefix)) if tls::is_tls_record(&prefix.to_be_bytes()) => {
+                ConnectFailure::Rejected(
+                    "its listener uses TLS: check listener.security.protocol.map".to_owned(),
+                )
+            }
+            error => ConnectFailure::Network(failure(&error)),
+        })?;
         if response.error_code != ErrorCode::None as i16 {
-            return Err(Failure::Lost);
+            return Err(ConnectFailure::Network(Failure::Lost));
         }
         Ok(OpenConnection { connection, api_versions: response })
-    }
-
-    /// The deadline for a call that starts now.
-    pub fn deadline(&self, timeout: Duration) -> Instant {
-        self.rt.now() + timeout
     }
 }
 

@@ -9,6 +9,7 @@ use super::handle::TransactionCoordinators;
 use super::partition_results::PendingPartitions;
 use super::{BoxFuture, ImageWatch, TRANSACTION_STATE_TOPIC};
 use crate::groups::partition_of;
+use crate::support::node_security::NodeSecurity;
 use ::coordinator::transaction::Protocol;
 use controller::ClusterImage;
 use model::config::{BrokerSettings, TransactionSettings};
@@ -59,10 +60,11 @@ impl AddPartitionsClient {
     pub(super) fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
+        security: NodeSecurity,
         watch: ImageWatch,
         local: TransactionCoordinators,
     ) -> AddPartitionsClient {
-        let remote = BatchSender::start(rt, settings, watch.image.clone());
+        let remote = BatchSender::start(rt, settings, security, watch.image.clone());
         let (me, settings) = (settings.node_id, settings.transactions);
         let client = Arc::new(Client { rt: rt.clone(), me, settings, watch, local, remote });
         AddPartitionsClient(Arc::new(move |request, epoch_min| {

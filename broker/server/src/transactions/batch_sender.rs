@@ -6,6 +6,7 @@
 //! entry that is stuck delays only those in its own request.
 
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::{ClusterImage, NodeEndpoint};
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -64,12 +65,14 @@ impl<E: BatchEntry> BatchSender<E> {
     pub(super) fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
+        security: NodeSecurity,
         image: Arc<Snapshot<ClusterImage>>,
     ) -> BatchSender<E> {
         let (entries, receiver) = mpsc::channel(QUEUE_MAX);
         let task = SenderTask {
             rt: rt.clone(),
             listener: settings.inter_broker_listener.clone(),
+            security,
             client_id: format!("broker-{}-{}", settings.node_id, E::NAME),
             image,
             brokers: BTreeMap::new(),
@@ -148,6 +151,7 @@ impl<E: BatchEntry> Queue<E> {
 struct SenderTask<R: Runtime, E: BatchEntry> {
     rt: R,
     listener: String,
+    security: NodeSecurity,
     client_id: String,
     image: Arc<Snapshot<ClusterImage>>,
     /// Each broker's queue and idle connections. Size limit: the brokers that have ever led a partition.
@@ -200,7 +204,14 @@ impl<R: Runtime, E: BatchEntry> SenderTask<R, E> {
             };
             while let Some(batch) = queue.next_request(now) {
                 idle.retain(|client| client.to() == endpoint);
-                let connect = || NodeClient::new(self.rt.clone(), endpoint.clone(), self.client_id.clone());
+                let connect = || {
+                    NodeClient::for_broker(
+                        self.rt.clone(),
+                        &self.security,
+                        endpoint.clone(),
+                        self.client_id.clone(),
+                    )
+                };
                 let (client, report) = (idle.pop().unwrap_or_else(connect), report.clone());
                 self.rt.spawn_detached(E::NAME, async move {
                     let client = call::<R, E>(client, batch).await;

@@ -8,6 +8,7 @@ use super::markers::{LocalMarkerWriter, MarkerSender};
 use crate::cluster::producer_id_manager::ProducerIds;
 use crate::coordinator_runtime::{EventLoop, OffsetsLog};
 use crate::shard::handle::Shards;
+use crate::support::node_security::NodeSecurity;
 use ::coordinator::transaction::Settings;
 use controller::ClusterImage;
 use model::RetentionClock;
@@ -29,6 +30,7 @@ pub struct TransactionManager {
     /// Notified by the metadata publisher.
     published: Arc<Notify>,
     coordinators: TransactionCoordinators,
+    security: NodeSecurity,
 }
 
 impl TransactionManager {
@@ -37,9 +39,10 @@ impl TransactionManager {
         image: Arc<Snapshot<ClusterImage>>,
         published: Arc<Notify>,
         ids: ProducerIds,
+        security: NodeSecurity,
     ) -> TransactionManager {
         let watch = ImageWatch { image, changed: Arc::default() };
-        TransactionManager { watch, published, coordinators: TransactionCoordinators::new(ids) }
+        TransactionManager { watch, published, coordinators: TransactionCoordinators::new(ids), security }
     }
 
     /// The handle to the coordinators.
@@ -49,7 +52,13 @@ impl TransactionManager {
 
     /// Starts the client by which this broker asks any broker's coordinators about partitions.
     pub fn start_client<R: Runtime>(&self, rt: &R, settings: &BrokerSettings) -> AddPartitionsClient {
-        AddPartitionsClient::start(rt, settings, self.watch.clone(), self.coordinators())
+        AddPartitionsClient::start(
+            rt,
+            settings,
+            self.security.clone(),
+            self.watch.clone(),
+            self.coordinators(),
+        )
     }
 
     /// Starts the task. A notification on the returned value stops it, with its coordinators and their marker
@@ -62,9 +71,15 @@ impl TransactionManager {
         shards: Shards,
         local: LocalMarkerWriter,
     ) -> Arc<Notify> {
-        let TransactionManager { watch, published, coordinators } = self;
-        let sender =
-            Arc::new(MarkerSender::start(rt, broker, watch.clone(), local, coordinators.stats.clone()));
+        let TransactionManager { watch, published, coordinators, security } = self;
+        let sender = Arc::new(MarkerSender::start(
+            rt,
+            broker,
+            security,
+            watch.clone(),
+            local,
+            coordinators.stats.clone(),
+        ));
         let settings = Settings {
             timeout_ms_max: broker.transactions.timeout_ms_max,
             id_expiration: Duration::from_millis(broker.transactions.id_expiration_ms),

@@ -7,6 +7,7 @@
 use super::batch_sender::{BatchEntry, BatchSender};
 use super::stats::TransactionStats;
 use super::{BoxFuture, ImageWatch};
+use crate::support::node_security::NodeSecurity;
 use ::coordinator::transaction::Markers;
 use controller::ClusterImage;
 use model::config::BrokerSettings;
@@ -61,11 +62,12 @@ impl<R: Runtime> MarkerSender<R> {
     pub(super) fn start(
         rt: &R,
         settings: &BrokerSettings,
+        security: NodeSecurity,
         watch: ImageWatch,
         local: LocalMarkerWriter,
         stats: Arc<TransactionStats>,
     ) -> MarkerSender<R> {
-        let remote = BatchSender::start(rt, settings, watch.image.clone());
+        let remote = BatchSender::start(rt, settings, security, watch.image.clone());
         MarkerSender { rt: rt.clone(), me: settings.node_id, watch, local, remote, stats }
     }
 

@@ -31,12 +31,13 @@ pub(crate) mod suspicion;
 use super::Handle;
 use super::handle::QuorumView;
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::{Broker, Decision, NodeEndpoint};
 use lateness::Lateness;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch};
-use probe::{PROBE_TIMEOUT, ProbeResult, is_late, probe_node};
+use probe::{ProbeResult, is_late, probe_deadline, probe_node};
 use raft::Failure;
 use runtime::{Event, FencingReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,6 +75,7 @@ pub(super) struct FailureDetector<R: Runtime> {
     me: BrokerId,
     /// The listener at which brokers are probed.
     listener: String,
+    security: NodeSecurity,
     heartbeat_every: Duration,
     metadata: Handle,
     alerts: mpsc::Receiver<LivenessAlert>,
@@ -124,6 +126,7 @@ impl<R: Runtime> FailureDetector<R> {
     pub(super) fn new(
         rt: R,
         settings: &BrokerSettings,
+        security: NodeSecurity,
         metadata: Handle,
         alerts: mpsc::Receiver<LivenessAlert>,
     ) -> FailureDetector<R> {
@@ -132,6 +135,7 @@ impl<R: Runtime> FailureDetector<R> {
             rt,
             me: settings.node_id,
             listener: settings.inter_broker_listener.clone(),
+            security,
             heartbeat_every: Duration::from_millis(settings.heartbeat_interval_ms),
             metadata,
             alerts,
@@ -290,7 +294,12 @@ impl<R: Runtime> FailureDetector<R> {
                 heartbeat_every: self.heartbeat_every,
                 allowance,
                 metadata: self.metadata.clone(),
-                link: NodeClient::new(self.rt.clone(), at, format!("controller-{}-probe", self.me)),
+                link: NodeClient::for_broker(
+                    self.rt.clone(),
+                    &self.security,
+                    at,
+                    format!("controller-{}-probe", self.me),
+                ),
             };
             let (done_sender, epoch) = (self.done_sender.clone(), broker.epoch);
             self.rt.spawn_detached("probe", async move {
@@ -373,7 +382,7 @@ struct Probe<R: Runtime> {
 impl<R: Runtime> Probe<R> {
     /// Checks once whether the broker responds at its address.
     async fn verify(mut self) -> ProbeOutcome {
-        let deadline = self.link.deadline(PROBE_TIMEOUT);
+        let deadline = probe_deadline(&self.link);
         match self.link.ping(deadline).await {
             Ok(()) => ProbeOutcome::Alive,
             Err(_) => ProbeOutcome::Inconclusive,
@@ -382,7 +391,7 @@ impl<R: Runtime> Probe<R> {
 
     /// Checks whether an unresponsive broker still times out.
     async fn probe_again(&mut self) -> ProbeOutcome {
-        let deadline = self.link.deadline(PROBE_TIMEOUT);
+        let deadline = probe_deadline(&self.link);
         match self.link.ping(deadline).await {
             Ok(()) => ProbeOutcome::Alive,
             Err(Failure::TimedOut) if !is_late(self.rt.now(), deadline) => ProbeOutcome::Unresponsive,

@@ -1,4 +1,5 @@
-//! Liveness probe: sends ApiVersions on a new connection, which a node handles without other nodes.
+//! Liveness probe: sends ApiVersions on a new connection, which a node handles without other nodes and
+//! without a login.
 //!
 //! ```text
 //! response           ─▶ alive         connection lost ─▶ retried a few times
@@ -13,7 +14,7 @@ use runtime::Runtime;
 use tracing::debug;
 
 /// Timeout of one probe, including the connect.
-pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// A timer that fires this late shows that this process was stalled, so the timeout proves nothing.
 const LATE_MAX: Duration = Duration::from_millis(100);
 /// Backoff after a lost connection, which happens while a process exits. It doubles each time.
@@ -43,12 +44,22 @@ pub(crate) fn is_late(now: Instant, deadline: Instant) -> bool {
     now > deadline + LATE_MAX
 }
 
+/// The deadline of a probe that starts now.
+pub(crate) fn probe_deadline<R: Runtime>(link: &NodeClient<R>) -> Instant {
+    link.deadline(probe_timeout(link))
+}
+
+/// With TLS, a probe takes three round trips instead of two.
+fn probe_timeout<R: Runtime>(link: &NodeClient<R>) -> Duration {
+    if link.uses_tls() { PROBE_TIMEOUT * 3 / 2 } else { PROBE_TIMEOUT }
+}
+
 /// Probes the node until there is a result.
 pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient<R>) -> ProbeResult {
     let (mut broken, mut timeouts) = (0, 0);
     loop {
         let sent_at = rt.now();
-        let deadline = sent_at + PROBE_TIMEOUT;
+        let deadline = sent_at + probe_timeout(link);
         let pause = match link.ping(deadline).await {
             Ok(()) => return ProbeResult::Alive,
             Err(Failure::Refused) => return ProbeResult::Refused(sent_at),

@@ -20,6 +20,7 @@ use crate::shard::handle::Shards;
 use crate::shard::outbox::AssignmentReceiver;
 use crate::shard::replica::messages::{FetchAssignment, FetchPosition};
 use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::{BrokerEpoch, BrokerId, PartitionKey};
@@ -35,6 +36,8 @@ use tokio::sync::mpsc;
 pub struct Cluster {
     /// This broker's settings.
     pub settings: Arc<BrokerSettings>,
+    /// The settings for connections to other brokers.
+    pub security: NodeSecurity,
     /// This broker's epoch; -1 before it is registered.
     pub epoch: Arc<Snapshot<BrokerEpoch>>,
     /// This broker's metadata image.
@@ -115,5 +118,5 @@ fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEp
     let listener = &cluster.settings.inter_broker_listener;
     let at = broker.endpoints.iter().find(|endpoint| endpoint.name == *listener)?;
     let client_id = format!("broker-{}-fetcher", cluster.settings.node_id);
-    Some((broker.epoch, NodeClient::new(rt.clone(), at.clone(), client_id)))
+    Some((broker.epoch, NodeClient::for_broker(rt.clone(), &cluster.security, at.clone(), client_id)))
 }
