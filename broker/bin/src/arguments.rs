@@ -1,9 +1,11 @@
 //! Command-line arguments: the settings file, setting overrides and subcommands.
 
+use crate::commands::acls::Acls;
 use crate::commands::consume::Consume;
 use crate::commands::produce::Produce;
 use crate::commands::status::Status;
 use crate::commands::topics::Topics;
+use crate::commands::users::Users;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args, Parser, Subcommand};
 use std::path::{Path, PathBuf};
@@ -20,6 +22,7 @@ Examples:
   tidemark --config server.properties                   run one with a file of settings
   tidemark --settings-from-env                          run one with the KAFKA_* variables of a container
   tidemark local                                        run a cluster of three on this machine
+  tidemark local --secure                               run one with TLS, logins and ACLs
   echo hello | tidemark produce greetings               write a record into a topic
   tidemark consume greetings --from-beginning           read it";
 
@@ -71,6 +74,10 @@ pub enum Command {
     Consume(Consume),
     /// List, create, describe or delete topics.
     Topics(Topics),
+    /// List, create, update or delete the users that log in with SCRAM.
+    Users(Users),
+    /// List, add or remove ACLs.
+    Acls(Acls),
     /// Show the cluster's brokers, unhealthy partitions and consumer group lag.
     ///
     /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
@@ -117,6 +124,10 @@ pub struct Local {
     /// Parent directory of the nodes' data directories.
     #[arg(long, value_name = "DIR", default_value = "tidemark-cluster")]
     pub data: PathBuf,
+
+    /// Require TLS, a login and ACLs. The first start creates certificates and an admin user in DIR/security.
+    #[arg(long)]
+    pub secure: bool,
 }
 
 impl Arguments {
@@ -149,6 +160,10 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
         "--topic" => Some("pass the topic name without --topic, for example: tidemark consume orders"),
         "--list" | "--create" | "--describe" | "--delete" => {
             Some("pass the action as a subcommand, for example: tidemark topics create orders")
+        }
+        "--password" => Some("a password is never an argument: use --password-file or --password-stdin"),
+        "--allow-principal" | "--deny-principal" | "--add" | "--remove" | "--resource-pattern-type" => {
+            Some("for example: tidemark acls add alice --producer --topic orders [--prefixed] [--deny]")
         }
         "--property" | "--formatter-property" | "--reader-property" => {
             Some("use --key-separator and --print-key to produce and print keys")

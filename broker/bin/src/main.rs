@@ -17,7 +17,7 @@ mod settings;
 mod signals;
 
 use arguments::{Arguments, Command};
-use commands::{consume, format, local, local_node, produce, status, topics};
+use commands::{acls, consume, format, local, local_node, produce, status, topics, users};
 use exit::Exit;
 use logging::Logging;
 use model::config::BrokerSettings;
@@ -90,6 +90,8 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
         Some(Command::Consume(options)) => consume::run(arguments, options),
         Some(Command::Status(options)) => status::run(arguments, options),
         Some(Command::Topics(options)) => topics::run(arguments, options),
+        Some(Command::Users(options)) => users::run(arguments, options),
+        Some(Command::Acls(options)) => acls::run(arguments, options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());
             Ok(())

@@ -4,16 +4,20 @@
 //! file < KAFKA_* variables < --set  ─▶ config providers ─▶ BrokerSettings, and warnings about ignored settings
 //! ```
 
+mod client;
 mod environment;
 mod file;
 mod notices;
 mod providers;
 
+pub use self::client::ClientProperties;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
+pub use environment::secret_variable;
 use environment::{DEFAULT_CLUSTER_ID, Environment};
+pub use file::{text, text_of};
 use model::ClusterId;
-use model::config::BrokerSettings;
+use model::config::{self, BrokerSettings, JAAS_FILE};
 pub use notices::closest_name;
 use providers::References;
 use std::collections::BTreeMap;
@@ -39,7 +43,11 @@ pub fn read(arguments: &Arguments) -> Result<Loaded, Exit> {
         warn!("environment variables that are ignored without --settings-from-env: {variables}");
     }
     let from_env = arguments.settings_from_env;
-    load(arguments.config.as_deref(), from_env, &arguments.set, &environment).map(Loaded::logged)
+    let mut set = arguments.set.clone();
+    if arguments.supervised {
+        set.extend(environment.secret_settings());
+    }
+    load(arguments.config.as_deref(), from_env, &set, &environment).map(Loaded::logged)
 }
 
 /// Reads the settings of a node of `tidemark local` from a file, if there is one, and from `set`.
@@ -61,8 +69,12 @@ fn load(
         warnings.extend(mapped.warnings);
     }
     let mut given: BTreeMap<String, String> = given.into_iter().chain(set.iter().cloned()).collect();
+    // Kafka's scripts read KAFKA_OPTS outside of containers too.
+    if let Some(path) = environment.jaas_file() {
+        given.entry(JAAS_FILE.to_owned()).or_insert(path);
+    }
     let invalid = |errors: Vec<String>| Exit::Usage(errors.join("; "));
-    let references = providers::resolve(&mut given, environment).map_err(invalid)?;
+    let references = providers::resolve(&mut given, environment, is_read).map_err(invalid)?;
     let (mut settings, notices) = BrokerSettings::from_map(given)
         .map_err(|errors| invalid(errors.into_iter().map(|error| references.redact(error)).collect()))?;
     warnings.extend(notices::grouped(&notices));
@@ -79,6 +91,10 @@ fn load(
     }
     advertise(&mut settings);
     Ok(Loaded { settings, references, warnings })
+}
+
+fn is_read(name: &str) -> bool {
+    config::broker_entry(name).is_some()
 }
 
 fn check_directory(settings: &BrokerSettings, references: &References) -> Result<(), Exit> {
@@ -112,10 +128,11 @@ impl Loaded {
         self
     }
 
-    /// The first line of the log: the version and the settings, with references as they were written.
+    /// The first line of the log: the version and the settings, with references as they were written and
+    /// without passwords.
     pub fn startup_message(&self) -> String {
         let shown = |(name, text): (&Arc<str>, &Arc<str>)| {
-            format!("{name}={}", self.references.written(name).unwrap_or(text))
+            format!("{name}={}", config::shown(name, self.references.written(name).unwrap_or(text)))
         };
         let given: Vec<String> = self.settings.given.iter().map(shown).collect();
         let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };

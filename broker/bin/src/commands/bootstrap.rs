@@ -4,53 +4,118 @@ use super::progress::REPORT_AFTER;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
+use crate::settings::ClientProperties;
 use clap::Args;
 use client::admin::{Admin, AdminError};
-use client::{ClusterConfig, Endpoint};
+use client::{CallError, ClusterConfig, Ending, Endpoint, Security};
 use model::time::Duration;
 use runtime::Runtime;
 use runtime_tokio::{Threads, TokioRuntime};
 use std::future::Future;
-use std::path::Path;
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
 
 /// Connection setup timeout for one broker, after which the next broker is tried.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The `--bootstrap-server` option.
+/// The broker to connect to if neither the command line nor a file names one.
+const DEFAULT_BROKER: &str = "127.0.0.1:9092";
+
+/// The options of every client command: where to connect, and how.
 #[derive(Debug, Args)]
 pub struct Bootstrap {
-    /// Comma-separated list of brokers to connect to. At least one must be reachable.
-    #[arg(
-        short,
-        long,
-        value_name = "HOST:PORT,…",
-        default_value = "127.0.0.1:9092",
-        value_parser = parse_endpoints,
-        global = true
-    )]
-    pub bootstrap_server: Brokers,
+    /// Comma-separated list of brokers to connect to. At least one must be reachable. Defaults to
+    /// bootstrap.servers in --command-config, or else to 127.0.0.1:9092.
+    #[arg(short, long, value_name = "HOST:PORT,…", value_parser = parse_endpoints, global = true)]
+    pub bootstrap_server: Option<Brokers>,
+
+    /// Read TLS and SASL settings from a client properties file, in the format of Kafka's tools or of kcat.
+    #[arg(long, value_name = "FILE", aliases = ["producer.config", "consumer.config"], global = true)]
+    pub command_config: Option<PathBuf>,
 }
 
 /// A list of broker endpoints.
 #[derive(Clone, Debug)]
 pub struct Brokers(Vec<Endpoint>);
 
+/// The cluster that a command works on.
+#[derive(Clone, Debug)]
+pub struct Target {
+    pub cluster: ClusterConfig,
+    pub security: Security,
+}
+
 impl Bootstrap {
-    /// The connection config for a command with this `client_id`.
-    pub fn cluster(&self, client_id: &str) -> ClusterConfig {
-        let Brokers(brokers) = self.bootstrap_server.clone();
-        ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, client_id) }
+    /// Runs a client command with this `client_id` on a new runtime.
+    pub fn run<F: Future<Output = Result<(), Exit>>>(
+        &self,
+        arguments: &Arguments,
+        client_id: &str,
+        command: impl FnOnce(TokioRuntime, Target) -> F,
+    ) -> Result<(), Exit> {
+        run(arguments, |rt| async move {
+            let target = self.target(&rt, client_id).await?;
+            let security = target.security.clone();
+            command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
+                (Exit::Client(why), Some(cause)) if !why.contains(&cause.to_string()) => {
+                    Exit::Client(format!("{why}; {cause}"))
+                }
+                (exit, _) => exit,
+            })
+        })
+    }
+
+    async fn target(&self, rt: &TokioRuntime, client_id: &str) -> Result<Target, Exit> {
+        let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
+        let (mut client_id, mut security) = (client_id.to_owned(), Security::default());
+        if let Some(path) = &self.command_config {
+            let invalid = |why: String| Exit::Usage(format!("--command-config {}: {why}", path.display()));
+            let properties = ClientProperties::read(path).map_err(invalid)?;
+            if let Some(warning) = properties.warning() {
+                eprintln_escaped!("--command-config {}: {warning}", path.display());
+            }
+            if brokers.is_none() {
+                brokers = properties.bootstrap_servers().map_err(invalid)?;
+            }
+            client_id = properties.get("client.id").map_or(client_id, str::to_owned);
+            security = properties.security(rt).await.map_err(invalid)?;
+        }
+        let brokers = brokers.unwrap_or_else(|| vec![DEFAULT_BROKER.parse().expect("the endpoint is valid")]);
+        let cluster =
+            ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, &client_id) };
+        Ok(Target { cluster, security })
+    }
+}
+
+impl Target {
+    /// Connects to one of the bootstrap brokers.
+    pub async fn connect(&self, rt: &TokioRuntime) -> Result<Admin<TokioRuntime>, Exit> {
+        let connecting = Admin::connect_secured(rt.clone(), self.cluster.clone(), self.security.clone());
+        let waiting = || format!("waiting for a broker to respond at {}", brokers(&self.cluster));
+        with_progress(rt, waiting, connecting).await.map_err(|error| {
+            Exit::Client(match error {
+                AdminError::Refused { words: Some(cause), .. } => cause,
+                AdminError::Unreachable(why) if why.contains("security.protocol") => {
+                    format!("{why} in a client properties file, and pass that with --command-config")
+                }
+                error => format!(
+                    "{error}; no broker responded: start one with `tidemark`, or pass another address with \
+                     --bootstrap-server"
+                ),
+            })
+        })
     }
 }
 
 /// Runs a client command on a new runtime.
-pub fn run<F: Future<Output = Result<(), Exit>>>(
+fn run<F: Future<Output = Result<(), Exit>>>(
     arguments: &Arguments,
     command: impl FnOnce(TokioRuntime) -> F,
 ) -> Result<(), Exit> {
     if arguments.config.is_some() {
-        let why = "--config is a node's settings file and does not apply to client commands; to set a topic \
-         config, use `tidemark topics create` with --set KEY=VALUE";
+        let why = "--config is a node's settings file and does not apply to client commands; pass client \
+                   properties with --command-config; to set a topic config, use `tidemark topics create` \
+                   with --set KEY=VALUE";
         return Err(Exit::Usage(why.to_owned()));
     }
     // A client stores nothing, but the runtime needs a directory, so use one that every user can open.
@@ -69,17 +134,14 @@ pub fn reject_settings(arguments: &Arguments) -> Result<(), Exit> {
     }
 }
 
-/// Connects to one of the bootstrap brokers.
-pub async fn connect(rt: &TokioRuntime, cluster: &ClusterConfig) -> Result<Admin<TokioRuntime>, Exit> {
-    let connecting = Admin::connect(rt.clone(), cluster.clone());
-    let connected =
-        with_progress(rt, || format!("waiting for a broker to respond at {}", brokers(cluster)), connecting);
-    connected.await.map_err(|error| {
-        Exit::Client(format!(
-            "{error}; no broker responded: start one with `tidemark`, or pass another address with \
-             --bootstrap-server"
-        ))
-    })
+/// Writes a command's result to standard output. A reader that has closed the pipe is not an error.
+pub fn print(output: &str) -> Result<(), Exit> {
+    match io::stdout().write_all(output.as_bytes()) {
+        Err(why) if why.kind() != ErrorKind::BrokenPipe => {
+            Err(Exit::Client(format!("cannot write to standard output: {why}")))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Awaits `future`, and prints a progress message if it takes longer than a second.
@@ -119,7 +181,21 @@ pub fn topic_error(name: &str, error: &AdminError) -> Exit {
             "topic {name:?} does not exist: list topics with `tidemark topics`, or create it with \
              `tidemark topics create {name}`"
         ),
-        false => format!("topic {name:?}: {error}"),
+        false => format!("topic {name:?}: {}", admin_error(error)),
+    })
+}
+
+/// Converts an error of the admin client into an exit with a message, and a remedy if there is one.
+pub fn admin_error(error: &AdminError) -> Exit {
+    Exit::Client(match error {
+        // A SASL listener closes a connection that sends a request before its login.
+        AdminError::Failed(CallError::Closed(Ending::There | Ending::Failed(ErrorKind::ConnectionReset))) => {
+            format!(
+                "{error}; if the listener requires a SASL login, pass the credentials with --command-config"
+            )
+        }
+        _ if error.is_denied() => format!("{error}: an admin can allow it with `tidemark acls add`"),
+        _ => error.to_string(),
     })
 }
 

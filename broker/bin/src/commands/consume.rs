@@ -1,6 +1,6 @@
 //! `tidemark consume`: prints a topic's records to standard output, one per line.
 
-use super::bootstrap::Bootstrap;
+use super::bootstrap::{Bootstrap, Target};
 use super::progress::{Wait, Waits};
 use super::{bootstrap, consume_group};
 use crate::arguments::Arguments;
@@ -105,12 +105,11 @@ impl From<Isolation> for IsolationLevel {
 /// Consumes until an exit condition is met or a signal arrives.
 pub fn run(arguments: &Arguments, options: &Consume) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
-    bootstrap::run(arguments, |rt| consume(rt, options))
+    options.bootstrap.run(arguments, "tidemark-consume", |rt, target| consume(rt, target, options))
 }
 
-async fn consume(rt: TokioRuntime, options: &Consume) -> Result<(), Exit> {
-    let cluster = options.bootstrap.cluster("tidemark-consume");
-    let mut admin = bootstrap::connect(&rt, &cluster).await?;
+async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
     let topic = admin.topic(&options.topic);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
     let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
@@ -124,14 +123,15 @@ async fn consume(rt: TokioRuntime, options: &Consume) -> Result<(), Exit> {
         )));
     }
     // Consuming must not auto-create a topic that has been deleted.
-    let cluster = client::ClusterConfig { create_topics: false, ..cluster };
+    target.cluster.create_topics = false;
     if let Some(group) = &options.group {
         let mut out = BufWriter::new(io::stdout().lock());
-        return finish(consume_group::read(rt, options, cluster, group, &mut out).await, out);
+        return finish(consume_group::read(rt, options, target, group, &mut out).await, out);
     }
     let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
+    let Target { cluster, security } = target;
     let brokers = bootstrap::brokers(&cluster);
-    let consumer = Consumer::with_isolation(rt.clone(), cluster, config, options.isolation_level.into());
+    let consumer = Consumer::secured(rt.clone(), cluster, security, config, options.isolation_level.into());
     let start = match (options.from_beginning, options.offset) {
         (true, _) => Start::Earliest,
         (false, start) => start.unwrap_or(Start::Latest),

@@ -5,11 +5,11 @@
 //! not have been printed. For a partition without records, the start position is committed. Otherwise the
 //! next consumer would reset to the end again and skip the records that were produced in between.
 
+use super::bootstrap::Target;
 use super::consume::{Consume, ConsumeFailure, POLL_TIMEOUT, print_record};
 use super::progress::Waits;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
-use client::ClusterConfig;
 use client::consumer::{Consumed, ConsumerConfig, Reset};
 use client::group::{Change, GroupConfig, Member, Offsets, Polled, TopicPartition};
 use model::time::{Duration, Instant};
@@ -56,15 +56,16 @@ struct GroupConsumeLoop<'a> {
 pub async fn read(
     rt: TokioRuntime,
     options: &Consume,
-    cluster: ClusterConfig,
+    Target { cluster, security }: Target,
     group: &str,
     out: &mut impl Write,
 ) -> Result<(), ConsumeFailure> {
     let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
     let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
     let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![options.topic.clone()]) };
-    let member = Member::start_with_isolation(&rt, cluster, consumer, config, options.isolation_level.into())
-        .expect("the group and topic names are not empty");
+    let member =
+        Member::start_secured(&rt, cluster, security, consumer, config, options.isolation_level.into())
+            .expect("the group and topic names are not empty");
     let now = rt.now();
     let (written, committed_starts, waits) = (Offsets::new(), Offsets::new(), Waits::new());
     let mut consume_loop = GroupConsumeLoop {

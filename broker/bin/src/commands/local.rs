@@ -8,8 +8,10 @@
 //! A node that is killed is not restarted, so that the user can watch the cluster run without it.
 
 use super::local_node::{Node, NodeEvent};
+use super::local_security::{self, SecurityFiles};
 use crate::arguments::{Arguments, Local, NODES_MAX};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use crate::settings;
 use crate::signals::Signals;
 use model::config::BrokerSettings;
@@ -50,13 +52,15 @@ pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
              --nodes {existing}, or choose another directory with --data"
         )));
     }
+    let security = SecurityFiles::of(&options.data, options.nodes, options.secure, formatted);
+    let security = security.map_err(|why| dir_error(&why))?;
     let ports = ports(options).map_err(|error| Exit::Address(error.to_string()))?;
     check_free(&ports)?;
     let common = common(arguments, options.nodes, &settings::pairs(arguments.config.as_deref())?);
-    let planned = |id| NodePlan::new(arguments, options, &common, &ports, id);
+    let planned = |id| NodePlan::new(arguments, options, &common, &ports, security.as_ref(), id);
     let nodes: Vec<NodePlan> = (1..=options.nodes).map(planned).collect();
     Threads { workers: 1, ..Threads::default() }
-        .run(&options.data, |rt| supervise(rt, arguments, nodes))
+        .run(&options.data, |rt| supervise(rt, arguments, nodes, security))
         .map_err(failed)?
 }
 
@@ -92,9 +96,11 @@ struct NodePlan {
     dir: PathBuf,
     /// The client port.
     port: u16,
-    /// The settings that the node gets on its command line.
+    /// The settings that the node gets in addition to the file.
     settings: Vec<(String, String)>,
     arguments: Vec<String>,
+    /// The environment variables that pass secret settings, which a command line would show to all users.
+    secrets: Vec<(String, String)>,
 }
 
 impl NodePlan {
@@ -103,6 +109,7 @@ impl NodePlan {
         options: &Local,
         common: &[(String, String)],
         ports: &[u16],
+        security: Option<&SecurityFiles>,
         id: u16,
     ) -> NodePlan {
         let (clients, controllers) = ports.split_at(options.nodes.into());
@@ -111,28 +118,33 @@ impl NodePlan {
             (1..=options.nodes).map(|id| format!("{id}@127.0.0.1:{}", at(controllers, id))).collect();
         let (port, controller) = (at(clients, id), at(controllers, id));
         let dir = dir(&options.data, id);
+        let listener = if security.is_some() { local_security::LISTENER } else { "PLAINTEXT" };
         let own = [
             ("process.roles", "broker,controller".to_owned()),
             ("node.id", id.to_string()),
             ("controller.quorum.voters", voters.join(",")),
-            ("listeners", format!("PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}")),
+            ("listeners", format!("{listener}://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}")),
             // Override the address from a settings file that was written for a single broker.
-            ("advertised.listeners", format!("PLAINTEXT://127.0.0.1:{port}")),
-            ("inter.broker.listener.name", "PLAINTEXT".to_owned()),
+            ("advertised.listeners", format!("{listener}://127.0.0.1:{port}")),
+            ("inter.broker.listener.name", listener.to_owned()),
             ("controller.quorum.bootstrap.servers", String::new()),
             ("controller.listener.names", "CONTROLLER".to_owned()),
             ("log.dirs", dir.display().to_string()),
         ];
         let mut settings = common.to_vec();
+        let own = own.into_iter().chain(security.map(|files| files.settings(id)).unwrap_or_default());
         settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
-        let mut args = Vec::new();
+        let (mut args, mut secrets) = (Vec::new(), Vec::new());
         if let Some(file) = &arguments.config {
             args.extend(["--config".to_owned(), file.display().to_string()]);
         }
         for (name, value) in &settings {
-            args.extend(["--set".to_owned(), format!("{name}={value}")]);
+            match settings::secret_variable(name) {
+                Some(variable) => secrets.push((variable, value.clone())),
+                None => args.extend(["--set".to_owned(), format!("{name}={value}")]),
+            }
         }
-        NodePlan { id, dir, port, settings, arguments: args }
+        NodePlan { id, dir, port, settings, arguments: args, secrets }
     }
 
     /// Resolves the settings as the node will.
@@ -176,8 +188,13 @@ fn check_free(ports: &[u16]) -> Result<(), Exit> {
     Ok(())
 }
 
-async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<NodePlan>) -> Result<(), Exit> {
-    format(&rt, arguments, &planned).await?;
+async fn supervise(
+    rt: TokioRuntime,
+    arguments: &Arguments,
+    planned: Vec<NodePlan>,
+    security: Option<SecurityFiles>,
+) -> Result<(), Exit> {
+    format(&rt, arguments, &planned, security.as_ref()).await?;
     let mut signals = Signals::listen();
     let (changes, changed) = mpsc::channel(EVENTS_MAX);
     let mut cluster = Cluster {
@@ -186,10 +203,11 @@ async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<NodePla
         changed,
         failed: Vec::new(),
         stopping: false,
+        security,
     };
     for node in &planned {
         cluster.serving.insert(node.id, false);
-        match Node::start(node.id, &node.arguments, &changes) {
+        match Node::start(node.id, &node.arguments, &node.secrets, &changes) {
             Ok(started) => drop(cluster.nodes.insert(node.id, started)),
             Err(error) => {
                 cluster.failed.push(format!("cannot start node {}: {error}", node.id));
@@ -204,7 +222,12 @@ async fn supervise(rt: TokioRuntime, arguments: &Arguments, planned: Vec<NodePla
 
 /// Formats the nodes' directories. In an existing cluster, an unformatted directory is formatted as a
 /// replacement disk.
-async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[NodePlan]) -> Result<(), Exit> {
+async fn format(
+    rt: &TokioRuntime,
+    arguments: &Arguments,
+    nodes: &[NodePlan],
+    security: Option<&SecurityFiles>,
+) -> Result<(), Exit> {
     let failed = |node: &NodePlan, why: String| Exit::Directory { path: node.dir.clone(), why };
     let mut known: BTreeMap<u16, (TokioRuntime, Option<ClusterId>)> = BTreeMap::new();
     for node in nodes {
@@ -215,6 +238,9 @@ async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[NodePlan]) ->
     let old = known.values().find_map(|(_, cluster)| cluster.clone());
     let replacement = old.is_some();
     let cluster = old.unwrap_or_else(|| random_cluster_id(|| rt.draw()));
+    let users = security.filter(|_| !replacement).map(|files| files.create(rt)).transpose();
+    let users =
+        users.map_err(|error| failed(&nodes[0], format!("cannot write the security files: {error}")))?;
     for node in nodes {
         let (disk, found) = &known[&node.id];
         let mut settings = node.read(arguments)?;
@@ -229,8 +255,10 @@ async fn format(rt: &TokioRuntime, arguments: &Arguments, nodes: &[NodePlan]) ->
             continue;
         }
         settings.cluster_id = Some(cluster.clone());
+        let formatting = Formatting { replacement, ignore_formatted: false };
         let formatted =
-            server::format(disk, &settings, Formatting { replacement, ignore_formatted: false }).await;
+            server::format_with_users(disk, &settings, formatting, users.as_deref().unwrap_or_default())
+                .await;
         formatted.map_err(|error| Exit::start(&error, &node.dir))?;
     }
     Ok(())
@@ -245,6 +273,7 @@ struct Cluster {
     /// Failure messages for the final error.
     failed: Vec<String>,
     stopping: bool,
+    security: Option<SecurityFiles>,
 }
 
 impl Cluster {
@@ -275,10 +304,15 @@ impl Cluster {
             NodeEvent::Ready => {
                 self.serving.insert(id, true);
                 if self.serving.values().all(|serves| *serves) && !self.stopping {
+                    let usage = self.security.as_ref().map(|files| files.write_client_files(addresses));
                     info!(
                         "{} nodes are ready: connect to {addresses}; Ctrl-C stops them",
                         self.serving.len()
                     );
+                    match usage.transpose() {
+                        Ok(lines) => lines.iter().flatten().for_each(|line| eprintln_escaped!("{line}")),
+                        Err(error) => warn!("cannot write the admin's client properties: {error}"),
+                    }
                 }
             }
             NodeEvent::Exited(status) => {

@@ -30,15 +30,16 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts node `id` with these arguments. Its log is forwarded to standard error, and its events are sent
-    /// to `changes`.
+    /// Starts node `id` with these arguments and environment variables. Its log is forwarded to standard
+    /// error, and its events are sent to `changes`.
     pub fn start(
         id: u16,
         arguments: &[String],
+        variables: &[(String, String)],
         changes: &mpsc::Sender<(u16, NodeEvent)>,
     ) -> std::io::Result<Node> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg("--supervised").args(arguments).process_group(0);
+        command.arg("--supervised").args(arguments).envs(variables.iter().cloned()).process_group(0);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;
         let input = child.stdin.take();

@@ -24,11 +24,11 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
         set: pairs(set),
         supervised: false,
     };
-    let options = Local { nodes: count, port: 9092, data: PathBuf::from("data") };
+    let options = Local { nodes: count, port: 9092, data: PathBuf::from("data"), secure: false };
     let ports = ports(&options).expect("enough ports");
     let common = common(&arguments, count, &pairs(file));
     let node = |id| {
-        let planned = NodePlan::new(&arguments, &options, &common, &ports, id);
+        let planned = NodePlan::new(&arguments, &options, &common, &ports, None, id);
         planned.read(&arguments).expect("the settings are valid")
     };
     (1..=count).map(node).collect()
@@ -55,6 +55,17 @@ fn explicit_replication_settings_override_the_defaults() {
     assert_eq!(replication(&nodes(3, &one[..1], &[])[0]), (1, Some("2")));
     // No default is put on the command line for a setting in the file, because it would override the file.
     assert_eq!(replication(&nodes(3, &[], &one)[0]), (1, None));
+}
+
+#[test]
+fn secret_settings_are_not_on_the_command_line_of_a_node() {
+    let typed =
+        "tidemark local --set ssl.key.password=hunter2 --set listener.name.a.plain.sasl.jaas.config=hunter2";
+    let arguments = <Arguments as clap::Parser>::try_parse_from(typed.split(' ')).unwrap();
+    let Some(crate::arguments::Command::Local(options)) = &arguments.command else { panic!("{arguments:?}") };
+    let planned = NodePlan::new(&arguments, options, &arguments.set, &ports(options).unwrap(), None, 1);
+    assert!(!planned.arguments.concat().contains("hunter2"), "{:?}", planned.arguments);
+    assert_eq!(planned.secrets.len(), 2);
 }
 
 #[test]

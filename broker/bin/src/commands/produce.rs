@@ -1,7 +1,7 @@
 //! `tidemark produce`: writes each line of standard input to a topic as a record.
 
 use super::ack_gaps::{Gap, Gaps};
-use super::bootstrap::Bootstrap;
+use super::bootstrap::{Bootstrap, Target};
 use super::stdin_lines::{Line, Reservation, unsent_lines_message};
 use super::{bootstrap, produce_transactions, stdin_lines};
 use crate::arguments::Arguments;
@@ -154,12 +154,11 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
             .check(&options.config(LINE_BYTES_MIN))
             .map_err(|error| Exit::Usage(error.to_string()))?;
     }
-    bootstrap::run(arguments, |rt| produce(rt, options))
+    options.bootstrap.run(arguments, "tidemark-produce", |rt, target| produce(rt, target, options))
 }
 
-async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
-    let cluster = options.bootstrap.cluster("tidemark-produce");
-    let mut admin = bootstrap::connect(&rt, &cluster).await?;
+async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
     let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
@@ -185,9 +184,10 @@ async fn produce(rt: TokioRuntime, options: &Produce) -> Result<(), Exit> {
     }
     let config = options.config(format.bytes_max);
     if let Some(transactions) = options.transactions() {
-        return produce_transactions::write(rt, options, cluster, (config, transactions), format).await;
+        return produce_transactions::write(rt, options, target, (config, transactions), format).await;
     }
-    let producer = Producer::start(&rt, cluster, config).map_err(|error| Exit::Usage(error.to_string()))?;
+    let producer = Producer::start_secured(&rt, target.cluster, target.security, config);
+    let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
     let (result_sender, results) = mpsc::channel(RESULTS_MAX);
     let mut produce_loop = ProduceLoop {
         rt,
@@ -419,7 +419,8 @@ impl Report {
 
     fn failed(&mut self, line: u64, why: &Undelivered) {
         self.print_error(line, why);
-        if matches!(why.cause, producer::Cause::NoProducerId(_)) && self.undelivered + self.unknown == 0 {
+        let is_unsupported = matches!(why.cause, producer::Cause::NoProducerId(_)) && !why.cause.is_denied();
+        if is_unsupported && self.undelivered + self.unknown == 0 {
             eprintln_escaped!("(this cluster does not support idempotent producers: use --no-idempotence)");
         }
         match why.definite {

@@ -4,13 +4,12 @@
 //! undelivered record or a signal aborts the open one and ends the command. The last message says which lines
 //! are committed, so that the user can continue after them.
 
-use super::bootstrap;
+use super::bootstrap::{self, Target};
 use super::produce::{Produce, record, too_long_message};
 use super::stdin_lines::{self, Line, Lines, Reservation, unsent_lines_message};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
-use client::ClusterConfig;
 use client::producer::{
     Delivery, ProducerConfig, Record, TransactionConfig, TransactionError, TransactionalProducer, Undelivered,
 };
@@ -63,11 +62,11 @@ struct TransactionLoop<'a> {
 pub async fn write(
     rt: TokioRuntime,
     options: &Produce,
-    cluster: ClusterConfig,
+    Target { cluster, security }: Target,
     (config, transactions): (ProducerConfig, TransactionConfig),
     format: stdin_lines::Format,
 ) -> Result<(), Exit> {
-    let producer = TransactionalProducer::start(&rt, cluster, config, transactions);
+    let producer = TransactionalProducer::start_secured(&rt, cluster, security, config, transactions);
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
     let (signals, deliveries, open, committed) =
         (Signals::listen(), VecDeque::new(), Span::default(), Span::default());

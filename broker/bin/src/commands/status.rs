@@ -2,7 +2,7 @@
 //! ones.
 
 use super::bootstrap;
-use super::bootstrap::Bootstrap;
+use super::bootstrap::{Bootstrap, Target};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::Args;
@@ -11,7 +11,6 @@ use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
 use model::text::escape;
 use runtime_tokio::TokioRuntime;
 use std::fmt::Write as _;
-use std::io::{self, ErrorKind, Write as _};
 
 /// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
 const LINES_MAX: usize = 10;
@@ -26,21 +25,16 @@ pub struct Status {
 /// Prints the cluster's status.
 pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
-    bootstrap::run(arguments, |rt| status(rt, options))
+    options.bootstrap.run(arguments, "tidemark-status", status)
 }
 
-async fn status(rt: TokioRuntime, options: &Status) -> Result<(), Exit> {
-    let mut admin = bootstrap::connect(&rt, &options.bootstrap.cluster("tidemark-status")).await?;
+async fn status(rt: TokioRuntime, target: Target) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
     let slow = || "waiting for the brokers to respond".to_owned();
     let status = bootstrap::with_progress(&rt, slow, admin.status()).await;
-    let status = status.map_err(|error: AdminError| Exit::Client(error.to_string()))?;
-    match io::stdout().write_all(render(&status).as_bytes()) {
-        Err(why) if why.kind() != ErrorKind::BrokenPipe => {
-            Err(Exit::Client(format!("cannot write to standard output: {why}")))
-        }
-        _ if status.is_healthy() => Ok(()),
-        _ => Err(Exit::Unhealthy),
-    }
+    let status = status.map_err(|error: AdminError| bootstrap::admin_error(&error))?;
+    bootstrap::print(&render(&status))?;
+    if status.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
 }
 
 fn render(status: &ClusterStatus) -> String {

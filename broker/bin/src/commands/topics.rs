@@ -1,7 +1,7 @@
 //! `tidemark topics`: the most common operations of kafka-topics.
 
 use super::bootstrap;
-use super::bootstrap::Bootstrap;
+use super::bootstrap::{Bootstrap, Target};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -11,7 +11,6 @@ use client::admin::{Admin, AdminError, NewTopic, TopicDescription};
 use model::config::{Effect, Lookup, Scope, lookup};
 use model::text::escape;
 use runtime_tokio::TokioRuntime;
-use std::io::{self, ErrorKind, Write};
 
 /// Options of `tidemark topics`.
 #[derive(Debug, Args)]
@@ -63,12 +62,17 @@ pub fn run(arguments: &Arguments, options: &Topics) -> Result<(), Exit> {
     if !matches!(options.command, Some(Command::Create { .. })) {
         bootstrap::reject_settings(arguments)?;
     }
-    bootstrap::run(arguments, |rt| topics(rt, arguments, options))
+    options.bootstrap.run(arguments, "tidemark-topics", |rt, target| topics(rt, target, arguments, options))
 }
 
-async fn topics(rt: TokioRuntime, arguments: &Arguments, options: &Topics) -> Result<(), Exit> {
-    let mut admin = bootstrap::connect(&rt, &options.bootstrap.cluster("tidemark-topics")).await?;
-    let failed = |error: AdminError| Exit::Client(error.to_string());
+async fn topics(
+    rt: TokioRuntime,
+    target: Target,
+    arguments: &Arguments,
+    options: &Topics,
+) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
+    let failed = |error: AdminError| bootstrap::admin_error(&error);
     let output = match &options.command {
         None | Some(Command::List) => {
             let topics = admin.topics().await.map_err(failed)?;
@@ -115,12 +119,7 @@ async fn topics(rt: TokioRuntime, arguments: &Arguments, options: &Topics) -> Re
             }
         }
     };
-    match io::stdout().write_all(output.as_bytes()) {
-        Err(why) if why.kind() != ErrorKind::BrokenPipe => {
-            Err(Exit::Client(format!("cannot write to standard output: {why}")))
-        }
-        _ => Ok(()),
-    }
+    bootstrap::print(&output)
 }
 
 /// Warns about the configs of a new topic that Tidemark stores but ignores.

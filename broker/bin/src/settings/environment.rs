@@ -1,9 +1,11 @@
 //! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map
 //! them.
 
-use model::config::properties;
+use super::file;
+use model::config::{Kind, broker_entry, properties};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::path::Path;
 
 /// The cluster id that the images use when `CLUSTER_ID` is not set.
 pub const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
@@ -11,6 +13,24 @@ pub const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 const CLUSTER_ID: &str = "CLUSTER_ID";
 const LISTENERS: &str = "KAFKA_LISTENERS";
 const ADVERTISED_LISTENERS: &str = "KAFKA_ADVERTISED_LISTENERS";
+
+const KAFKA_OPTS: &str = "KAFKA_OPTS";
+/// The JVM option that names the JAAS file.
+const JAAS_OPTION: &str = "-Djava.security.auth.login.config=";
+/// The prefix of the variables in which `tidemark local` passes secret settings to its nodes.
+const SECRET_PREFIX: &str = "TIDEMARK_LOCAL_SECRET_";
+
+/// The directory in which the images expect keystores and password files.
+const SECRETS_DIR: &str = "/etc/kafka/secrets";
+/// Variables that name a file in [`SECRETS_DIR`], each with the setting that it gives: a location is the
+/// file's path, and a password is its content.
+const SECRET_FILES: [(&str, &str); 5] = [
+    ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
+    ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+    ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
+    ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+    ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
+];
 
 /// Variables that the images do not map to settings. They configure the JVM, its logging or the image.
 const NOT_SETTINGS: &[&str] = &[
@@ -61,8 +81,31 @@ impl Environment {
         self.0.keys().map(String::as_str).filter(is_setting).collect()
     }
 
+    /// The JAAS file that `KAFKA_OPTS` names. As in Java, the value may be a `file:` URL and start with `=`.
+    pub fn jaas_file(&self) -> Option<String> {
+        let path = self.jvm_options().filter_map(|option| option.strip_prefix(JAAS_OPTION)).last()?;
+        let path = path.trim_start_matches('=');
+        let path = path.strip_prefix("file://").or(path.strip_prefix("file:")).unwrap_or(path);
+        (!path.is_empty()).then(|| path.to_owned())
+    }
+
+    fn jvm_options(&self) -> impl Iterator<Item = &str> {
+        self.get(KAFKA_OPTS).ok().flatten().unwrap_or_default().split_whitespace()
+    }
+
+    /// The settings in the variables of [`secret_variable`].
+    pub fn secret_settings(&self) -> impl Iterator<Item = (String, String)> {
+        self.0.iter().filter_map(|(name, value)| {
+            Some((name.strip_prefix(SECRET_PREFIX)?.to_owned(), value.to_str()?.to_owned()))
+        })
+    }
+
     /// Maps the variables to settings.
     pub fn settings(&self) -> Result<Mapped, String> {
+        self.settings_with_secrets_in(Path::new(SECRETS_DIR))
+    }
+
+    fn settings_with_secrets_in(&self, secrets: &Path) -> Result<Mapped, String> {
         let mut mapped = Mapped::default();
         let mut variables = BTreeMap::new();
         for name in self.setting_variables() {
@@ -84,6 +127,17 @@ impl Environment {
             }
             _ => {}
         }
+        for (variable, setting) in SECRET_FILES {
+            let Some(name) = variables.remove(variable).filter(|name| !name.is_empty()) else { continue };
+            let path = secrets.join(name);
+            // The error omits the name, in case the variable holds the password itself.
+            let unreadable = |why| format!("{variable} must name a file in {}: {why}", secrets.display());
+            let value = match setting.ends_with(".location") {
+                true => path.display().to_string(),
+                false => file::text(&path).map_err(unreadable)?.trim().to_owned(),
+            };
+            mapped.pairs.push((setting.to_owned(), value));
+        }
         for (variable, value) in variables {
             // The images write the value into server.properties, so that format's escapes apply to it.
             let lines = properties::parse(&format!("key={value}"));
@@ -94,12 +148,27 @@ impl Environment {
             }
         }
         let is_for_jvm = |name: &&str| *name != "KAFKA_VERSION" && self.0.contains_key(*name);
-        let for_jvm: Vec<&str> = NOT_SETTINGS.iter().copied().filter(is_for_jvm).collect();
+        let mut for_jvm: Vec<&str> = NOT_SETTINGS.iter().copied().filter(is_for_jvm).collect();
+        if self.jaas_file().is_some() {
+            for_jvm.retain(|name| *name != KAFKA_OPTS);
+            if self.jvm_options().any(|option| !option.starts_with(JAAS_OPTION)) {
+                for_jvm.push("KAFKA_OPTS (except for its JAAS file)");
+            }
+        }
         if !for_jvm.is_empty() {
             mapped.warnings.push(format!("variables for the JVM, which are ignored: {}", for_jvm.join(", ")));
         }
         Ok(mapped)
     }
+}
+
+/// The variable that passes a setting to a node of `tidemark local`, if the setting is a secret.
+pub fn secret_variable(setting: &str) -> Option<String> {
+    let is_secret = broker_entry(setting)
+        .map_or(setting.contains("password") || setting.contains("secret"), |entry| {
+            entry.kind == Kind::Password
+        });
+    is_secret.then(|| format!("{SECRET_PREFIX}{setting}"))
 }
 
 /// The setting that a variable names: `_` stands for `.`, `__` for `_` and `___` for `-`.

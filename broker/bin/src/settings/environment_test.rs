@@ -55,3 +55,44 @@ fn a_value_is_read_as_a_line_of_a_properties_file() {
     assert_eq!(pairs, ["x=first"]);
     assert_eq!(warnings, ["KAFKA_X has several lines: all but the first are ignored"]);
 }
+
+#[test]
+fn listener_variables_become_known_settings() {
+    for (variable, setting) in [
+        ("KAFKA_LISTENER_NAME_INTERNAL_SSL_CLIENT_AUTH", "listener.name.internal.ssl.client.auth"),
+        (
+            "KAFKA_LISTENER_NAME_SASL__SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG",
+            "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config",
+        ),
+    ] {
+        assert_eq!(setting_name(variable), setting);
+        assert!(broker_entry(setting).is_some(), "{setting}");
+    }
+}
+
+#[test]
+fn kafka_opts_names_the_jaas_file() {
+    let jaas_file = |options: &str| [(KAFKA_OPTS, options)].into_iter().collect::<Environment>().jaas_file();
+    for value in ["/a/jaas.conf", "=/a/jaas.conf", "file:/a/jaas.conf", "file:///a/jaas.conf"] {
+        let options = format!("-Xmx1G {JAAS_OPTION}/old {JAAS_OPTION}{value}\n-Dx=y");
+        assert_eq!(jaas_file(&options).as_deref(), Some("/a/jaas.conf"), "{value}");
+    }
+    assert_eq!(jaas_file("-Xmx1G"), None);
+    assert_eq!(mapped(&[(KAFKA_OPTS, &format!("{JAAS_OPTION}/a"))]), (vec![], vec![]));
+}
+
+#[test]
+fn store_variables_name_files_in_the_secrets_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("credentials"), "hunter2\n").unwrap();
+    let map = |credentials: &str| {
+        let variables =
+            [("KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"), ("KAFKA_SSL_KEY_CREDENTIALS", credentials)];
+        variables.into_iter().collect::<Environment>().settings_with_secrets_in(dir.path())
+    };
+    let location = dir.path().join("node.jks").display().to_string();
+    let expected =
+        [("ssl.keystore.location".into(), location), ("ssl.key.password".into(), "hunter2".into())];
+    assert_eq!(map("credentials").unwrap().pairs, expected);
+    assert!(!map("hunter2").unwrap_err().contains("hunter2"));
+}

@@ -13,9 +13,14 @@ pub fn pairs(path: &Path) -> Result<Vec<(String, String)>, String> {
 
 /// The text of a file of at most [`properties::BYTES_MAX`] bytes.
 pub fn text(path: &Path) -> Result<String, String> {
+    text_of(File::open(path).map_err(|error| error.to_string())?)
+}
+
+/// Like [`text`], for an open file.
+pub fn text_of(file: impl Read) -> Result<String, String> {
     let mut bytes = Vec::new();
     let limit = properties::BYTES_MAX as u64 + 1;
-    let read = File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
+    let read = file.take(limit).read_to_end(&mut bytes);
     if read.map_err(|error| error.to_string())? > properties::BYTES_MAX {
         return Err(properties::PropertiesError::TooLong.to_string());
     }

@@ -1,6 +1,6 @@
 //! Startup warnings about settings that have no effect, or probably not the intended one.
 
-use model::config::{BrokerSettings, Notice, Roles, Scope, table};
+use model::config::{BrokerSettings, Notice, Roles, Scope, shown, table};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Prefixes of the settings that only a controller reads.
@@ -71,7 +71,9 @@ pub fn repeated(pairs: &[(String, String)]) -> Option<String> {
 pub fn literal(settings: &BrokerSettings) -> Option<String> {
     let is_suspect =
         |text: &str| text.starts_with(['"', '\'', '~', '$']) || text.contains("${") || text.contains(" #");
-    let names = settings.given.iter().filter(|(_, text)| is_suspect(text.trim())).map(|(name, _)| &**name);
+    // A password may contain anything.
+    let names = settings.given.iter().filter(|(name, text)| is_suspect(shown(name, text).trim()));
+    let names = names.map(|(name, _)| &**name);
     warning("settings in which quotes, ~, $NAME or a # comment are taken as part of the value", names)
 }
 

@@ -6,7 +6,7 @@
 
 use super::environment::Environment;
 use super::file;
-use model::config::{ConfigError, Lookup, Scope, lookup};
+use model::config::ConfigError;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -37,15 +37,15 @@ pub struct References {
 }
 
 /// Resolves the references in `pairs`, and removes the settings that declare the providers. The errors name
-/// every provider and every reference that is at fault.
+/// every provider that is at fault, and every such reference in a setting for which `is_read` is true.
 pub fn resolve(
     pairs: &mut BTreeMap<String, String>,
     environment: &Environment,
+    is_read: fn(&str) -> bool,
 ) -> Result<References, Vec<String>> {
     let providers = declared(pairs)?;
     let (mut references, mut errors) = (References::default(), Vec::new());
     for (name, text) in pairs.iter_mut() {
-        let is_read = matches!(lookup(Scope::Broker, name), Lookup::Known(_));
         let (mut resolved, mut rest) = (String::new(), text.as_str());
         while let Some((before, reference, after)) = next_reference(rest) {
             resolved += before;
@@ -55,7 +55,9 @@ pub fn resolve(
                     references.written.insert(name.clone(), text.clone());
                     references.values.insert(reference.to_owned(), value);
                 }
-                Err(why) if is_read => errors.push(format!("{name}: cannot resolve {reference}: {why}")),
+                Err(why) if is_read(name) => {
+                    errors.push(format!("{name}: cannot resolve {reference}: {why}"))
+                }
                 Err(_) => resolved += reference,
             }
             rest = after;

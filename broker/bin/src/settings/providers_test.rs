@@ -12,7 +12,7 @@ fn resolved(text: &str, extra: &[(&str, &str)]) -> Result<String, String> {
     pairs.extend(extra.iter().map(|(name, value)| (format!("{PROVIDERS}.{name}"), (*value).to_owned())));
     pairs.insert("broker.rack".to_owned(), text.to_owned());
     let environment = [("ZONE", "west"), ("ZONE_ID", "2"), ("NESTED", "${env:ZONE}")].into_iter().collect();
-    resolve(&mut pairs, &environment).map_err(|errors| errors.join("; "))?;
+    resolve(&mut pairs, &environment, crate::settings::is_read).map_err(|errors| errors.join("; "))?;
     assert_eq!(pairs.len(), 1, "the declarations are removed");
     Ok(pairs["broker.rack"].clone())
 }
@@ -40,7 +40,7 @@ fn unknown_provider_class_or_variable_is_rejected_by_name() {
 #[test]
 fn an_unresolved_reference_in_an_ignored_setting_is_kept() {
     let mut pairs = BTreeMap::from([("plugin.token".to_owned(), "${vault:a:b}".to_owned())]);
-    resolve(&mut pairs, &Environment::default()).unwrap();
+    resolve(&mut pairs, &Environment::default(), crate::settings::is_read).unwrap();
     assert_eq!(pairs["plugin.token"], "${vault:a:b}");
 }
 

@@ -1,0 +1,97 @@
+//! The client properties file of `--command-config`, in the format of Kafka's tools or of kcat.
+
+use super::environment::Environment;
+use super::{file, providers};
+use client::{Endpoint, Security};
+use runtime::Runtime;
+use sasl::{JaasConfig, JaasFile};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The names and prefixes of the properties that the commands read.
+const READ: &[&str] =
+    &["bootstrap.servers", "client.id", "https.ca.location", "sasl.", "security.protocol", "ssl."];
+
+/// The contents of a client properties file. Errors and warnings never show a value.
+pub struct ClientProperties {
+    values: BTreeMap<String, String>,
+    /// The JAAS file that `KAFKA_OPTS` names.
+    jaas_file: Option<String>,
+}
+
+impl ClientProperties {
+    /// Reads the file, and resolves its references to config providers.
+    pub fn read(path: &Path) -> Result<ClientProperties, String> {
+        ClientProperties::new(file::pairs(path)?, &std::env::vars_os().collect())
+    }
+
+    fn new(pairs: Vec<(String, String)>, environment: &Environment) -> Result<ClientProperties, String> {
+        let mut values: BTreeMap<String, String> = pairs.into_iter().collect();
+        providers::resolve(&mut values, environment, is_read).map_err(|errors| errors.join("; "))?;
+        let properties = ClientProperties { values, jaas_file: environment.jaas_file() };
+        let secures = |name: &String| name.starts_with("sasl.") || name.starts_with("ssl.");
+        if properties.get("security.protocol").is_none() && properties.values.keys().any(secures) {
+            let why = "it has sasl.* or ssl.* properties, but no security.protocol: set that to SASL_SSL, SSL, \
+                       SASL_PLAINTEXT or PLAINTEXT";
+            return Err(why.to_owned());
+        }
+        Ok(properties)
+    }
+
+    /// The trimmed value of a property, unless it is empty.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// The brokers of `bootstrap.servers`. As in Kafka, each may start with a listener name.
+    pub fn bootstrap_servers(&self) -> Result<Option<Vec<Endpoint>>, String> {
+        let parse = |list: &str| {
+            let addresses: Vec<&str> =
+                list.split(',').filter_map(|server| server.rsplit("://").next()).collect();
+            Endpoint::parse_list(&addresses.join(","))
+        };
+        let parsed = self.get("bootstrap.servers").map(parse).transpose();
+        parsed.map_err(|_| "bootstrap.servers must be a comma-separated list of HOST:PORT".to_owned())
+    }
+
+    /// A warning about the properties that the commands do not read.
+    pub fn warning(&self) -> Option<String> {
+        // A line that was meant to continue the one before is read as a name, and may be part of a password.
+        let is_name = |name: &&str| {
+            name.contains('.') && name.bytes().all(|byte| byte == b'.' || byte.is_ascii_lowercase())
+        };
+        let ignored = self.values.keys().map(String::as_str).filter(|name| !is_read(name));
+        let (mut names, others): (Vec<&str>, Vec<&str>) = ignored.partition(is_name);
+        if !others.is_empty() {
+            names.push("lines that do not start with a property name");
+        }
+        (!names.is_empty()).then(|| format!("ignoring {}", names.join(", ")))
+    }
+
+    /// Loads the stores and credentials.
+    pub async fn security(&self, rt: &impl Runtime) -> Result<Security, String> {
+        let jaas = self.jaas_section()?;
+        let lookup = |name: &str| self.values.get(name).cloned();
+        Security::load_with_jaas(rt, &lookup, jaas.as_ref()).await.map_err(|error| error.to_string())
+    }
+
+    /// The `KafkaClient` section of the JAAS file, if the properties need one.
+    fn jaas_section(&self) -> Result<Option<JaasConfig>, String> {
+        let uses_sasl =
+            self.get("security.protocol").is_some_and(|name| name.to_ascii_uppercase().starts_with("SASL"));
+        let is_needed = uses_sasl && self.get("sasl.jaas.config").or(self.get("sasl.username")).is_none();
+        let Some(path) = self.jaas_file.as_ref().filter(|_| is_needed) else { return Ok(None) };
+        let failed = |why: String| format!("the JAAS file {path} of KAFKA_OPTS: {why}");
+        let text = file::text(Path::new(path)).map_err(failed)?;
+        let section = JaasFile::parse(text.as_bytes()).and_then(|file| file.section("KafkaClient"));
+        section.map_err(|error| failed(error.to_string()))
+    }
+}
+
+fn is_read(name: &str) -> bool {
+    READ.iter().any(|read| name == *read || read.ends_with('.') && name.starts_with(read))
+}
+
+#[cfg(test)]
+#[path = "client_test.rs"]
+mod tests;

@@ -1,0 +1,40 @@
+//! Tests the reading of client properties.
+
+use super::*;
+use model::config::properties;
+
+fn read(text: &str) -> Result<ClientProperties, String> {
+    let environment = [("PASSWORD", "hunter2")].into_iter().collect();
+    ClientProperties::new(properties::parse(text).unwrap(), &environment)
+}
+
+#[test]
+fn credentials_without_a_protocol_are_rejected() {
+    let why = read("sasl.mechanism=PLAIN\nsecurity.protcol=SASL_SSL").map(drop).unwrap_err();
+    assert!(why.contains("no security.protocol"), "{why}");
+    assert!(read("client.id=a").is_ok());
+}
+
+#[test]
+fn warning_names_ignored_properties_but_no_stray_text() {
+    let warning = read("linger.ms=5\nclient.id=a\nhunter2\n").unwrap().warning().unwrap();
+    assert_eq!(warning, "ignoring linger.ms, lines that do not start with a property name");
+    assert_eq!(read("client.id=a").unwrap().warning(), None);
+}
+
+#[test]
+fn bootstrap_servers_may_name_their_listener() {
+    let servers = read("bootstrap.servers=SASL_SSL://a:1, b:2 ").unwrap().bootstrap_servers();
+    assert_eq!(servers, Ok(Endpoint::parse_list("a:1,b:2").ok()));
+    let why = read("bootstrap.servers=a:hunter2").unwrap().bootstrap_servers().unwrap_err();
+    assert!(!why.contains("hunter2"), "{why}");
+}
+
+#[test]
+fn config_providers_supply_passwords() {
+    let text = "security.protocol=SASL_SSL\nconfig.providers=env\n\
+                config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
+    let properties = read(&format!("{text}sasl.password=${{env:PASSWORD}}")).unwrap();
+    assert_eq!((properties.get("sasl.password"), properties.warning()), (Some("hunter2"), None));
+    assert!(read(&format!("{text}sasl.password=${{env:UNSET}}")).is_err());
+}
