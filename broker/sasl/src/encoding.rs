@@ -49,3 +49,7 @@ pub(crate) fn random_text(random: &Random) -> String {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "encoding_prop.rs"]
+mod props;

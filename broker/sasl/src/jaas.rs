@@ -176,3 +176,11 @@ impl JaasFile {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "jaas_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "jaas_prop.rs"]
+mod props;

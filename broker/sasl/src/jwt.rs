@@ -131,3 +131,11 @@ fn verified_payload<'a>(token: &'a str, jwks: &Jwks) -> Result<&'a str, JwtError
 fn json_object(encoded: &str) -> Option<Map<String, Value>> {
     serde_json::from_slice(&from_base64_url(encoded)?).ok()
 }
+
+#[cfg(test)]
+#[path = "jwt_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "jwt_prop.rs"]
+mod props;

@@ -10,6 +10,9 @@
 //! | validate a bearer token | [`JwtRules::validate`], with a [`Jwks`] |
 //! | read JAAS | [`JaasConfig`], [`JaasFile`] |
 //! | map a certificate's name to a user | [`PrincipalMapper`] |
+//!
+//! `cargo test` fuzzes every parser with 2,048 mutations of valid inputs. For a million, run
+//! `PROPTEST_CASES=125000 cargo test --profile ci -p tidemark-sasl fuzz`.
 
 mod client;
 mod encoding;
@@ -35,3 +38,8 @@ pub type Random = [u8; 32];
 
 /// The longest SASL message that either side parses. A longer one fails the login.
 pub const MESSAGE_BYTES_MAX: usize = 512 << 10;
+
+#[cfg(test)]
+mod fixture_test;
+#[cfg(test)]
+mod fuzz_prop;

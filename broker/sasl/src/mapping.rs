@@ -1,7 +1,7 @@
 //! `ssl.principal.mapping.rules`: maps the distinguished name of a client certificate to a user name.
 //!
-//! The value is a comma-separated list of `RULE:pattern/replacement/[L|U]` and `DEFAULT`. The first rule whose
-//! pattern matches the whole name decides.
+//! The value is a comma-separated list of `RULE:pattern/replacement/[L|U]` and `DEFAULT`. The first rule
+//! whose pattern matches the whole name decides.
 
 mod pattern;
 mod replacement;
@@ -109,3 +109,11 @@ fn split_at_slash(text: &str) -> Option<(&str, &str)> {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "mapping_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "mapping_prop.rs"]
+mod props;

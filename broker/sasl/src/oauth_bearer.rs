@@ -61,3 +61,7 @@ fn bearer_token(pairs: &str) -> Result<&str, &'static str> {
 fn consists_of(text: &str, allowed: impl Fn(u8) -> bool) -> bool {
     !text.is_empty() && text.bytes().all(allowed)
 }
+
+#[cfg(test)]
+#[path = "oauth_bearer_test.rs"]
+mod tests;

@@ -43,3 +43,7 @@ pub(crate) fn authenticate(message: &str, credentials: &dyn Credentials) -> Resu
     }
     Ok(Login::with_password(user))
 }
+
+#[cfg(test)]
+#[path = "plain_test.rs"]
+mod tests;

@@ -163,3 +163,7 @@ impl SaslServer {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "server_prop.rs"]
+mod props;

@@ -61,6 +61,7 @@ impl<'a> Lexer<'a> {
         Ok(match self.take_if(|_| true) {
             None => Token::End,
             Some(quote @ ('"' | '\'')) => Token::Text(self.string(quote)?),
+            Some('#') => return Err(self.error("comments start with //; put a value with # in quotes")),
             Some(symbol) => Token::Symbol(symbol),
         })
     }

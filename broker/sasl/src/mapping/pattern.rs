@@ -57,7 +57,7 @@ impl Pattern {
 }
 
 /// Rewrites or rejects the syntax that both libraries accept with different meanings. regex-lite itself
-/// rejects look-around, backreferences, Unicode classes and the intersection of classes.
+/// rejects look-around, backreferences and the intersection of classes.
 fn translate(java: &str) -> Result<String, &'static str> {
     let mut pattern = String::new();
     let mut characters = java.chars();
@@ -73,6 +73,11 @@ fn translate(java: &str) -> Result<String, &'static str> {
             '\\' => match characters.next().ok_or("it ends with a backslash")? {
                 literal @ ('<' | '>') => pattern.push(literal),
                 'v' | 'b' | 'B' => return Err("\\v, \\b and \\B are not supported"),
+                'p' | 'P' => return Err("POSIX and Unicode classes such as \\p{L} are not supported"),
+                // In `[\w-.]`, Java takes the hyphen as a member. The backslash escapes it.
+                class @ ('w' | 'W' | 'd' | 'D' | 's' | 'S') if in_class && rest[1..].starts_with('-') => {
+                    pattern.extend(['\\', class, '\\']);
+                }
                 escaped => pattern.extend(['\\', escaped]),
             },
             '[' if in_class => return Err("nested character classes are not supported"),

@@ -78,3 +78,7 @@ fn split_fields(mut rest: &str) -> Result<[Option<&str>; 5], &'static str> {
     }
     Ok(values)
 }
+
+#[cfg(test)]
+#[path = "argument_test.rs"]
+mod tests;
