@@ -21,6 +21,7 @@ mod broker;
 mod cluster;
 mod peer;
 mod peers;
+mod secured;
 mod skip;
 mod storage;
 mod tools;
@@ -29,6 +30,7 @@ pub use broker::{Broker, binary, directory};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use peer::Peer;
 pub use peers::Peers;
+pub use secured::{SecuredCluster, assert_no_secret, stores};
 pub use storage::{batches, dump, files};
 pub use tools::{
     History, Output, fetch_jars, full, java_transactions, kafka_tools, kcat, python, root, run,

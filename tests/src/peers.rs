@@ -1,10 +1,11 @@
-//! Runs an Apache Kafka cluster for the clients' own test suites, with an authorizer and a SASL listener. The
-//! brokers authenticate as a super user, because a test may set ACLs that deny everything.
+//! Runs an Apache Kafka cluster for the clients' own test suites, with an authorizer and a SASL listener, or
+//! Tidemark with the same settings. The brokers authenticate as a super user, because a test may set ACLs
+//! that deny everything.
 
-use crate::broker::{directory, free_port, wait_until_served};
+use crate::broker::{binary, directory, free_port, wait_until_served};
 use crate::tools::{kafka_tools, run};
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 
 /// Settings common to all nodes. The brokers, and clients that log in as `admin`, are super users.
@@ -29,8 +30,8 @@ const PLAIN_LOGIN: &str = r#"org.apache.kafka.common.security.plain.PlainLoginMo
 /// The SCRAM-SHA-256 user, in the syntax of `kafka-storage format`.
 const SCRAM_USER: &str = "SCRAM-SHA-256=[name=tester,password=tester-secret]";
 
-/// Combined broker and controller nodes of Apache Kafka. IDs start at 1, but a single node has ID 0, which
-/// single-node suites assume. Dropping this kills the processes.
+/// Combined broker and controller nodes. IDs start at 1, but a single node has ID 0, which single-node suites
+/// assume. Dropping this kills the processes.
 pub struct Peers {
     nodes: Vec<Child>,
     ports: Vec<Ports>,
@@ -50,6 +51,30 @@ impl Peers {
     /// Starts the nodes with settings (`key=value`) that override Kafka's defaults. `{id}` is replaced by the
     /// node ID. Returns None if the JDK or Maven is missing.
     pub fn start(nodes: usize, settings: &[&str]) -> Option<Peers> {
+        let java = |class: &str| {
+            let mut java = kafka_tools()?;
+            java.args(["-Xmx1g", class]);
+            Some(java)
+        };
+        Peers::launch(nodes, settings, || java("kafka.tools.StorageTool"), || java("kafka.Kafka"))
+    }
+
+    /// Like [`Peers::start`], but starts Tidemark from the same `server.properties`.
+    pub fn start_tidemark(nodes: usize, settings: &[&str]) -> Option<Peers> {
+        let server = || {
+            let mut server = Command::new(binary());
+            server.arg("--config");
+            Some(server)
+        };
+        Peers::launch(nodes, settings, || Some(Command::new(binary())), server)
+    }
+
+    fn launch(
+        nodes: usize,
+        settings: &[&str],
+        storage_tool: impl Fn() -> Option<Command>,
+        server: impl Fn() -> Option<Command>,
+    ) -> Option<Peers> {
         let allocate = |_| Ports { open: free_port(), secured: free_port(), quorum: free_port() };
         let ports: Vec<Ports> = (0..nodes).map(allocate).collect();
         let mut peers = Peers { nodes: Vec::new(), ports, directory: directory() };
@@ -59,14 +84,13 @@ impl Peers {
             let file = home.join("server.properties");
             let text = properties(&peers.ports, index, &home, settings);
             std::fs::write(&file, text).expect("writing server.properties");
-            let mut format = kafka_tools()?;
-            format.args(["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk"]);
+            let mut format = storage_tool()?;
+            format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qk"]);
             format.args(["--add-scram", SCRAM_USER, "-c"]).arg(&file);
-            run(&mut format, b"").expect("formatting Apache Kafka's directory");
-            let mut kafka = kafka_tools()?;
-            kafka.args(["-Xmx1g", "kafka.Kafka"]).arg(&file);
-            kafka.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-            peers.nodes.push(kafka.spawn().expect("starting java"));
+            run(&mut format, b"").expect("formatting the data directory");
+            let mut node = server()?;
+            node.arg(&file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+            peers.nodes.push(node.spawn().expect("starting the node"));
         }
         peers.ports.iter().for_each(|ports| wait_until_served(ports.open));
         Some(peers)

@@ -8,7 +8,7 @@
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use tidemark_tests::{Broker, fetch_jars, kafka_tools, python, root, run, run_interactive};
+use tidemark_tests::{Broker, SecuredCluster, fetch_jars, kafka_tools, python, root, run, run_interactive};
 
 /// The pause between two broker restarts.
 const RESTART_INTERVAL: Duration = Duration::from_secs(1);
@@ -180,12 +180,37 @@ fn kafka_connect() {
     }
 }
 
+/// Builds a package of the Go module, and returns the path of the program.
+fn build_go(package: &str, name: &str) -> PathBuf {
+    let program = cache_dir("franz-go").join(name);
+    let mut go = Command::new("go");
+    go.args(["build", "-o"]).arg(&program).arg(package).current_dir(sources().join("franz-go"));
+    run(&mut go, b"").expect("go build");
+    program
+}
+
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn franz_go() {
-    let program = cache_dir("franz-go").join("claims");
-    let mut go = Command::new("go");
-    go.args(["build", "-o"]).arg(&program).arg(".").current_dir(sources().join("franz-go"));
-    run(&mut go, b"").expect("go build");
+    let program = build_go(".", "claims");
     check_client("franz-go", &|| Command::new(&program));
+}
+
+/// Runs a client that logs in with each mechanism.
+fn check_logins(mut client: Command) {
+    let Some(cluster) = SecuredCluster::start(1) else { return };
+    println!("{}", cluster.run(&mut client).expect("the client").text());
+    cluster.assert_no_secret_logged();
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn security_franz_go() {
+    check_logins(Command::new(build_go("./security", "security")));
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn security_kafkajs() {
+    check_logins(javascript("kafkajs-security.mjs"));
 }

@@ -6,7 +6,8 @@
 //! Apache Kafka, and writes no table.
 //!
 //! `cargo xtask conformance exactly_once` runs only Kafka Streams, Kafka Connect and Flink in their
-//! exactly-once modes. `cargo xtask conformance suites` runs the clients' own test suites.
+//! exactly-once modes. `cargo xtask conformance security` runs only the tests with TLS, SASL and ACLs.
+//! `cargo xtask conformance suites` runs the clients' own test suites.
 
 mod suites;
 
@@ -44,6 +45,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "mixed",
         "--test",
         "exactly_once",
+        "--test",
+        "security",
         "--no-fail-fast",
         "--",
     ]);

@@ -1,7 +1,7 @@
 //! The cluster under test: Apache Kafka or Tidemark, with the same node count and settings.
 
 use std::fmt;
-use tidemark_tests::{Broker, Peers, root};
+use tidemark_tests::{Peers, root};
 
 /// The broker implementation under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,43 +20,26 @@ impl fmt::Display for Implementation {
 }
 
 /// A running cluster. Dropping it kills the nodes and removes their directories.
-pub(crate) enum Cluster {
-    Kafka(Peers),
-    Tidemark(Vec<Broker>),
-}
-
-/// Settings for a single Tidemark node, matching those that [`Peers`] gives a single Kafka node.
-const SINGLE_NODE_SETTINGS: [&str; 2] = ["node.id=0", "advertised.listeners=PLAINTEXT://127.0.0.1:{port}"];
+pub(crate) struct Cluster(Peers);
 
 impl Cluster {
     /// Starts the cluster. `{id}` in a setting is replaced by the node ID.
     pub(crate) fn start(side: Implementation, nodes: usize, settings: &[&str]) -> Result<Cluster, String> {
-        let started = match (side, nodes) {
-            (Implementation::Kafka, _) => Peers::start(nodes, settings).map(Cluster::Kafka),
-            (Implementation::Tidemark, 1) => {
-                let settings: Vec<&str> = SINGLE_NODE_SETTINGS.iter().chain(settings).copied().collect();
-                Some(Cluster::Tidemark(vec![Broker::start(&settings)]))
-            }
-            (Implementation::Tidemark, _) => Broker::start_cluster(nodes, settings).map(Cluster::Tidemark),
+        let started = match side {
+            Implementation::Kafka => Peers::start(nodes, settings),
+            Implementation::Tidemark => Peers::start_tidemark(nodes, settings),
         };
-        started.ok_or_else(|| format!("cannot start {side}"))
+        started.map(Cluster).ok_or_else(|| format!("cannot start {side}"))
     }
 
     /// `bootstrap.servers`.
     pub(crate) fn bootstrap(&self) -> String {
-        let addresses = match self {
-            Cluster::Kafka(peers) => peers.addresses(),
-            Cluster::Tidemark(brokers) => brokers.iter().map(Broker::address).collect(),
-        };
-        addresses.join(",")
+        self.0.addresses().join(",")
     }
 
-    /// `bootstrap.servers` for SASL clients. Tidemark has no SASL, so it returns its plaintext listeners.
+    /// `bootstrap.servers` for SASL clients.
     pub(crate) fn secured(&self) -> String {
-        match self {
-            Cluster::Kafka(peers) => peers.secured_addresses().join(","),
-            Cluster::Tidemark(_) => self.bootstrap(),
-        }
+        self.0.secured_addresses().join(",")
     }
 }
 

@@ -1,0 +1,233 @@
+//! Runs a cluster of Tidemark or Apache Kafka with TLS, SASL and ACLs, from the files in `tests/security`.
+//!
+//! `admin` is a super user. `alice` may use the topics and groups whose names start with `alice-`.
+
+use crate::broker::{Broker, binary, directory, free_port, serves, wait};
+use crate::cluster::wait_until;
+use crate::tools::{Output, kafka_tools, python, root, run};
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::OnceLock;
+use tempfile::TempDir;
+
+const LISTENERS: [&str; 4] = ["SASL_SSL", "SSL", "SASL_PLAINTEXT", "CONTROLLER"];
+
+const SCRAM_USERS: [&str; 3] = [
+    "SCRAM-SHA-512=[name=admin,password=admin-secret]",
+    "SCRAM-SHA-256=[name=alice,password=alice-secret]",
+    "SCRAM-SHA-512=[name=alice,password=alice-secret,iterations=8192]",
+];
+
+/// The directory with the output of `tests/security/stores.sh`, which runs once in each test program.
+pub fn stores() -> &'static Path {
+    static STORES: OnceLock<PathBuf> = OnceLock::new();
+    STORES.get_or_init(|| {
+        let folder = std::env::current_exe().expect("the path of the test binary").with_extension("stores");
+        let _ = fs::remove_dir_all(&folder);
+        fs::create_dir(&folder).expect("a directory for the keystores");
+        let script = root().join("tests/security/stores.sh");
+        run(Command::new("bash").arg(script).current_dir(&folder), b"").expect("stores.sh");
+        folder
+    })
+}
+
+struct Node {
+    child: Option<Child>,
+    /// The ports of [`LISTENERS`].
+    ports: [u16; 4],
+    home: TempDir,
+}
+
+/// Combined broker and controller nodes, with IDs from 1. Dropping the cluster kills them.
+pub struct SecuredCluster {
+    nodes: Vec<Node>,
+    is_kafka: bool,
+    python: PathBuf,
+}
+
+impl SecuredCluster {
+    /// Starts Tidemark. Returns None if a tool is missing or `TIDEMARK_PEER` is set.
+    pub fn start(nodes: usize) -> Option<SecuredCluster> {
+        SecuredCluster::format(nodes, false).map(SecuredCluster::with_acls)
+    }
+
+    /// Starts one node of Apache Kafka.
+    pub fn start_kafka() -> Option<SecuredCluster> {
+        SecuredCluster::format(1, true).map(SecuredCluster::with_acls)
+    }
+
+    /// Starts one Tidemark node with a setting that must prevent the start, and returns its output.
+    pub fn start_error(setting: &str) -> Option<String> {
+        let cluster = SecuredCluster::format(1, false)?;
+        let mut child = cluster.server(1).args(["--set", setting]).spawn().expect("starting the broker");
+        assert!(!wait(&mut child, "a broker that should fail to start").success());
+        Some(cluster.output(1))
+    }
+
+    fn format(count: usize, is_kafka: bool) -> Option<SecuredCluster> {
+        if Broker::skips_own() {
+            return None;
+        }
+        kafka_tools()?;
+        let node = |_| Node { child: None, ports: LISTENERS.map(|_| free_port()), home: directory() };
+        let cluster = SecuredCluster { python: python()?, nodes: (0..count).map(node).collect(), is_kafka };
+        for id in cluster.ids() {
+            let file = cluster.home(id).join("server.properties");
+            fs::write(&file, cluster.properties(id)).expect("writing server.properties");
+            fs::copy(stores().join("broker.jks"), cluster.keystore(id)).expect("copying the keystore");
+            let mut format = cluster.program("kafka.tools.StorageTool");
+            format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c"]).arg(file);
+            run(format.args(SCRAM_USERS.iter().flat_map(|user| ["--add-scram", user])), b"").expect("format");
+        }
+        Some(cluster)
+    }
+
+    fn with_acls(mut self) -> SecuredCluster {
+        self.restart();
+        self.check(&["create_acls"]);
+        self
+    }
+
+    fn properties(&self, id: usize) -> String {
+        let voters: Vec<String> =
+            self.ids().map(|id| format!("{id}@{}", self.address(id, "CONTROLLER"))).collect();
+        let values = [
+            ("id", id.to_string()),
+            ("nodes", self.nodes.len().to_string()),
+            ("voters", voters.join(",")),
+            ("home", self.home(id).display().to_string()),
+            ("stores", stores().display().to_string()),
+        ];
+        let values =
+            values.into_iter().chain(LISTENERS.map(|listener| (listener, self.address(id, listener))));
+        let template = include_str!("../security/server.properties").to_owned();
+        values.fold(template, |text, (name, value)| text.replace(&format!("{{{name}}}"), &value))
+    }
+
+    /// Kafka's `class`, or the Tidemark binary.
+    fn program(&self, class: &str) -> Command {
+        if !self.is_kafka {
+            return Command::new(binary());
+        }
+        let mut java = kafka_tools().expect("checked earlier");
+        let jwks = stores().join("jwks.json");
+        java.arg(format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{}", jwks.display()));
+        java.args(["-XX:TieredStopAtLevel=1", class]);
+        java
+    }
+
+    fn server(&self, id: usize) -> Command {
+        let mut command = self.program("kafka.Kafka");
+        command.args((!self.is_kafka).then_some("--config")).arg(self.home(id).join("server.properties"));
+        let printed = File::options().create(true).append(true).open(self.home(id).join("printed"));
+        let printed = printed.expect("opening the output file");
+        command.stdin(Stdio::null()).stderr(printed.try_clone().expect("a second handle")).stdout(printed);
+        // No level of the log may contain a secret.
+        command.env("TIDEMARK_LOG", "trace");
+        command
+    }
+
+    /// Starts the nodes that are down, and waits until all nodes serve clients.
+    pub fn restart(&mut self) {
+        for id in self.ids() {
+            if self.nodes[id - 1].child.is_none() {
+                self.nodes[id - 1].child = Some(self.server(id).spawn().expect("starting the broker"));
+            }
+        }
+        for Node { child, ports: [_, _, sasl_plaintext, _], .. } in &mut self.nodes {
+            wait_until("the secured node serves clients", || {
+                let ended =
+                    child.as_mut().and_then(|child| child.try_wait().expect("polling the child process"));
+                assert!(ended.is_none(), "the broker exited with {ended:?}");
+                serves(*sasl_plaintext)
+            });
+        }
+    }
+
+    /// Sends SIGKILL to a node that is up.
+    pub fn kill(&mut self, id: usize) {
+        let mut child = self.nodes[id - 1].child.take().expect("the node is up");
+        child.kill().expect("killing the child process");
+        child.wait().expect("waiting for the child process");
+    }
+
+    fn ids(&self) -> std::ops::RangeInclusive<usize> {
+        1..=self.nodes.len()
+    }
+
+    fn home(&self, id: usize) -> &Path {
+        self.nodes[id - 1].home.path()
+    }
+
+    /// The node's own copy of the broker's keystore.
+    pub fn keystore(&self, id: usize) -> PathBuf {
+        self.home(id).join("keystore.jks")
+    }
+
+    /// `127.0.0.1:PORT` of a node's listener: `SASL_SSL`, `SSL`, `SASL_PLAINTEXT` or `CONTROLLER`.
+    pub fn address(&self, id: usize, listener: &str) -> String {
+        let index = LISTENERS.iter().position(|name| *name == listener).expect("one of the listeners");
+        format!("127.0.0.1:{}", self.nodes[id - 1].ports[index])
+    }
+
+    /// Runs a client in the directory of [`stores`]. An environment variable with the name of each listener
+    /// has its addresses on the nodes that are up.
+    pub fn run(&self, client: &mut Command) -> Output {
+        for listener in LISTENERS {
+            let up = self.ids().filter(|id| self.nodes[id - 1].child.is_some());
+            client.env(listener, up.map(|id| self.address(id, listener)).collect::<Vec<_>>().join(","));
+        }
+        run(client.current_dir(stores()), b"")
+    }
+
+    /// Runs these checks of `tests/clients/security_checks.py`, which must pass.
+    pub fn check(&self, names: &[&str]) {
+        let mut python = Command::new(&self.python);
+        python.arg("-B").arg(root().join("tests/clients/security_checks.py")).arg("-").args(names);
+        let report = self.run(&mut python).expect("security_checks.py").text();
+        assert!(report.contains(&format!("\n{} passed, 0 failed", names.len())), "{report}");
+    }
+
+    /// A node's log, across all restarts.
+    pub fn output(&self, id: usize) -> String {
+        String::from_utf8_lossy(&fs::read(self.home(id).join("printed")).unwrap_or_default()).into_owned()
+    }
+
+    /// Waits until one line of node 1's log contains all these texts.
+    pub fn expect_logged(&self, texts: &[&str]) {
+        wait_until(&format!("the log has a line with {texts:?}"), || {
+            self.output(1).lines().any(|line| texts.iter().all(|text| line.contains(text)))
+        });
+    }
+
+    /// Asserts that no node has logged a secret.
+    pub fn assert_no_secret_logged(&self) {
+        self.ids().for_each(|id| assert_no_secret(&self.output(id)));
+    }
+}
+
+/// Asserts that a text has no password, bearer token or private key, neither as text nor as a list of bytes.
+pub fn assert_no_secret(text: &str) {
+    let bytes = format!("{:?}", b"-secret");
+    // Every JWT's payload starts with `{"iss"`. The last two are Basic credentials of admin and alice.
+    let patterns =
+        ["-secret", bytes.trim_matches(['[', ']']), "eyJpc3Mi", "PRIVATE KEY", "YWRtaW46", "YWxpY2U6"];
+    let leak = text.lines().find(|line| patterns.iter().any(|pattern| line.contains(pattern)));
+    assert_eq!(leak, None, "a line contains a secret");
+}
+
+impl Drop for SecuredCluster {
+    fn drop(&mut self) {
+        for mut child in self.nodes.iter_mut().filter_map(|node| node.child.take()) {
+            let _ = child.kill();
+            let _ = child.wait();
+        }
+        for id in self.ids().filter(|_| std::thread::panicking()) {
+            let output = self.output(id);
+            let lines: Vec<&str> =
+                output.lines().filter(|line| !line.contains("TRACE") && !line.contains("DEBUG")).collect();
+            eprintln!("── output of node {id} ──\n{}", lines[lines.len().saturating_sub(25)..].join("\n"));
+        }
+    }
+}
