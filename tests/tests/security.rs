@@ -83,13 +83,18 @@ fn sessions_are_renewed_or_closed() {
     cluster.assert_no_secret_logged();
 }
 
-/// kcat is not tested with SCRAM. Like Kafka, the broker rejects the nonce of librdkafka before 2.6.1.
+/// Debian 12's kcat has a librdkafka that repeats its SCRAM nonce.
 #[test]
 fn kcat_logs_in_with_a_password_or_a_certificate() {
     let Some(cluster) = SecuredCluster::start(1) else { return };
     let certificate = ["SSL", "ssl.keystore.location=alice.p12", "ssl.keystore.password=store-secret"];
-    let password = [&["SASL_SSL"][..], &PLAIN].concat();
-    for (topic, settings) in [("alice-password", &password[..]), ("alice-certificate", &certificate)] {
+    let [mechanism, user, password] = PLAIN;
+    for (topic, settings) in [
+        ("alice-plain", &["SASL_SSL", mechanism, user, password][..]),
+        ("alice-scram-256", &["SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", user, password]),
+        ("alice-scram-512", &["SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", user, password]),
+        ("alice-certificate", &certificate),
+    ] {
         let kcat = |arguments: &[&str]| run_kcat(&cluster, settings[0], settings, arguments);
         let Some(produced) = kcat(&["-P", "-t", topic, "-l", "names.ext"]) else { return };
         produced.expect("producing");

@@ -36,9 +36,6 @@ pub enum Cause {
     /// The final SCRAM message does not repeat the server's nonce.
     #[error("the nonce of the final SCRAM message is wrong")]
     WrongNonce,
-    /// The final SCRAM message has the client's nonce twice. Kafka rejects that too.
-    #[error("the final SCRAM message has the client's nonce twice; upgrade librdkafka to 2.6.1 or later")]
-    RepeatedNonce,
     /// The stored credential has fewer iterations than Kafka allows.
     #[error("the stored credential has too few iterations")]
     WeakCredential,

@@ -53,7 +53,16 @@ fn cve_2024_56128_final_nonce_must_be_the_servers() {
     for wrong in [CLIENT_NONCE, SERVER_NONCE, &format!("x{nonce}"), &format!("{nonce}x")] {
         assert_eq!(failure(finish_with(&format!("c=biws,r={wrong}"))).cause, Cause::WrongNonce);
     }
-    assert_eq!(failure(finish_with(&format!("c=biws,r={CLIENT_NONCE}{nonce}"))).cause, Cause::RepeatedNonce);
+}
+
+#[test]
+fn old_librdkafka_may_repeat_its_nonce_once() {
+    let finish = |nonces: &[&str]| finish_with(&format!("c=biws,r={}", nonces.concat()));
+    let (client, server) = (CLIENT_NONCE, SERVER_NONCE);
+    assert!(matches!(finish(&[client, client, server]), ServerStep::Done { .. }));
+    for wrong in [&[client, client][..], &[client, client, "x"], &[client, client, client, server]] {
+        assert_eq!(failure(finish(wrong)).cause, Cause::WrongNonce);
+    }
 }
 
 #[test]

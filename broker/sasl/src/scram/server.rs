@@ -76,10 +76,11 @@ impl Exchange {
         now_ms: i64,
     ) -> Result<(String, Login), Cause> {
         let last = ClientFinal::parse(message).map_err(Cause::Malformed)?;
-        if last.nonce != self.nonce {
-            let repeated =
-                last.nonce.strip_prefix(&self.nonce[..self.client_nonce_bytes]) == Some(&self.nonce);
-            return Err(if repeated { Cause::RepeatedNonce } else { Cause::WrongNonce });
+        // librdkafka before 2.6.1 puts its own nonce in front once more. Kafka 4 rejects that, but the
+        // message still has the server's nonce, so it cannot be replayed.
+        let after_repetition = last.nonce.strip_prefix(&self.nonce[..self.client_nonce_bytes]);
+        if last.nonce != self.nonce && after_repetition != Some(&self.nonce) {
+            return Err(Cause::WrongNonce);
         }
         let auth_message =
             format!("{},{},{}", self.client_first_bare, self.server_first(), last.without_proof);
