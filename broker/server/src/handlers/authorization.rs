@@ -9,7 +9,8 @@
 
 use super::api_spec::{Acl, HandlerFuture};
 use super::common::{
-    Outcome, RequestContext, RequestError, ResponseResult, decode, encode_controller_response,
+    Outcome, RequestContext, RequestError, ResponseResult, check_entry_count, decode,
+    encode_controller_response,
 };
 use super::parsed_request::Request;
 use super::rejections::Rejectable;
@@ -59,6 +60,8 @@ pub(super) fn reject<Q: Rejectable>(
     body: Bytes,
     code: ErrorCode,
 ) -> ResponseResult {
-    let response = decode::<Q>(body, request_ctx.version)?.rejected(request_ctx.version, code);
+    let request = decode::<Q>(body, request_ctx.version)?;
+    check_entry_count(std::iter::once(request.result_count()))?;
+    let response = request.rejected(request_ctx.version, code);
     encode_controller_response(request_ctx, &response, code == ErrorCode::NotController)
 }

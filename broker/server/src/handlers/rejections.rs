@@ -18,6 +18,12 @@ use protocol::{ErrorCode, Request};
 pub trait Rejectable: Request {
     /// The response that fails the request with `code`.
     fn rejected(self, version: i16, code: ErrorCode) -> Self::Response;
+
+    /// The number of results in that response. Each takes far more memory than its entry in the request, so
+    /// the dispatcher limits them as the handler would.
+    fn result_count(&self) -> usize {
+        0
+    }
 }
 
 /// Implements [`Rejectable`] with the top-level error code, and with the error message if a field follows.
@@ -55,6 +61,10 @@ at_top_level! {
 }
 
 impl Rejectable for alter_client_quotas::AlterClientQuotasRequest {
+    fn result_count(&self) -> usize {
+        self.entries.len()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let entries = self.entries.into_iter().map(|entry| alter_client_quotas::AnsweredEntryData {
             error_code: code as i16,
@@ -77,6 +87,10 @@ impl Rejectable for describe_client_quotas::DescribeClientQuotasRequest {
 }
 
 impl Rejectable for reassign::AlterPartitionReassignmentsRequest {
+    fn result_count(&self) -> usize {
+        self.topics.iter().map(|topic| 1 + topic.partitions.len()).sum()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let partition =
             |partition: reassign::ReassignablePartition| reassign::ReassignablePartitionResponse {
@@ -99,6 +113,10 @@ impl Rejectable for reassign::AlterPartitionReassignmentsRequest {
 }
 
 impl Rejectable for list_reassignments::ListPartitionReassignmentsRequest {
+    fn result_count(&self) -> usize {
+        self.topics.iter().flatten().map(|topic| 1 + topic.partition_indexes.len()).sum()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let partition = |partition_index| list_reassignments::OngoingPartitionReassignment {
             partition_index,
@@ -115,6 +133,10 @@ impl Rejectable for list_reassignments::ListPartitionReassignmentsRequest {
 }
 
 impl Rejectable for move_replicas::AlterReplicaLogDirsRequest {
+    fn result_count(&self) -> usize {
+        self.dirs.iter().flat_map(|dir| &dir.topics).map(|topic| 1 + topic.partitions.len()).sum()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let partition = |partition_index| move_replicas::AlterReplicaLogDirPartitionResult {
             partition_index,
@@ -130,6 +152,10 @@ impl Rejectable for move_replicas::AlterReplicaLogDirsRequest {
 }
 
 impl Rejectable for elect_leaders::ElectLeadersRequest {
+    fn result_count(&self) -> usize {
+        self.topic_partitions.iter().flatten().map(|topic| 1 + topic.partitions.len()).sum()
+    }
+
     fn rejected(self, version: i16, code: ErrorCode) -> Self::Response {
         let partition = |partition_id| elect_leaders::PartitionResult {
             partition_id,
@@ -148,12 +174,20 @@ impl Rejectable for elect_leaders::ElectLeadersRequest {
 }
 
 impl Rejectable for WriteTxnMarkersRequest {
+    fn result_count(&self) -> usize {
+        self.markers.iter().flat_map(|marker| &marker.topics).map(|topic| topic.partition_indexes.len()).sum()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         write_txn_markers::respond(&self, std::iter::repeat(code))
     }
 }
 
 impl Rejectable for create_acls::CreateAclsRequest {
+    fn result_count(&self) -> usize {
+        self.creations.len()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let result =
             |_| create_acls::AclCreationResult { error_code: code as i16, error_message: message(code) };
@@ -162,6 +196,10 @@ impl Rejectable for create_acls::CreateAclsRequest {
 }
 
 impl Rejectable for delete_acls::DeleteAclsRequest {
+    fn result_count(&self) -> usize {
+        self.filters.len()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let result = |_| delete_acls::DeleteAclsFilterResult {
             error_code: code as i16,
@@ -173,6 +211,10 @@ impl Rejectable for delete_acls::DeleteAclsRequest {
 }
 
 impl Rejectable for describe_users::DescribeUserScramCredentialsRequest {
+    fn result_count(&self) -> usize {
+        self.users.as_ref().map_or(0, Vec::len)
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         let result = |_| describe_users::DescribeUserScramCredentialsResult {
             error_code: code as i16,

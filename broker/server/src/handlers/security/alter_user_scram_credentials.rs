@@ -79,6 +79,10 @@ fn failed(
 }
 
 impl Rejectable for AlterUserScramCredentialsRequest {
+    fn result_count(&self) -> usize {
+        self.deletions.len() + self.upsertions.len()
+    }
+
     fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
         failed(self, (code as i16, message(code)))
     }
