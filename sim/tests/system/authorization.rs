@@ -130,18 +130,20 @@ fn rights_on_a_group_or_transaction_reveal_no_topic() {
         let (user, names) = (&fixture.user, &fixture.existing);
         let (groups, transactions) = (fixture.coordinator(0).await, fixture.coordinator(1).await);
         fixture.grant(Read, Group, names.group).await;
-        fixture.grant(Delete, Group, names.group).await;
         fixture.grant(Describe, TransactionalId, names.transactional_id).await;
         for version in [8, 10] {
             assert_eq!(user.errors(groups, version, names.offset_commit()).await, [TopicAuthorizationFailed]);
             let request = names.offset_fetch(version, false);
             assert_eq!(user.errors(groups, version, request).await, [TopicAuthorizationFailed]);
         }
-        assert_eq!(user.errors(groups, 0, names.offset_delete()).await, [TopicAuthorizationFailed]);
         assert_eq!(user.expect(groups, 4, list_groups::ListGroupsRequest::default()).await.groups.len(), 1);
         let listed =
             user.expect(transactions, 0, list_transactions::ListTransactionsRequest::default()).await;
         assert_eq!(listed.transaction_states.len(), 1);
+        let without_members = Names { group: "idle", member: String::new(), ..names.clone() };
+        fixture.admin.expect(groups, 8, without_members.offset_commit()).await;
+        fixture.grant(Delete, Group, without_members.group).await;
+        assert_eq!(user.errors(groups, 0, without_members.offset_delete()).await, [TopicAuthorizationFailed]);
         for visible in [0, 1] {
             let offsets = user.expect(groups, 7, names.offset_fetch(7, true)).await;
             let transaction = user.expect(transactions, 0, names.describe_transactions()).await;
@@ -187,7 +189,7 @@ fn topics_are_created_and_deleted_with_the_rights_of_the_client() {
 fn restarted_controller_denies_until_it_has_its_acls_and_its_brokers_rejoin() {
     run(8, |fixture| async move {
         let (user, names) = (&fixture.user, &fixture.existing);
-        fixture.boot(0);
+        fixture.restart(0).await;
         let (mut denials, request) = (0, requests::describe_quorum());
         while denials < 20 {
             fixture.world.sleep(model::time::Duration::from_millis(1)).await;

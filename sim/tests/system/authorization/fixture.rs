@@ -141,8 +141,14 @@ fn acl(
 }
 
 impl Fixture {
-    /// Starts a node, or kills and restarts it.
-    pub fn boot(&self, node: usize) {
+    /// Kills a node and starts it again.
+    pub async fn restart(&self, node: usize) {
+        self.nodes[node].kill();
+        self.seconds(1).await;
+        self.boot(node);
+    }
+
+    fn boot(&self, node: usize) {
         let controller = format!("{}:{CONTROLLER_PORT}", self.nodes[0].ip());
         let (mut listeners, mut roles) = (format!("PLAINTEXT://{}:9092", self.nodes[node].ip()), "broker");
         if node == 0 {

@@ -33,7 +33,8 @@ fn case<Q: Request<Response: Debug> + Debug + 'static>(expected: ErrorCode, requ
     let call: Call = Box::new(move |mut connection, version, deadline| {
         Box::pin(async move {
             let response = connection.call(version, &request, deadline).await;
-            format!("{:?}", response.unwrap_or_else(|error| panic!("v{version} {request:?}: {error:?}")))
+            // A request without a response counts as UNKNOWN_SERVER_ERROR, which no case expects.
+            response.map_or_else(|error| format!("error_code: -1, {error:?}"), |it| format!("{it:?}"))
         })
     });
     Case { expected, request: shown, call }
@@ -42,22 +43,23 @@ fn case<Q: Request<Response: Debug> + Debug + 'static>(expected: ErrorCode, requ
 #[test]
 fn client_without_rights_changes_nothing_and_learns_no_name_from_any_api() {
     run(1, |fixture| async move {
-        let before = fixture.state().await;
+        let (before, mut failures) = (fixture.state().await, Vec::new());
         let (of_brokers, of_controllers) = (protocol::supported(), protocol::supported_by_controllers());
         for (listener, apis) in [(LEADER, of_brokers), (FOLLOWER, of_brokers), (CONTROLLER, of_controllers)] {
             for api in apis {
                 for version in [api.served_min, api.max] {
-                    check(&fixture, listener, api.key, version).await;
+                    check(&fixture, listener, api.key, version, &mut failures).await;
                 }
             }
         }
         fixture.seconds(5).await;
-        assert_eq!(fixture.state().await, before);
+        assert_eq!(fixture.state().await, before, "{}", failures.join("\n"));
+        assert!(failures.is_empty(), "{}", failures.join("\n"));
     });
 }
 
 /// Sends the API's cases with names that exist and with names that do not.
-async fn check(fixture: &Fixture, listener: Listener, key: ApiKey, version: i16) {
+async fn check(fixture: &Fixture, listener: Listener, key: ApiKey, version: i16, failures: &mut Vec<String>) {
     let existing = &fixture.existing;
     let absent = Names {
         topic: "absent-topic",
@@ -71,19 +73,25 @@ async fn check(fixture: &Fixture, listener: Listener, key: ApiKey, version: i16)
             let response = call(fixture.user.connect(listener).await, version, fixture.user.soon()).await;
             let context = format!("{key:?} v{version} on {listener:?}: {request} gets {response}");
             let expected = Vec::from_iter(Some(expected).filter(|code| *code != FILTERED));
-            assert_eq!(errors(&response), expected, "{context}");
+            if errors(&response) != expected {
+                failures.push(format!("expected {expected:?}, but {context}"));
+            }
             let topic_id = format!("{:?}", existing.topic_id);
             let internal = ["__consumer_offsets", "__transaction_state"];
             for name in
                 [existing.topic, existing.group, existing.transactional_id, &topic_id].iter().chain(&internal)
             {
-                assert!(request.contains(name) || !response.contains(name), "{name} leaks from {context}");
+                if response.contains(name) && !request.contains(name) {
+                    failures.push(format!("{name} leaks from {context}"));
+                }
             }
             responses.push(response.replace("absent-", "secret-"));
         }
     }
     let (for_existing, for_absent) = responses.split_at(responses.len() / 2);
-    assert_eq!(for_existing, for_absent, "{key:?} v{version} on {listener:?} reveals what exists");
+    if for_existing != for_absent {
+        failures.push(format!("{key:?} v{version} on {listener:?} reveals what exists: {responses:?}"));
+    }
 }
 
 fn cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) -> Vec<Case> {
@@ -233,12 +241,12 @@ fn admin_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) ->
                 vec![create_partitions::CreatePartitionsTopic { name: topic, count: 2, assignments: None }];
             vec![case(TOPIC, new!(create_partitions::CreatePartitionsRequest { topics }))]
         }
-        _ => vec![cluster_case(key, topic)?],
+        _ => vec![cluster_case(key, version, topic)?],
     })
 }
 
 /// The admin APIs that need an operation on the cluster.
-fn cluster_case(key: ApiKey, topic: String) -> Option<Case> {
+fn cluster_case(key: ApiKey, version: i16, topic: String) -> Option<Case> {
     Some(match key {
         ApiKey::ListConfigResources => {
             case(CLUSTER, list_config_resources::ListConfigResourcesRequest::default())
@@ -246,7 +254,11 @@ fn cluster_case(key: ApiKey, topic: String) -> Option<Case> {
         ApiKey::DescribeClientQuotas => {
             case(CLUSTER, describe_client_quotas::DescribeClientQuotasRequest::default())
         }
-        ApiKey::DescribeLogDirs => case(CLUSTER, describe_log_dirs::DescribeLogDirsRequest { topics: None }),
+        // Before version 3 the response has no top-level error code, and is empty.
+        ApiKey::DescribeLogDirs => case(
+            if version < 3 { FILTERED } else { CLUSTER },
+            describe_log_dirs::DescribeLogDirsRequest { topics: None },
+        ),
         ApiKey::DescribeQuorum => case(CLUSTER, requests::describe_quorum()),
         ApiKey::UnregisterBroker => {
             case(CLUSTER, unregister_broker::UnregisterBrokerRequest { broker_id: 2 })
