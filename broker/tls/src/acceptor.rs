@@ -155,3 +155,7 @@ impl fmt::Debug for Acceptor {
         f.debug_struct("Acceptor").field("subject", &self.subject()).finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+#[path = "acceptor_test.rs"]
+mod tests;

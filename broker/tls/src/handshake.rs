@@ -134,3 +134,7 @@ impl<S: Stream> Handshake<S> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+#[path = "handshake_test.rs"]
+mod tests;

@@ -103,10 +103,12 @@ fn certificate_problem(error: &CertificateError, peer: &str) -> String {
         InvalidPurpose | InvalidPurposeContext { .. } => {
             format!("is not for a TLS {peer}; reissue it with extendedKeyUsage=serverAuth,clientAuth")
         }
-        BadSignature => "has an invalid signature: it is from an unknown CA with the name of a trusted one, or an \
-                         RSA key has fewer than 2048 bits"
-            .to_owned(),
-        UnsupportedSignatureAlgorithmContext { .. } | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+        BadSignature | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "has an invalid signature: it is from an unknown CA with the name of a trusted one, or a key in its \
+             chain is not supported (RSA below 2048 bits, P-521)"
+                .to_owned()
+        }
+        UnsupportedSignatureAlgorithmContext { .. } => {
             "is signed with an unsupported algorithm, such as SHA-1 or DSA; reissue it with SHA-256 (`openssl \
              x509 -sha256`) from a CA with an RSA, P-256 or P-384 key"
                 .to_owned()

@@ -42,3 +42,7 @@ pub use session::{TlsReader, TlsStream, TlsWriter};
 pub use settings::{ClientAuth, SettingsError, TlsSettings};
 pub use store::LoadError;
 pub use stream::{MaybeTls, Reader, Writer};
+
+#[cfg(test)]
+#[path = "fixtures_test.rs"]
+mod fixtures;

@@ -207,3 +207,7 @@ impl<W: AsyncWrite + Unpin> Write for NonBlocking<'_, '_, W> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+#[path = "session_test.rs"]
+mod tests;

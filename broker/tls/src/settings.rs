@@ -273,3 +273,7 @@ impl Values<'_> {
         Ok(chosen)
     }
 }
+
+#[cfg(test)]
+#[path = "settings_test.rs"]
+mod tests;

@@ -176,3 +176,11 @@ async fn read(files: &impl Files, source: &Source) -> Result<Vec<u8>, LoadError>
         Source::Inline { pem, .. } => Ok(pem.expose().as_bytes().to_vec()),
     }
 }
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "mod_prop.rs"]
+mod properties;

@@ -129,3 +129,7 @@ fn check_purpose(certificate: &Certificate, role: Role) -> Result<(), Certificat
     });
     if allowed { Ok(()) } else { Err(CertificateError::InvalidPurpose) }
 }
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

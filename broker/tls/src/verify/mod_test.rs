@@ -1,0 +1,185 @@
+//! Tests of which certificates a peer accepts.
+
+use super::*;
+use crate::fixtures::*;
+use crate::store::LoadedFiles;
+
+const V1: &str = "keystore.location=v1.jks;key.password=key-sécret";
+
+/// The error of a client that connects to a server with this keystore.
+fn rejection(keystore: &str, client: &str, host: &str) -> String {
+    let [_, client] =
+        connect(&acceptor(&format!("keystore.location={keystore}")), &connector(client), host).unwrap_err();
+    client
+}
+
+fn chain(keystore: &str) -> Vec<CertificateDer<'static>> {
+    let identity = run(LoadedFiles::default().identity(&With(&[]), &settings(keystore), clock(NOW_MS).now()));
+    identity.unwrap().unwrap().chain().to_vec()
+}
+
+fn trust(truststore: &str) -> Trust {
+    run(LoadedFiles::default().trust(&With(&[]), &settings(&format!("truststore.location={truststore}"))))
+        .unwrap()
+}
+
+#[test]
+fn v1_certificates_with_only_a_common_name_work_on_both_sides() {
+    let stores = [
+        (V1, "CN=localhost,OU=Test,O=Example,C=US"),
+        ("keystore.location=v1-intermediate.pem", "CN=localhost"),
+    ];
+    for (keystore, subject) in stores {
+        for protocol in ["TLSv1.2", "TLSv1.3"] {
+            let pairs = format!("{keystore};client.auth=required;enabled.protocols={protocol}");
+            assert_eq!(
+                connect(&acceptor(&pairs), &connector(&pairs), "LocalHost"),
+                Ok(Some(subject.to_owned()))
+            );
+        }
+    }
+}
+
+#[test]
+fn an_invalid_chain_is_rejected_on_both_sides() {
+    let server = acceptor("keystore.location=sec1.pem;client.auth=requested");
+    for (keystore, cause) in [
+        ("v1-not-ca.pem", "its issuer is not a CA"),
+        ("v1-v1.pem", "its issuer is not a CA"),
+        ("v1-no-cert-sign.pem", "its issuer is not a CA"),
+        ("v1-constrained.pem", "name constraints"),
+        ("v1-critical.pem", "unknown critical extension"),
+        ("v1-email-only.pem", "extendedKeyUsage"),
+        ("v1-expired.pem", "expired on"),
+        ("v1-too-deep.pem", "longer than a CA allows"),
+        ("v1-forged.pem", "invalid signature"),
+        ("sha1.pem", "reissue it with SHA-256"),
+        ("ca-as-leaf.pem", "CA:FALSE"),
+        ("below-not-ca.pem", "is invalid"),
+        ("self-signed.pem", "unknown CA"),
+    ] {
+        assert_contains(rejection(keystore, "", "localhost"), cause);
+        let [error, _] =
+            connect(&server, &connector(&format!("keystore.location={keystore}")), "localhost").unwrap_err();
+        assert_contains(error, cause);
+    }
+    assert_contains(rejection("client-only.pem", "", "localhost"), "is not for a TLS server");
+}
+
+#[test]
+fn a_root_in_the_peers_chain_is_not_trusted() {
+    assert_contains(
+        rejection("v1.jks;key.password=key-sécret", "truststore.location=self-signed.pem", "localhost"),
+        "unknown CA",
+    );
+}
+
+#[test]
+fn any_changed_byte_invalidates_a_v1_certificate() {
+    let (trust, chain, now) = (trust("ca.pem"), chain(V1), clock(NOW_MS).now());
+    trust.verify(Role::Client, &chain[0], &[], now).unwrap();
+    let signed = crate::der::elements(crate::der::nth(&chain[0], 0).unwrap()).next().unwrap().encoded.len();
+    for at in (4..4 + signed).chain(chain[0].len() - 256..chain[0].len()) {
+        let mut changed = chain[0].to_vec();
+        changed[at] ^= 1;
+        assert!(trust.verify(Role::Client, &changed.into(), &[], now).is_err(), "byte {at}");
+    }
+}
+
+#[test]
+fn v1_and_directly_trusted_certificates_are_valid_only_in_their_period() {
+    for (keystore, truststore) in [(V1, "ca.pem"), ("keystore.location=self-signed.pem", "self-signed.pem")] {
+        let verify =
+            |wall_ms| trust(truststore).verify(Role::Server, &chain(keystore)[0], &[], clock(wall_ms).now());
+        verify(NOW_MS).unwrap();
+        assert_contains(verify(0).unwrap_err(), "not valid yet");
+        assert_contains(verify(NOW_MS * 2).unwrap_err(), "expired");
+    }
+}
+
+#[test]
+fn a_self_signed_certificate_in_the_truststore_works_on_both_sides() {
+    for store in ["self-signed.p12", "self-signed.pem"] {
+        let pairs = format!("keystore.location={store};truststore.location={store};client.auth=required");
+        assert_eq!(
+            connect(&acceptor(&pairs), &connector(&pairs), "localhost"),
+            Ok(Some("CN=localhost".to_owned()))
+        );
+        assert_contains(rejection(store, &pairs, "example.com"), "not valid for the host");
+    }
+}
+
+#[test]
+fn a_trusted_certificate_issues_others_only_if_it_is_an_unconstrained_ca() {
+    for (keystore, valid) in [
+        ("v1-intermediate.pem", true),
+        ("below-not-ca.pem", false),
+        ("v1-not-ca.pem", false),
+        ("v1-v1.pem", false),
+        ("v1-constrained.pem", false),
+    ] {
+        let chain = chain(&format!("keystore.location={keystore}"));
+        let verified = Trust::new(vec![chain[1].clone()]).unwrap().verify(
+            Role::Client,
+            &chain[0],
+            &[],
+            clock(NOW_MS).now(),
+        );
+        assert_eq!(verified.is_ok(), valid, "{keystore}");
+    }
+}
+
+#[test]
+fn the_common_name_counts_only_without_dns_names_and_name_constraints() {
+    let wildcard = acceptor("keystore.location=cn-only.pem");
+    for (host, valid) in
+        [("a.example.com", true), ("a.b.example.com", false), ("example.com", false), ("::1", false)]
+    {
+        assert_eq!(connect(&wildcard, &connector(""), host).is_ok(), valid, "{host}");
+    }
+    assert_contains(
+        rejection("other-name.pem", "", "localhost"),
+        r#"host localhost, only for ["DNS:other.example.com"]"#,
+    );
+    assert_contains(rejection("cn-constrained.pem", "", "localhost"), "not valid for the host");
+}
+
+#[test]
+fn without_host_verification_the_chain_is_still_verified() {
+    let pairs = "endpoint.identification.algorithm=";
+    assert_eq!(
+        connect(&acceptor("keystore.location=other-name.pem"), &connector(pairs), "not a host"),
+        Ok(None)
+    );
+    assert_contains(rejection("self-signed.pem", pairs, "localhost"), "unknown CA");
+}
+
+#[test]
+fn a_client_with_a_v1_certificate_but_another_key_is_rejected() {
+    use rustls::sign::{CertifiedKey, SingleCertAndKey};
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+        .unwrap()
+        .serialize_der()
+        .try_into()
+        .unwrap();
+    let key = rustls::crypto::ring::sign::any_supported_type(&key).unwrap();
+    let stolen = Arc::new(SingleCertAndKey::from(CertifiedKey::new(
+        chain("keystore.location=v1-intermediate.pem"),
+        key,
+    )));
+    let server = acceptor("keystore.location=sec1.pem;client.auth=required");
+    for version in rustls::ALL_VERSIONS {
+        let config =
+            rustls::ClientConfig::builder_with_details(Arc::new(ring_provider()), Arc::new(clock(NOW_MS)))
+                .with_protocol_versions(&[version])
+                .unwrap()
+                .with_root_certificates(trust("ca.pem").roots)
+                .with_client_cert_resolver(stolen.clone());
+        let client =
+            rustls::ClientConnection::new(Arc::new(config), "localhost".try_into().unwrap()).unwrap();
+        let (near, far) = pipe(1 << 16);
+        let client = async { drop(crate::handshake::run(Box::new(client.into()), near, async {}).await) };
+        let (accepted, ()) = run(async { tokio::join!(server.accept_stream(far, async {}), client) });
+        assert_contains(accepted.err().unwrap(), "invalid signature");
+    }
+}
