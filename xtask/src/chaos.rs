@@ -43,6 +43,9 @@ struct Options {
     /// Whether librdkafka and the Java client also run a transactional read-process-write workload
     #[arg(long, value_name = "yes|no", default_value = "yes")]
     transactions: String,
+    /// Use SASL_SSL and ACLs on all listeners, and rotate the certificates halfway through the faults
+    #[arg(long)]
+    secure: bool,
     /// Directory for reports and for all files of failed runs [default: target/chaos]
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
@@ -72,6 +75,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(partitions) = &options.partitions {
         command.args(["--partitions", partitions]);
     }
+    command.args(options.secure.then_some("--secure"));
     command.arg("--keep").arg(&keep);
     let sources = cargo::root().join("tests").join("chaos").join("clients");
     for client in &options.clients {

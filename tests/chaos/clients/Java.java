@@ -120,6 +120,21 @@ public final class Java {
         }
     }
 
+    /** Adds the login of a run with --secure. tests/chaos/src/security.rs sets the variables. */
+    private static Map<String, Object> withLogin(Map<String, Object> settings) {
+        Map<String, Object> all = new HashMap<>(settings);
+        if (System.getenv("CHAOS_USER") != null) {
+            all.put("security.protocol", "SASL_SSL");
+            all.put("ssl.truststore.type", "PEM");
+            all.put("ssl.truststore.location", System.getenv("CHAOS_CA_FILE"));
+            all.put("sasl.mechanism", "SCRAM-SHA-512");
+            all.put("sasl.jaas.config", String.format(
+                    "org.apache.kafka.common.security.scram.ScramLoginModule required username='%s' password='%s';",
+                    System.getenv("CHAOS_USER"), System.getenv("CHAOS_PASSWORD")));
+        }
+        return all;
+    }
+
     /** Something that nobody may see. */
     @SuppressWarnings("serial")
     private static final class Trouble extends RuntimeException {
@@ -227,7 +242,7 @@ public final class Java {
                     "delivery.timeout.ms", (int) DEADLINE.toMillis(),
                     "max.block.ms", DEADLINE.toMillis(),
                     "reconnect.backoff.max.ms", 200);
-            this.producer = new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
+            this.producer = new KafkaProducer<>(withLogin(properties), new ByteArraySerializer(), new ByteArraySerializer());
         }
 
         void run(CountDownLatch stopping) throws InterruptedException {
@@ -288,7 +303,7 @@ public final class Java {
                     "bootstrap.servers", options.bootstrap,
                     "auto.offset.reset", "none",
                     "reconnect.backoff.max.ms", 200);
-            this.consumer = new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            this.consumer = new KafkaConsumer<>(withLogin(properties), new ByteArrayDeserializer(), new ByteArrayDeserializer());
             this.places = IntStream.range(0, options.partitions).mapToObj(p -> new TopicPartition(options.topic, p)).toList();
             consumer.assign(places);
             for (TopicPartition place : places) {
@@ -389,7 +404,7 @@ public final class Java {
                     "session.timeout.ms", 6000,
                     "heartbeat.interval.ms", 1000,
                     "reconnect.backoff.max.ms", 200);
-            consumer = new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            consumer = new KafkaConsumer<>(withLogin(properties), new ByteArrayDeserializer(), new ByteArrayDeserializer());
             consumer.subscribe(List.of(options.topic), this);
             long life = ThreadLocalRandom.current().nextLong(LIFE_MIN.toNanos(), LIFE_MAX.toNanos());
             long began = System.nanoTime();

@@ -243,7 +243,7 @@ public final class Transactions {
                 "max.block.ms", CALL_MS,
                 "request.timeout.ms", CALL_MS / 4,
                 "delivery.timeout.ms", CALL_MS);
-        return new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+        return new KafkaProducer<>(withLogin(settings), new StringSerializer(), new StringSerializer());
     }
 
     private KafkaConsumer<String, String> consumer(String isolation) {
@@ -256,7 +256,22 @@ public final class Transactions {
                 "session.timeout.ms", SESSION_TIMEOUT_MS,
                 "heartbeat.interval.ms", 1000,
                 "isolation.level", isolation);
-        return new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        return new KafkaConsumer<>(withLogin(settings), new StringDeserializer(), new StringDeserializer());
+    }
+
+    /** Adds the login of a run with --secure. tests/chaos/src/security.rs sets the variables. */
+    private static Map<String, Object> withLogin(Map<String, Object> settings) {
+        Map<String, Object> all = new HashMap<>(settings);
+        if (System.getenv("CHAOS_USER") != null) {
+            all.put("security.protocol", "SASL_SSL");
+            all.put("ssl.truststore.type", "PEM");
+            all.put("ssl.truststore.location", System.getenv("CHAOS_CA_FILE"));
+            all.put("sasl.mechanism", "SCRAM-SHA-512");
+            all.put("sasl.jaas.config", String.format(
+                    "org.apache.kafka.common.security.scram.ScramLoginModule required username='%s' password='%s';",
+                    System.getenv("CHAOS_USER"), System.getenv("CHAOS_PASSWORD")));
+        }
+        return all;
     }
 
     private List<TopicPartition> partitionsOf(String topic) {

@@ -20,6 +20,7 @@ import time
 from pathlib import Path
 
 from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from login import login_settings
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "clients"))
 from history import History  # noqa: E402
@@ -63,7 +64,7 @@ class Producing:
         self.unanswered: dict[str, float] = {}
         config = {"bootstrap.servers": options.bootstrap, "enable.idempotence": True, "acks": "all", "linger.ms": 1}
         config |= {"message.timeout.ms": int(DEADLINE_S * 1000), "reconnect.backoff.max.ms": 200, "log_level": 0}
-        self.producer = Producer(config)
+        self.producer = Producer(config | login_settings())
 
     def run(self, stopping):
         interval = 1 / self.options.rate if self.options.rate > 0 else 0
@@ -118,7 +119,7 @@ class Reading:
         self.told = dict(self.next)
         config = {"bootstrap.servers": options.bootstrap, "group.id": client, "enable.auto.commit": False}
         config |= {"auto.offset.reset": "error", "check.crcs": True, "reconnect.backoff.max.ms": 200, "log_level": 0}
-        self.consumer = Consumer(config)
+        self.consumer = Consumer(config | login_settings())
         for partition in self.next:
             call = {"topic": options.topic, "partition": partition, "from": 0}
             history.ok(client, history.invoke(client, {"assign": call}), "done")

@@ -38,6 +38,7 @@ from confluent_kafka import (
     Producer,
     TopicPartition,
 )
+from login import login_settings
 
 PROCESSORS = 2
 TRANSACTION_TIMEOUT_MS = 15_000
@@ -253,7 +254,8 @@ class Workload:
         return [TopicPartition(topic, partition, offset) for partition in range(self.options.partitions)]
 
     def settings(self) -> dict[str, Any]:
-        return {"bootstrap.servers": self.options.bootstrap, "reconnect.backoff.max.ms": 200, "log_level": 0}
+        settings = {"bootstrap.servers": self.options.bootstrap, "reconnect.backoff.max.ms": 200, "log_level": 0}
+        return settings | login_settings()
 
     def producer(self, name: str) -> Producer:
         settings = {"transactional.id": f"{self.options.input}-{name}", "transaction.timeout.ms": TRANSACTION_TIMEOUT_MS}

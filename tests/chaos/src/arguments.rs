@@ -48,6 +48,10 @@ pub struct Arguments {
     #[arg(long, default_value = "yes", value_parser = ["yes", "no"])]
     pub transactions: String,
 
+    /// Use SASL_SSL and ACLs on all listeners, and rotate the certificates halfway through the faults.
+    #[arg(long)]
+    pub secure: bool,
+
     /// Directory for the output, with one subdirectory per seed.
     #[arg(long)]
     pub keep: PathBuf,

@@ -10,6 +10,7 @@ use crate::interrupt::Interrupt;
 use crate::link::Condition;
 use crate::node::{Node, PORTS};
 use crate::resources::RunResources;
+use crate::security::{ADMIN, CLIENT, CLIENT_ACLS, Security};
 use crate::switch::Switch;
 use crate::tools::run;
 use crate::topics::{Partition, parse};
@@ -39,6 +40,8 @@ pub struct Cluster {
     switch: Switch,
     /// The history of actions on the nodes.
     pub events: EventLog,
+    /// Set in a run with `--secure`.
+    pub security: Option<Security>,
     fault_locks: FaultLocks,
     /// The last fault number, and the active link faults by number.
     link_faults: Mutex<(u64, BTreeMap<u64, LinkFault>)>,
@@ -53,6 +56,7 @@ impl Cluster {
         binary: &Path,
         topics: &[&str],
         files: &Path,
+        security: Option<Security>,
     ) -> Result<Cluster, String> {
         // Derive a distinct subnet from the process ID. Namespaces already isolate runs, so this only helps
         // to distinguish their logs.
@@ -70,7 +74,10 @@ impl Cluster {
         let mut formatted = BTreeMap::new();
         for host in &hosts {
             let disk = Disk::new(&resources.directory(), host.id)?;
-            formatted.insert(host.id, Mutex::new(Node::new(host, &hosts, disk, binary, files)?));
+            formatted.insert(
+                host.id,
+                Mutex::new(Node::new(host, &hosts, disk, binary, files, security.as_ref())?),
+            );
         }
         let address = |host: &Host| (host.id, format!("{}:{}", host.address, PORTS.0));
         Ok(Cluster {
@@ -81,6 +88,7 @@ impl Cluster {
             topics: topics.iter().map(|topic| topic.to_string()).collect(),
             switch,
             events: EventLog::new(&files.join("nodes.jsonl"))?,
+            security,
             fault_locks: FaultLocks::default(),
             link_faults: Mutex::default(),
         })
@@ -104,7 +112,49 @@ impl Cluster {
 
     /// A command on the clients' host.
     pub fn command(&self, program: &Path) -> Command {
-        self.clients.command(program)
+        let mut command = self.clients.command(program);
+        command.envs(self.security.iter().flat_map(Security::client_environment));
+        command
+    }
+
+    /// A client command of the binary. In a secured cluster it logs in as `user`.
+    fn tool(&self, user: &str, words: &[&str]) -> Command {
+        let mut command = self.command(&self.binary);
+        command.args(words).args(["-b", &self.bootstrap()]);
+        if let Some(security) = &self.security {
+            command.arg("--command-config").arg(security.properties(user));
+        }
+        command
+    }
+
+    /// Runs `command` until it succeeds.
+    fn retry(
+        &self,
+        what: &str,
+        mut command: Command,
+        timeout: Duration,
+        interrupt: &Interrupt,
+    ) -> Result<(), String> {
+        let mut result = Ok(String::new());
+        let succeeded = interrupt.until(what, timeout, || {
+            self.check()?;
+            result = run(&mut command);
+            Ok(result.is_ok())
+        });
+        succeeded.map_err(|why| format!("{why}: {result:?}"))
+    }
+
+    /// Creates the ACLs of the stock clients, and checks that they may do nothing more.
+    pub fn create_acls(&self, timeout: Duration, interrupt: &Interrupt) -> Result<(), String> {
+        for options in CLIENT_ACLS {
+            let mut add = self.tool(ADMIN, &["acls", "add", CLIENT]);
+            add.args(options.split(' '));
+            self.retry("creating ACLs", add, timeout, interrupt)?;
+        }
+        match run(&mut self.tool(CLIENT, &["topics", "create", "forbidden"])) {
+            Err(why) if why.to_lowercase().contains("authoriz") => Ok(()),
+            other => Err(format!("creating a topic without an ACL was not denied: {other:?}")),
+        }
     }
 
     /// Kills all running nodes and saves their disk images in `directory`.
@@ -170,26 +220,18 @@ impl Cluster {
         interrupt: &Interrupt,
     ) -> Result<(), String> {
         let (replicas, min_insync) = REPLICATION;
-        let mut create = self.command(&self.binary);
-        create.args(["topics", "create", topic, "--if-not-exists", "-b", &self.bootstrap()]);
+        let mut create = self.tool(ADMIN, &["topics", "create", topic, "--if-not-exists"]);
         create.args(["--partitions", &partitions.to_string()]);
         create.args(["--replication-factor", &replicas.to_string()]);
         let flush = if durable { 1 } else { i64::MAX };
         create.args(["--set", &format!("min.insync.replicas={min_insync}")]);
         create.args(["--set", &format!("flush.messages={flush}")]);
-        let mut result = Ok(String::new());
-        let created = interrupt.until(&format!("creating {topic}"), timeout, || {
-            self.check()?;
-            result = run(&mut create);
-            Ok(result.is_ok())
-        });
-        created.map_err(|why| format!("{why}: {result:?}"))
+        self.retry(&format!("creating {topic}"), create, timeout, interrupt)
     }
 
     /// Describes all partitions.
     pub fn partitions(&self) -> Result<Vec<Partition>, String> {
-        let mut describe = self.command(&self.binary);
-        parse(&run(describe.args(["topics", "describe", "-b", &self.bootstrap()]))?)
+        parse(&run(&mut self.tool(ADMIN, &["topics", "describe"]))?)
     }
 
     /// Resolves a fault target to a node and its role. Falls back to node 1 if the target is unknown.

@@ -10,6 +10,7 @@
 use crate::disk::Disk;
 use crate::event_log::EventLog;
 use crate::host::Host;
+use crate::security::Security;
 use crate::tools::{path_error, run};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::File;
@@ -51,18 +52,34 @@ pub struct Node {
 
 impl Node {
     /// Creates a combined broker and controller on `host`, with `hosts` as the voters, and formats its disk.
-    pub fn new(host: &Host, hosts: &[Host], disk: Disk, binary: &Path, files: &Path) -> Result<Node, String> {
+    pub fn new(
+        host: &Host,
+        hosts: &[Host],
+        disk: Disk,
+        binary: &Path,
+        files: &Path,
+        security: Option<&Security>,
+    ) -> Result<Node, String> {
         let voters: Vec<String> =
             hosts.iter().map(|host| format!("{}@{}:{}", host.id, host.address, PORTS.1)).collect();
         let (address, data) = (host.address, disk.data());
-        let settings = vec![
+        let mut settings = vec![
             "process.roles=broker,controller".to_string(),
             format!("node.id={}", host.id),
             format!("controller.quorum.voters={}", voters.join(",")),
             "controller.listener.names=CONTROLLER".to_string(),
-            format!("listeners=PLAINTEXT://{address}:{},CONTROLLER://{address}:{}", PORTS.0, PORTS.1),
             format!("log.dirs={}", data.display()),
         ];
+        match security {
+            Some(security) => {
+                security.issue(host)?;
+                settings.extend(security.settings(host));
+            }
+            None => settings.push(format!(
+                "listeners=PLAINTEXT://{address}:{},CONTROLLER://{address}:{}",
+                PORTS.0, PORTS.1
+            )),
+        }
         let file = |end: &str| files.join(format!("node-{}.{end}", host.id));
         let (log, stdout) = (file("log"), file("out"));
         let node = Node {
@@ -78,7 +95,7 @@ impl Node {
         let mut format = Command::new(binary);
         format.args(["format", "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qk"]);
         node.settings.iter().for_each(|setting| _ = format.args(["--set", setting]));
-        run(&mut format)?;
+        run(format.args(security.into_iter().flat_map(Security::format_arguments)))?;
         Ok(node)
     }
 
@@ -124,6 +141,11 @@ impl Node {
     /// Whether the node has a process.
     pub fn is_up(&self) -> bool {
         self.child.is_some()
+    }
+
+    /// The ID of the node's process, if it has one.
+    pub fn pid(&self) -> Option<u32> {
+        self.child.as_ref().map(Child::id)
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.

@@ -26,6 +26,8 @@ pub struct Report {
     pub producers: Vec<String>,
     /// One line for each transactional workload that passed its checks.
     pub transactions: Vec<String>,
+    /// One line for each node whose certificate was rotated.
+    pub rotations: Vec<String>,
     /// The checkers' output.
     pub checker_output: String,
     /// The reason for the failure, if the run failed.
@@ -100,7 +102,7 @@ impl fmt::Display for Report {
         } else {
             self.write_gaps(f)?;
         }
-        self.transactions.iter().try_for_each(|line| writeln!(f, "{line}"))?;
+        self.rotations.iter().chain(&self.transactions).try_for_each(|line| writeln!(f, "{line}"))?;
         writeln!(f, "{}", self.checker_output.trim_end())?;
         match &self.failure {
             None => writeln!(f, "no acknowledged record was lost, duplicated or out of order"),

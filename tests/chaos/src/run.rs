@@ -19,10 +19,11 @@ use crate::nemesis::{InjectedFault, Nemesis};
 use crate::plan::{self, Plan, Step};
 use crate::report::Report;
 use crate::resources::RunResources;
+use crate::security::Security;
 use crate::tools::path_error;
 use crate::topics::{self, Partition};
 use crate::transactions::Workloads;
-use crate::{history, replicas};
+use crate::{history, replicas, rotation};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -73,9 +74,10 @@ impl<'a> Run<'a> {
         };
         let clients: Vec<String> = arguments.clients.iter().map(|library| library.to_string()).collect();
         let title = format!(
-            "seed {}: {} nodes, {} partitions per topic, {} minutes of faults, {}, {} records/s per producer",
+            "seed {}: {} nodes{}, {} partitions per topic, {} minutes of faults, {}, {} records/s per producer",
             arguments.seed,
             arguments.nodes,
+            if arguments.secure { " with SASL_SSL and ACLs" } else { "" },
             arguments.partitions(),
             arguments.minutes,
             clients.join(", "),
@@ -104,7 +106,8 @@ impl<'a> Run<'a> {
     pub fn execute(mut self, resources: &RunResources) -> Result<Report, String> {
         let names: Vec<&str> = TOPICS.iter().map(|(name, _)| *name).collect();
         let Arguments { nodes, seed, binary, .. } = self.arguments;
-        let cluster = Cluster::new(resources, *nodes, *seed, binary, &names, &self.files)?;
+        let security = self.arguments.secure.then(|| Security::new(&self.files)).transpose()?;
+        let cluster = Cluster::new(resources, *nodes, *seed, binary, &names, &self.files, security)?;
         let mut failures: Vec<String> = self.phases(&cluster).err().into_iter().collect();
         let clients = self.producers.drain(..).chain(self.watchers.drain(..));
         self.histories.extend(clients.map(|client| client.history.clone()));
@@ -140,6 +143,10 @@ impl<'a> Run<'a> {
 
     fn form(&self, cluster: &Cluster) -> Result<(), String> {
         cluster.start()?;
+        // A broker that knows the topics then also knows the ACLs.
+        if cluster.security.is_some() {
+            cluster.create_acls(RECOVERY_TIMEOUT, &self.interrupt)?;
+        }
         for topic in TOPICS {
             cluster.create(topic, self.arguments.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
         }
@@ -194,11 +201,13 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Injects faults for the configured duration. An unexpected exit of a node or client ends the run.
+    /// Injects faults for the configured duration, and until the certificates are rotated. An unexpected exit
+    /// of a node or client ends the run.
     fn inject_faults(&mut self, cluster: &Cluster) -> Result<(), String> {
         let (interrupt, Arguments { seed, nodes, .. }) = (self.interrupt.clone(), self.arguments);
         let nemesis = Nemesis { cluster, interrupt: &interrupt, began_ns: now_ns() };
-        let end = Instant::now() + Duration::from_secs_f64(self.arguments.minutes * 60.0);
+        let duration = Duration::from_secs_f64(self.arguments.minutes * 60.0);
+        let end = Instant::now() + duration;
         let mut outcome = Ok(());
         std::thread::scope(|scope| {
             let follow = |lane| {
@@ -208,13 +217,21 @@ impl<'a> Run<'a> {
                 scope.spawn(move || nemesis.follow(plan.filter(wanted)))
             };
             let lanes: Vec<_> = (0..plan::lanes(*nodes)).map(follow).collect();
-            while outcome.is_ok() && !interrupt.is_finished() && Instant::now() < end {
+            let rotation = cluster.security.as_ref().map(|security| {
+                scope.spawn(|| rotation::rotate_all(cluster, security, duration / 2, &interrupt))
+            });
+            let is_rotating = || rotation.as_ref().is_some_and(|thread| !thread.is_finished());
+            while outcome.is_ok() && !interrupt.is_finished() && (Instant::now() < end || is_rotating()) {
                 std::thread::sleep(POLL_INTERVAL);
                 let mut clients =
                     self.producers.iter_mut().chain(&mut self.watchers).chain(self.transactions.clients());
                 outcome = cluster.check().and_then(|()| clients.try_for_each(Client::check));
             }
             interrupt.finish();
+            match rotation.map(|thread| thread.join().expect("a panic aborts the process")).transpose() {
+                Ok(lines) => self.report.rotations = lines.unwrap_or_default(),
+                Err(why) => outcome = outcome.clone().and(Err(why)),
+            }
             for lane in lanes {
                 match lane.join().expect("a panic aborts the process") {
                     Ok(injected) => self.injected.extend(injected),

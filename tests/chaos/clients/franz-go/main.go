@@ -14,6 +14,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -29,6 +31,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/sys/unix"
 )
 
@@ -366,7 +369,24 @@ func (r *reading) ends() []int64 {
 	}
 }
 
+// login returns the options of a run with --secure. tests/chaos/src/security.rs sets the variables.
+func login() []kgo.Opt {
+	user, secure := os.LookupEnv("CHAOS_USER")
+	if !secure {
+		return nil
+	}
+	pem, err := os.ReadFile(os.Getenv("CHAOS_CA_FILE"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+	auth := scram.Auth{User: user, Pass: os.Getenv("CHAOS_PASSWORD")}
+	return []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: roots}), kgo.SASL(auth.AsSha512Mechanism())}
+}
+
 func newClient(o options, more ...kgo.Opt) *kgo.Client {
+	more = append(more, login()...)
 	client, err := kgo.NewClient(append(more,
 		kgo.SeedBrokers(strings.Split(o.bootstrap, ",")...),
 		kgo.RetryBackoffFn(func(int) time.Duration { return backoff }),
