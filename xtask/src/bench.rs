@@ -12,6 +12,8 @@
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
+//!
+//! The group `security` (`security.rs`) has its own pairs and its own page.
 
 mod broker;
 mod charts;
@@ -28,6 +30,7 @@ mod rows;
 mod run;
 mod sample;
 mod scale;
+mod security;
 mod setup;
 mod steady;
 mod summary;
@@ -78,6 +81,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let programs = prepare(&options)?;
     let (mut results, began) = (Results::default(), Instant::now());
     let measured = measure_workloads(&options, &programs, &mut results)
+        .and_then(|()| security::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
     let mut failed = measured?;
@@ -205,8 +209,9 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let existing = |path: &PathBuf| path.canonicalize().map_err(|why| format!("{}: {why}", path.display()));
     let baseline = options.baseline.as_ref().filter(|_| options.measures(System::Baseline));
     let baseline = baseline.map(existing).transpose()?;
-    let tidemark = options.binary.as_ref().map_or_else(|| build("tidemark"), existing)?;
-    let generator = options.generator.as_ref().map_or_else(|| build("tidemark-bench"), existing)?;
+    let tidemark = options.binary.as_ref().map_or_else(|| build("tidemark", ""), existing)?;
+    let features = if options.selects_security() { "tls" } else { "" };
+    let generator = options.generator.as_ref().map_or_else(|| build("tidemark-bench", features), existing)?;
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
     let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
@@ -231,8 +236,9 @@ fn prepare(options: &Options) -> Result<Programs, String> {
 }
 
 /// Builds a package's release binary.
-fn build(package: &str) -> Result<PathBuf, String> {
-    let built = cargo::command(&["build", "--release", "--package", package]).status();
+fn build(package: &str, features: &str) -> Result<PathBuf, String> {
+    let built =
+        cargo::command(&["build", "--release", "--package", package, "--features", features]).status();
     match built.map_err(|error| error.to_string())?.success() {
         true => Ok(cargo::target_dir().join("release").join(package)),
         false => Err(format!("cannot build {package}")),

@@ -2,6 +2,7 @@
 
 use clap::builder::PossibleValue;
 use clap::{Arg, ArgMatches, Command};
+use rdkafka::ClientConfig;
 use std::str::FromStr;
 
 const MEASUREMENTS: &[(&str, &str)] = &[
@@ -30,10 +31,12 @@ const MEASUREMENTS: &[(&str, &str)] = &[
 /// Every measurement accepts all options, ignores those that it does not use, and has its own defaults.
 const OPTIONS: &[(&str, &str)] = &[
     ("acks", "the producer's acks"),
+    ("batch-records", "the most records in one batch"),
     ("beside", "PID,… of processes that do not count as background load"),
     ("broker-pid", "the broker process whose CPU time and memory are measured"),
     ("brokers", "the bootstrap servers"),
     ("bytes", "bytes to write"),
+    ("ca-file", "connect with TLS, and trust this PEM file; needs the feature tls"),
     ("client", "a program to run as the producer"),
     ("codec", "the compression type"),
     ("consumers", "number of consumers that share the partitions"),
@@ -85,6 +88,16 @@ impl Arguments {
     /// The name of the measurement.
     pub(crate) fn measurement(&self) -> &str {
         self.matches.get_one::<String>("MEASUREMENT").expect("a required argument")
+    }
+
+    /// The settings of a client of `brokers`, with TLS if `--ca-file` is given.
+    pub(crate) fn client(&self, brokers: &str) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", brokers);
+        if let Ok(path) = self.text("ca-file") {
+            config.set("security.protocol", "SSL").set("ssl.ca.location", path);
+        }
+        config
     }
 
     /// The value of a required option.

@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 /// Maximum time without a message.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N]`; the topic holds at least N
-/// messages.
+/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N] [--ca-file F]`; the topic holds at
+/// least N messages.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let count: u64 = arguments.or("count", 1_000_000)?;
     let partitions: i32 = arguments.or("partitions", 1)?;
-    let consumer = consumer(arguments.text("brokers")?)?;
+    let consumer = consumer_with(arguments.client(arguments.text("brokers")?))?;
     let mut assignment = TopicPartitionList::new();
     for partition in 0..partitions {
         assignment
@@ -52,9 +52,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
 
 /// Creates a consumer that uses manual assignment and commits no offsets.
 pub(crate) fn consumer(brokers: &str) -> Result<BaseConsumer, String> {
-    let mut config = ClientConfig::new();
+    consumer_with(ClientConfig::new().set("bootstrap.servers", brokers).clone())
+}
+
+fn consumer_with(mut config: ClientConfig) -> Result<BaseConsumer, String> {
     config
-        .set("bootstrap.servers", brokers)
         .set("group.id", "bench")
         .set("enable.auto.commit", "false")
         .set("enable.auto.offset.store", "false")

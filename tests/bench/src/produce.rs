@@ -18,12 +18,17 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks
-/// -1] [--idempotence false] [--linger-ms 5] [--codec none]`
+/// -1] [--idempotence false] [--linger-ms 5] [--codec none] [--batch-records 10000] [--ca-file F]`
 ///
 /// With a codec the messages are JSON log events, and `--size` does not apply.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let (brokers, name) = (arguments.text("brokers")?, arguments.text("topic")?);
-    topic::create(brokers, name, arguments.or("partitions", 1)?)?;
+    Admin::with(&arguments.client(brokers))?.create(
+        name,
+        arguments.or("partitions", 1)?,
+        1,
+        topic::TIMEOUT,
+    )?;
     let broker: Option<u32> = arguments.maybe("broker-pid")?;
     measure(brokers, name, arguments, || Meter::start(broker))
 }
@@ -67,14 +72,13 @@ fn measure(
     let warmup: u64 = arguments.or("warmup", 0)?;
     let partitions: i32 = arguments.or("partitions", 1)?;
     let codec: Option<String> = arguments.maybe("codec")?;
-    let mut config = ClientConfig::new();
+    let mut config = arguments.client(brokers);
     config
-        .set("bootstrap.servers", brokers)
         .set("acks", arguments.or("acks", "-1".to_string())?)
         .set("enable.idempotence", arguments.or("idempotence", "false".to_string())?)
         .set("linger.ms", arguments.or("linger-ms", "5".to_string())?)
         .set("batch.size", "1000000")
-        .set("batch.num.messages", "10000")
+        .set("batch.num.messages", arguments.or("batch-records", "10000".to_string())?)
         .set("compression.type", codec.as_deref().unwrap_or("none"))
         .set("queue.buffering.max.messages", "500000")
         .set("message.timeout.ms", "120000");

@@ -29,7 +29,11 @@ pub(crate) struct Admin {
 
 impl Admin {
     pub(crate) fn connect(brokers: &str) -> Result<Admin, String> {
-        let client = ClientConfig::new().set("bootstrap.servers", brokers).create();
+        Admin::with(ClientConfig::new().set("bootstrap.servers", brokers))
+    }
+
+    pub(crate) fn with(config: &ClientConfig) -> Result<Admin, String> {
+        let client = config.create();
         let runtime = tokio::runtime::Builder::new_current_thread().build();
         Ok(Admin {
             client: client.map_err(|error| error.to_string())?,

@@ -16,6 +16,8 @@ pub(super) const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
 const TARGETS: &str = "targets";
 /// The group of [`TARGETS`] and all other workloads.
 const ALL_WORKLOADS: &str = "workloads";
+/// The group for TLS and ACLs. It runs only if it is named, because its load generator needs OpenSSL.
+const SECURITY: &str = "security";
 /// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -28,7 +30,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, all by default. sync-many and inline-write must stand alone
+    /// Rows or groups to measure, by default all but security. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for every paired row, and of runs for every workload
@@ -75,7 +77,7 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups = [TARGETS, ALL_WORKLOADS].into_iter().chain(Page::WORKLOADS.map(Page::name));
+    let groups = [TARGETS, ALL_WORKLOADS, SECURITY].into_iter().chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
 }
 
@@ -165,6 +167,10 @@ impl Options {
         counts.sort_unstable();
         counts.dedup();
         counts
+    }
+
+    pub(super) fn selects_security(&self) -> bool {
+        self.has_name(SECURITY)
     }
 
     fn has_name(&self, name: &str) -> bool {

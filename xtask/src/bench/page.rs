@@ -105,6 +105,11 @@ pub(super) fn record_workloads(root: &Path, page: Page, section: &str) -> Outcom
     update_readme(root)
 }
 
+/// Replaces the results in a page that the README does not quote.
+pub(super) fn record_section(root: &Path, path: &str, section: &str) -> Outcome {
+    update(root, path, |text| with_generated(text, BEGIN, section))
+}
+
 fn update_readme(root: &Path) -> Outcome {
     let (traffic, paired) = (read(root, &Page::Traffic.path())?, read(root, &Page::Paired.path())?);
     update(root, README, |readme| with_headlines(readme, &traffic, &paired))

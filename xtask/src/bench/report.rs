@@ -87,7 +87,7 @@ fn bound(load: Load, metric: Metric, ours: f64, measured: &Measured) -> String {
     if bounds.is_empty() { "–".to_string() } else { bounds.join(", ") }
 }
 
-fn spread(spread: Spread) -> String {
+pub(super) fn spread(spread: Spread) -> String {
     format!("{} ({}–{})", number(spread.median), number(spread.min), number(spread.max))
 }
 

@@ -189,13 +189,13 @@ fn load_once(broker: &Broker, load: Load, programs: &Programs) -> Result<Sample,
 }
 
 /// Isolates the next run from earlier runs and other processes.
-fn make_ready(programs: &Programs) {
+pub(super) fn make_ready(programs: &Programs) {
     settle();
     wait_until_quiet();
     back_page_cache(&programs.scratch);
 }
 
-fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
+pub(super) fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
     let (command, options) = match load {
         Load::Produce { size, count } => ("produce", vec![("size", size), ("count", count)]),
         Load::Compressed { count, .. } => ("produce", vec![("count", count)]),

@@ -161,7 +161,11 @@ pub(super) struct Spread {
 impl Spread {
     /// Returns `None` if no sample has the metric.
     pub(super) fn of(samples: &[Sample], metric: Metric) -> Option<Spread> {
-        let mut values: Vec<f64> = samples.iter().filter_map(|sample| sample.metric(metric)).collect();
+        Spread::of_values(samples.iter().filter_map(|sample| sample.metric(metric)).collect())
+    }
+
+    /// Returns `None` if there are no values.
+    pub(super) fn of_values(mut values: Vec<f64>) -> Option<Spread> {
         values.sort_by(f64::total_cmp);
         let (min, max) = (*values.first()?, *values.last()?);
         let middle = values.len() / 2;

@@ -18,7 +18,7 @@ const PARTITIONS: [u64; 3] = [3, 100, 1000];
 const IDLE_LOAD_MIN: f64 = 0.1;
 
 #[derive(Clone, Copy, Debug)]
-enum Limit {
+pub(super) enum Limit {
     AtLeast(f64),
     AtMost(f64),
     Above(f64),
@@ -81,6 +81,12 @@ impl Target {
         let cells = [&*self.subject, self.quantity, &self.limit.to_string(), &figures, self.verdict()];
         cells.map(str::to_string).to_vec()
     }
+}
+
+/// The verdict on a target with one figure.
+pub(super) fn line(subject: &str, quantity: &'static str, limit: Limit, figure: Option<f64>) -> Line {
+    let figures = vec![figure.map_or(Figure::Missing, Figure::Value)];
+    Target { subject: subject.to_string(), quantity, limit, figures }.line()
 }
 
 /// The header, and a line for each target that has a figure or belongs to a page in `complete`.

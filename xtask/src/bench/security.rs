@@ -1,0 +1,260 @@
+//! Measures the cost of security on one node: TLS beside Apache Kafka, and 10,000 ACLs against none.
+//!
+//! The two brokers of a row run in pairs, and take turns to be first. A verdict uses the median of the ratios
+//! within the pairs, which cancels the drift of a shared machine.
+
+use super::broker::{Broker, CLUSTER_ID, Implementation, LaunchSpec, NodeConfig};
+use super::machine::{free_port, settle, wait_until_quiet};
+use super::options::Options;
+use super::report::{self, Line};
+use super::rows::{Load, Mode};
+use super::run::{self, Measured, generate, make_ready};
+use super::sample::{Metric, Sample, Spread};
+use super::targets::{self, Limit};
+use super::{Programs, page, report_dir};
+use crate::{Outcome, cargo};
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+const PAGE: &str = "docs/benchmarks/security.md";
+
+const RECORD_BYTES: u64 = 1024;
+const TLS_RECORDS: u64 = 1_000_000;
+const TLS_PAIRS: usize = 5;
+/// Runs before the pairs, for Kafka's JIT compiler.
+const WARM_UP_RUNS: usize = 2;
+
+const ACL_RECORDS: u64 = 400_000;
+/// More than for TLS, because the target is smaller than the noise of one pair.
+const ACL_PAIRS: usize = 11;
+/// A broker authorizes each request, so the requests are as small as those of Java's default `batch.size`.
+const ACL_BATCH_RECORDS: &str = "16";
+const USERS: usize = 100;
+/// Each user has this many literal ACLs and as many prefixed ones.
+const NAMES_PER_USER: usize = 50;
+
+/// The runs of Tidemark and of the broker that it is compared with. The second list may be empty.
+type Pairs = [Vec<Sample>; 2];
+
+/// Measures the group if it is selected, and writes its page.
+pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
+    if !options.selects_security() {
+        return Ok(());
+    }
+    let [produce, consume] = tls_rows(options, programs)?;
+    let tables = tables(&produce, &consume, &acl_row(options, programs)?);
+    tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
+    let setup = programs.setup.of_verdicts(&Measured { kafka: produce[1].clone(), ..Measured::default() });
+    let section = format!("Setup: {setup}.\n\n{}", tables.map(|table| report::markdown(&table)).join("\n"));
+    let path = report_dir().join("security.md");
+    let written = fs::create_dir_all(report_dir()).and_then(|()| fs::write(&path, &section));
+    written.map_err(|why| format!("{}: {why}", path.display()))?;
+    if options.publishes_rows() && programs.kafka.is_some() {
+        page::record_section(&cargo::root(), PAGE, &section)?;
+        println!("Updated {PAGE}.");
+    }
+    Ok(())
+}
+
+/// A broker, and how the load generator connects to it.
+struct Subject {
+    broker: Broker,
+    addr: SocketAddr,
+    options: [String; 2],
+}
+
+impl Subject {
+    fn run(&self, load: Load, programs: &Programs) -> Result<Sample, String> {
+        if let Load::Produce { .. } = load {
+            make_ready(programs);
+        } else {
+            settle();
+            wait_until_quiet();
+        }
+        let mut words = run::words(self.addr, self.broker.pid(), load);
+        words.extend(self.options.clone());
+        generate(programs, &words)
+    }
+}
+
+fn pairs(
+    subjects: &[Subject],
+    load: Load,
+    count: usize,
+    options: &Options,
+    programs: &Programs,
+) -> Result<Pairs, String> {
+    for _ in 0..if options.quick { 1 } else { WARM_UP_RUNS } {
+        subjects.iter().try_for_each(|subject| subject.run(load, programs).map(drop))?;
+    }
+    let (mut pairs, count) = (Pairs::default(), options.pairs.map_or(count, NonZeroUsize::get));
+    for pair in 0..count {
+        eprint!("pair {} of {count}\r", pair + 1);
+        for turn in 0..subjects.len() {
+            let at = (pair + turn) % subjects.len();
+            pairs[at].push(subjects[at].run(load, programs)?);
+        }
+    }
+    eprintln!();
+    Ok(pairs)
+}
+
+/// The rows `produce-tls` and `consume-tls`.
+fn tls_rows(options: &Options, programs: &Programs) -> Result<[Pairs; 2], String> {
+    println!("\n── TLS ──");
+    let (key, certificate) = (programs.scratch.join("key.pem"), programs.scratch.join("certificate.pem"));
+    let mut openssl = Command::new("openssl");
+    openssl.args("req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=bench".split(' '));
+    openssl.args(["-addext", "subjectAltName=IP:127.0.0.1", "-keyout"]).arg(&key);
+    let pem = output(&mut openssl)?;
+    let written = fs::read_to_string(&key)
+        .and_then(|key_pem| fs::write(&key, key_pem + &pem))
+        .and_then(|()| fs::write(&certificate, &pem));
+    written.map_err(|why| format!("{}: {why}", programs.scratch.display()))?;
+
+    let implementations =
+        [Implementation::Tidemark].into_iter().chain(programs.kafka.as_ref().map(|_| Implementation::Kafka));
+    let subjects =
+        implementations.map(|implementation| tls_broker(implementation, &key, &certificate, programs));
+    let subjects: Vec<Subject> = subjects.collect::<Result<_, _>>()?;
+    let (size, count) = (RECORD_BYTES, TLS_RECORDS / options.divisor());
+    let produce = pairs(&subjects, Load::Produce { size, count }, TLS_PAIRS, options, programs)?;
+    Ok([produce, pairs(&subjects, Load::Consume { size, count }, TLS_PAIRS, options, programs)?])
+}
+
+fn tls_broker(
+    implementation: Implementation,
+    keystore: &Path,
+    certificate: &Path,
+    programs: &Programs,
+) -> Result<Subject, String> {
+    let (port, controller, tls) = (free_port()?, free_port()?, free_port()?);
+    let node = NodeConfig { id: 1, port, controllers: vec![controller] };
+    let mut spec = LaunchSpec::for_node(&node, implementation, Mode::PageCache, programs)?;
+    let listeners = format!("SSL://127.0.0.1:{tls},PLAINTEXT://127.0.0.1:{port}");
+    for setting in [
+        &format!("listeners={listeners},CONTROLLER://127.0.0.1:{controller}"),
+        &format!("advertised.listeners={listeners}"),
+        &format!("controller.quorum.voters={}", node.voters()),
+        &format!("tidemark.cluster.id={CLUSTER_ID}"),
+        "node.id=1",
+        "controller.listener.names=CONTROLLER",
+        "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "ssl.keystore.type=PEM",
+        &format!("ssl.keystore.location={}", keystore.display()),
+        "ssl.enabled.protocols=TLSv1.3",
+        "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
+    ] {
+        spec.set(setting);
+    }
+    let options = ["--ca-file".to_string(), certificate.display().to_string()];
+    Ok(Subject { broker: Broker::start(spec)?, addr: (Ipv4Addr::LOCALHOST, tls).into(), options })
+}
+
+/// The row `produce-acls`: a broker with ACLs, and one without an authorizer.
+fn acl_row(options: &Options, programs: &Programs) -> Result<Pairs, String> {
+    println!("\n── ACLs ──");
+    let start = |settings: &[&str]| {
+        let mut spec = LaunchSpec::new(Implementation::Tidemark, Mode::PageCache, programs)?;
+        settings.iter().for_each(|setting| spec.set(setting));
+        let options = ["--batch-records", ACL_BATCH_RECORDS].map(str::to_string);
+        Ok::<_, String>(Subject { addr: spec.addr, broker: Broker::start(spec)?, options })
+    };
+    // The cluster has no ACLs, so the client may create them. The topic has some, so the client needs one.
+    let with_acls = start(&[
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+    ])?;
+    create_acls(with_acls.addr, programs)?;
+    let load = Load::Produce { size: RECORD_BYTES, count: ACL_RECORDS / options.divisor() };
+    pairs(&[with_acls, start(&[])?], load, ACL_PAIRS, options, programs)
+}
+
+/// Gives every user write access to the measured topic and to others of its own. The client is the last user.
+fn create_acls(addr: SocketAddr, programs: &Programs) -> Outcome {
+    let acls = |words: &[&str]| {
+        let mut command = Command::new(&programs.tidemark);
+        command.arg("acls").args(words).args(["-b", &addr.to_string()]);
+        command
+    };
+    for user in (1..USERS).map(|user| format!("user-{user}")).chain(["ANONYMOUS".to_string()]) {
+        let topics = (0..NAMES_PER_USER).map(|topic| format!("--topic=bench-{user}-{topic}"));
+        output(acls(&["add", &user, "--operation=write", "--topic=bench"]).args(topics.clone().skip(1)))?;
+        output(acls(&["add", &user, "--operation=write", "--prefixed"]).args(topics))?;
+    }
+    match output(&mut acls(&["list"]))?.lines().count() {
+        count if count == USERS * NAMES_PER_USER * 2 => Ok(()),
+        count => Err(format!("the broker has {count} ACLs")),
+    }
+}
+
+fn output(command: &mut Command) -> Result<String, String> {
+    let program = command.get_program().display().to_string();
+    let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{program}: {why}"))?;
+    if !output.status.success() {
+        return Err(format!("{program}: {}", String::from_utf8_lossy(&output.stderr).trim_end()));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// The median of Tidemark's figure over the other broker's in the same pair.
+fn median_ratio([ours, theirs]: &Pairs, metric: Metric) -> Option<f64> {
+    let ratios = ours
+        .iter()
+        .zip(theirs)
+        .filter_map(|(ours, theirs)| Some(ours.metric(metric)? / theirs.metric(metric)?));
+    Spread::of_values(ratios.collect()).map(|spread| spread.median)
+}
+
+/// The verdicts, the figures for TLS, and those for ACLs.
+fn tables(produce: &Pairs, consume: &Pairs, acls: &Pairs) -> [Vec<Line>; 3] {
+    use Metric::{BrokerCost, ClientCost, Megabytes, OtherLoad};
+    let tls = [("produce-tls", produce), ("consume-tls", consume)];
+    let mut verdicts = vec![targets::HEAD.iter().map(|column| column.to_string()).collect()];
+    for (row, pairs) in tls {
+        verdicts.push(targets::line(
+            row,
+            "rate over Kafka's",
+            Limit::AtLeast(1.5),
+            median_ratio(pairs, Megabytes),
+        ));
+        verdicts.push(targets::line(
+            row,
+            "CPU per GB over Kafka's",
+            Limit::AtMost(0.5),
+            median_ratio(pairs, BrokerCost),
+        ));
+    }
+    let rate = median_ratio(acls, Megabytes);
+    verdicts.push(targets::line("produce-acls", "rate over that without ACLs", Limit::Above(0.95), rate));
+    let figures = |rows: &[(&str, &Pairs)], [ours, theirs]: [&str; 2]| {
+        let mut table = vec![["row", "metric", ours, theirs, "pairs"].map(str::to_string).to_vec()];
+        for (row, pairs) in rows {
+            for metric in [Megabytes, BrokerCost, ClientCost, OtherLoad] {
+                let [ours, theirs] = pairs
+                    .each_ref()
+                    .map(|runs| Spread::of(runs, metric).map_or("–".to_string(), report::spread));
+                table.push(vec![
+                    row.to_string(),
+                    metric.label().to_string(),
+                    ours,
+                    theirs,
+                    pairs[0].len().to_string(),
+                ]);
+            }
+        }
+        table
+    };
+    [
+        verdicts,
+        figures(&tls, ["Tidemark", "Apache Kafka"]),
+        figures(&[("produce-acls", acls)], ["10,000 ACLs", "no authorizer"]),
+    ]
+}
+
+#[cfg(test)]
+#[path = "security_test.rs"]
+mod tests;
