@@ -29,8 +29,8 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         std::future::ready(Err(io::ErrorKind::Unsupported.into()))
     }
 
-    /// Copies the start of `range` into `buffer`, for a caller that encrypts it. The result is empty if the file
-    /// has been truncated. A runtime whose files return ranges must implement it.
+    /// Copies the start of `range` into `buffer`, for a caller that encrypts it. The result is empty if the
+    /// file has been truncated. A runtime whose files return ranges must implement it.
     fn read_range<'a>(_range: &FileRange, _buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {
         Err(io::ErrorKind::Unsupported.into())
     }

@@ -88,8 +88,8 @@ impl Acceptor {
         })))
     }
 
-    /// Runs the handshake. Returns the stream, and the subject of the client's certificate in RFC 2253 form if
-    /// it sent one. The caller must apply a timeout.
+    /// Runs the handshake. Returns the stream, and the subject of the client's certificate in RFC 2253 form
+    /// if it sent one. The caller must apply a timeout.
     pub async fn accept<R: Runtime>(
         &self,
         rt: &R,
@@ -111,7 +111,8 @@ impl Acceptor {
         Ok((MaybeTls::Tls(Box::new(stream)), subject.map_err(|error| failed(error.into()))?))
     }
 
-    /// Checks that `new` keeps the subject and all subject alternative names, unless its settings allow changes.
+    /// Checks that `new` keeps the subject and all subject alternative names, unless its settings allow
+    /// changes.
     pub fn check_rotation(&self, new: &Acceptor) -> Result<(), RotationError> {
         let (current, next) = (&self.0.identity, &new.0.identity);
         // Kafka compares the canonical forms too, which ignore case.

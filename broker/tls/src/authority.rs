@@ -1,4 +1,5 @@
-//! A certificate authority for local clusters and tests. Its keys are ECDSA P-256, which every client supports.
+//! A certificate authority for local clusters and tests. Its keys are ECDSA P-256, which every client
+//! supports.
 
 use model::security::Secret;
 use rcgen::{
@@ -36,7 +37,8 @@ pub struct Issued {
 pub struct IssueError(#[from] rcgen::Error);
 
 impl Authority {
-    /// Makes a CA that is valid for `days`, and from one day before `wall_ms` in case a peer's clock is behind.
+    /// Makes a CA that is valid for `days`, and from one day before `wall_ms` in case a peer's clock is
+    /// behind.
     pub fn generate(name: &str, wall_ms: i64, days: u32) -> Result<Authority, IssueError> {
         let now = wall_ms.max(0) as u64 / 1000;
         let validity = now.saturating_sub(DAY_SECONDS)..now + u64::from(days) * DAY_SECONDS;
@@ -58,8 +60,8 @@ impl Authority {
         Secret::new(self.issuer.key().serialize_pem())
     }
 
-    /// Issues a certificate for the subject `CN=common_name` that is valid as long as the CA. It is for a client,
-    /// and also for a server with the names or addresses in `hosts`, if there are any.
+    /// Issues a certificate for the subject `CN=common_name` that is valid as long as the CA. It is for a
+    /// client, and also for a server with the names or addresses in `hosts`, if there are any.
     pub fn issue(&self, common_name: &str, hosts: &[&str]) -> Result<Issued, IssueError> {
         let mut params = params(common_name, hosts, &self.validity)?;
         params.is_ca = IsCa::ExplicitNoCa;

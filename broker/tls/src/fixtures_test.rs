@@ -1,4 +1,5 @@
-//! What the tests of this crate share: the stores from `fixtures/make.sh`, a fixed clock, and a stream in memory.
+//! What the tests of this crate share: the stores from `fixtures/make.sh`, a fixed clock, and a stream in
+//! memory.
 
 use crate::clock::Clock;
 use crate::store::Files;
@@ -58,7 +59,8 @@ pub fn clock(wall_ms: i64) -> Clock {
     Clock(Arc::new(move || wall_ms))
 }
 
-/// Looks a setting up in `name=value` pairs that are separated by `;` and lack the prefix `ssl.`. The last wins.
+/// Looks a setting up in `name=value` pairs that are separated by `;` and lack the prefix `ssl.`. The last
+/// wins.
 pub fn lookup(pairs: &str) -> impl Fn(&str) -> Option<String> {
     move |name| {
         assert!(TlsSettings::NAMES.contains(&name), "{name}");

@@ -12,7 +12,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
 
-/// The bytes that a client may send before its handshake is complete. Java limits a handshake message to this.
+/// The bytes that a client may send before its handshake is complete. Java limits a handshake message to
+/// this.
 const CLIENT_BYTES_MAX: usize = 32 * 1024;
 
 /// The same for a server, which also sends the names of the CAs that it trusts.
@@ -39,8 +40,8 @@ pub(crate) async fn linger<R: Runtime>(rt: &R) {
     rt.sleep_until(rt.now() + LINGER).await;
 }
 
-/// Completes the handshake. After a failure it sends the alert, and waits until the peer closes the connection
-/// or `linger` completes.
+/// Completes the handshake. After a failure it sends the alert, and waits until the peer closes the
+/// connection or `linger` completes.
 pub(crate) async fn run<S: Stream>(
     connection: Box<Connection>,
     stream: S,

@@ -15,7 +15,8 @@
 //! ```
 //!
 //! Files and the wall clock come from the runtime. Randomness comes from ring, so the simulator does not run
-//! TLS. Sessions are never resumed: each connection is verified against the current stores and the current time.
+//! TLS. Sessions are never resumed: each connection is verified against the current stores and the current
+//! time.
 
 mod acceptor;
 mod authority;

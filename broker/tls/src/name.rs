@@ -1,5 +1,5 @@
-//! Formats a distinguished name as Java's `X500Principal.getName()` does (RFC 2253). ACLs and principal mapping
-//! rules that were written for Kafka depend on this exact form.
+//! Formats a distinguished name as Java's `X500Principal.getName()` does (RFC 2253). ACLs and principal
+//! mapping rules that were written for Kafka depend on this exact form.
 
 use crate::der::{self, Element};
 use std::borrow::Cow;

@@ -1,7 +1,7 @@
 //! Encrypts and decrypts a connection after its handshake.
 //!
-//! Each half owns its half of the socket, and the two share the rustls connection. Large reads and file ranges
-//! pass through the stack, so an idle connection holds no buffer for them.
+//! Each half owns its half of the socket, and the two share the rustls connection. Large reads and file
+//! ranges pass through the stack, so an idle connection holds no buffer for them.
 
 use crate::handshake_error::{Cause, HandshakeError};
 use crate::verify::Role;
@@ -56,8 +56,8 @@ pub(crate) fn peer_role(connection: &Connection) -> Role {
     }
 }
 
-/// The read half. A FIN without close_notify ends the stream as on TCP: clients often send none, and the length
-/// prefix of a request or response reveals a truncation.
+/// The read half. A FIN without close_notify ends the stream as on TCP: clients often send none, and the
+/// length prefix of a request or response reveals a truncation.
 pub struct TlsReader<R> {
     socket: R,
     connection: Arc<Locked<Connection>>,

@@ -1,8 +1,8 @@
-//! Replaces the key and the certificate of each node while the faults continue, and checks that the node presents
-//! the new certificate on all of its listeners.
+//! Replaces the key and the certificate of each node while the faults continue, and checks that the node
+//! presents the new certificate on all of its listeners.
 //!
-//! A restart would load the new keystore too. A rotation therefore counts only if one process has presented both
-//! certificates, and is repeated otherwise.
+//! A restart would load the new keystore too. A rotation therefore counts only if one process has presented
+//! both certificates, and is repeated otherwise.
 
 use crate::cluster::Cluster;
 use crate::fabric::HostId;

@@ -1,7 +1,8 @@
 //! The certificates, users and settings of a run with `--secure`.
 //!
-//! Clients, replication and controllers each have a SASL_SSL listener with SCRAM. The nodes log in as `node` and
-//! the tools as `admin`, which are super users. The stock clients log in as `client`, which has only ACLs.
+//! Clients, replication and controllers each have a SASL_SSL listener with SCRAM. The nodes log in as `node`
+//! and the tools as `admin`, which are super users. The stock clients log in as `client`, which has only
+//! ACLs.
 
 use crate::host::Host;
 use crate::node::PORTS;

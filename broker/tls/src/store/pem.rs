@@ -1,5 +1,5 @@
-//! Reads PEM. Line breaks carry no meaning here, because a properties file joins continued lines. Text outside
-//! the blocks, such as openssl's bag attributes, is ignored.
+//! Reads PEM. Line breaks carry no meaning here, because a properties file joins continued lines. Text
+//! outside the blocks, such as openssl's bag attributes, is ignored.
 
 use super::{Contents, KeyEntry, Password, StoreError, pkcs12};
 use crate::der;
@@ -48,8 +48,9 @@ fn key(label: &str, body: &str, password: Password) -> Result<PrivateKeyDer<'sta
     }
 }
 
-/// PEM is ASCII, so dropping all other bytes and NUL also reads the UTF-16 that PowerShell writes, and removes
-/// byte order marks and no-break spaces. An environment variable often has `\n` in place of a line break.
+/// PEM is ASCII, so dropping all other bytes and NUL also reads the UTF-16 that PowerShell writes, and
+/// removes byte order marks and no-break spaces. An environment variable often has `\n` in place of a line
+/// break.
 fn text(bytes: &[u8]) -> String {
     let ascii: String =
         bytes.iter().filter(|byte| matches!(byte, 1..=0x7f)).map(|&byte| char::from(byte)).collect();

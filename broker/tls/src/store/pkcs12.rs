@@ -21,8 +21,8 @@ pub(super) fn decode(bytes: &[u8], password: Password) -> Result<Contents, Store
             _ => StoreError::Pkcs12Encoding,
         })?;
     let keys = archive.keys.iter().map(|bag| KeyEntry { key: key(bag), chain: chain(bag, &archive.certs) });
-    // As in Java, a store with keys trusts its marked certificates and those of the keys, but not their issuers.
-    // openssl marks none, so a store without keys trusts all.
+    // As in Java, a store with keys trusts its marked certificates and those of the keys, but not their
+    // issuers. openssl marks none, so a store without keys trusts all.
     let is_trusted =
         |bag: &&CertificateBag| archive.keys.is_empty() || bag.trusted || bag.local_key_id.is_some();
     Ok(Contents {
@@ -57,8 +57,9 @@ fn chain(key: &PrivateKeyBag, bags: &[CertificateBag]) -> Vec<CertificateDer<'st
     chain
 }
 
-/// Decrypts an `EncryptedPrivateKeyInfo` by making it the only entry of a PKCS12 store. Unlike the pkcs8 crate,
-/// the PKCS12 reader limits the iteration count and has PBE-SHA1-3DES, which is common in keys for Kafka.
+/// Decrypts an `EncryptedPrivateKeyInfo` by making it the only entry of a PKCS12 store. Unlike the pkcs8
+/// crate, the PKCS12 reader limits the iteration count and has PBE-SHA1-3DES, which is common in keys for
+/// Kafka.
 pub(super) fn decrypt_key(
     encrypted: &[u8],
     password: Password,

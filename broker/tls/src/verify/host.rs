@@ -1,5 +1,5 @@
-//! Checks that a server's certificate names the host, with Java's rule for the common name: it counts only for a
-//! DNS name, and only if the certificate has no DNS name among its subject alternative names.
+//! Checks that a server's certificate names the host, with Java's rule for the common name: it counts only
+//! for a DNS name, and only if the certificate has no DNS name among its subject alternative names.
 
 use super::Trust;
 use crate::certificate::Certificate;

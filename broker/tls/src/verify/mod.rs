@@ -1,8 +1,8 @@
 //! Verifies the peer's certificate against a truststore.
 //!
-//! webpki verifies the chain, except in two cases that Java accepts and that Kafka's usual recipes produce. The
-//! peer's certificate selects the case before any verification, so a chain that webpki has rejected gets no
-//! second attempt:
+//! webpki verifies the chain, except in two cases that Java accepts and that Kafka's usual recipes produce.
+//! The peer's certificate selects the case before any verification, so a chain that webpki has rejected gets
+//! no second attempt:
 //!
 //! * The certificate itself is in the truststore. Only its validity and its purpose are checked.
 //! * The certificate is X.509 v1 (`v1.rs`).

@@ -119,7 +119,8 @@ impl Search<'_> {
     }
 }
 
-/// Verifies `signature` with the one of `algorithms` that suits `key`, the contents of a SubjectPublicKeyInfo.
+/// Verifies `signature` with the one of `algorithms` that suits `key`, the contents of a
+/// SubjectPublicKeyInfo.
 pub(super) fn verify_signature(
     algorithms: &[&dyn SignatureVerificationAlgorithm],
     key: &[u8],
