@@ -47,7 +47,8 @@ fn a_latin1_file_with_a_provider_and_security_defaults_is_accepted() {
     let output = format(dir.path(), &["-c", "server.properties"], &[("DATA_DIR", "data")]).expect("format");
     assert!(dir.path().join("data/meta.properties").exists());
     assert!(
-        output.stderr.contains("ignoring unsupported Kafka settings: security.protocol, ssl.client.auth"),
+        output.stderr.contains("ignoring unsupported Kafka settings: security.protocol")
+            && output.stderr.contains("accepted settings that have no effect: ssl.client.auth"),
         "{}",
         output.stderr
     );

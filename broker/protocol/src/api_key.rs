@@ -228,6 +228,7 @@ pub fn supported() -> &'static [Supported] {
         Supported::of(ApiKey::SyncGroup, sync_group::SyncGroupRequest::SCHEMA.versions),
         Supported::of(ApiKey::DescribeGroups, describe_groups::DescribeGroupsRequest::SCHEMA.versions),
         Supported::of(ApiKey::ListGroups, list_groups::ListGroupsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::SaslHandshake, sasl_handshake::SaslHandshakeRequest::SCHEMA.versions),
         Supported::of(ApiKey::ApiVersions, api_versions::ApiVersionsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateTopics, create_topics::CreateTopicsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteTopics, delete_topics::DeleteTopicsRequest::SCHEMA.versions),
@@ -266,6 +267,7 @@ pub fn supported() -> &'static [Supported] {
             alter_replica_log_dirs::AlterReplicaLogDirsRequest::SCHEMA.versions,
         ),
         Supported::of(ApiKey::DescribeLogDirs, describe_log_dirs::DescribeLogDirsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::SaslAuthenticate, sasl_authenticate::SaslAuthenticateRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreatePartitions, create_partitions::CreatePartitionsRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::CreateDelegationToken,
@@ -352,6 +354,7 @@ pub fn supported_by_controllers() -> &'static [Supported] {
             served_min: 12,
             ..Supported::of(ApiKey::Fetch, fetch::FetchRequest::SCHEMA.versions)
         },
+        Supported::of(ApiKey::SaslHandshake, sasl_handshake::SaslHandshakeRequest::SCHEMA.versions),
         Supported::of(ApiKey::ApiVersions, api_versions::ApiVersionsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateTopics, create_topics::CreateTopicsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteTopics, delete_topics::DeleteTopicsRequest::SCHEMA.versions),
@@ -360,6 +363,7 @@ pub fn supported_by_controllers() -> &'static [Supported] {
         Supported::of(ApiKey::DeleteAcls, delete_acls::DeleteAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DescribeConfigs, describe_configs::DescribeConfigsRequest::SCHEMA.versions),
         Supported::of(ApiKey::AlterConfigs, alter_configs::AlterConfigsRequest::SCHEMA.versions),
+        Supported::of(ApiKey::SaslAuthenticate, sasl_authenticate::SaslAuthenticateRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreatePartitions, create_partitions::CreatePartitionsRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::CreateDelegationToken,

@@ -20,6 +20,7 @@ use crate::quotas::{Quotas, Windows};
 use crate::replication::fetcher::Cluster;
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::replication::{alter_partition, fetcher, replica_repair};
+use crate::security::logins::Logins;
 use crate::shard::cleanup::log_cleaner;
 use crate::shard::corruption::CorruptionReporter;
 use crate::shard::fetch::tail_cache::TailCache;
@@ -99,6 +100,7 @@ impl<R: Runtime> Broker<R> {
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
         let mut rejected = crate::startup_checks::invalid_settings(&settings);
+        let logins = Logins::load(&rt, &settings).await.map_err(|errors| rejected.extend(errors));
         let node_security =
             NodeSecurity::load(&rt, &settings).await.map_err(|why| rejected.push(why)).unwrap_or_default();
         let listeners = match rejected.is_empty() {
@@ -107,6 +109,8 @@ impl<R: Runtime> Broker<R> {
         };
         let inspection = crate::startup_checks::check(&rt, &settings, &node_security, rejected).await?;
         let Listeners { clients, controllers } = listeners;
+        let (mut logins, login_tasks) = logins.expect("the check fails if a listener was rejected");
+        logins.stored_credentials = inspection.credentials.clone();
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
         let meta = identify(&rt, &mut directory, &settings).await?;
         let (incarnation, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
@@ -184,8 +188,10 @@ impl<R: Runtime> Broker<R> {
             replicas.clone(),
             published.clone(),
             request_settings.clone(),
+            logins,
             RuntimeAdapter(rt.clone()),
         ));
+        login_tasks.start(&rt, published.clone(), node_security.clone());
         let stop_transactions = transactions.start(
             &rt,
             &settings,

@@ -11,6 +11,7 @@ use crate::kraft;
 use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
 use crate::replication::suspect_leaders::SuspectLeaders;
+use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
 use crate::support::client_pools::Pools;
@@ -73,6 +74,8 @@ pub struct Context {
     pub remote_offsets: EndOffsetLookup,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
+    /// The secured listeners, and what their logins share.
+    pub logins: Logins,
     /// Decides what clients may do.
     pub authorizer: Authorizer,
     /// The log of denials and logins.
@@ -132,6 +135,7 @@ impl Context {
         replicas: QuorumMembers,
         image: Arc<Snapshot<ClusterImage>>,
         request_settings: Arc<Snapshot<RequestSettings>>,
+        logins: Logins,
         runtime: impl DynRuntime,
     ) -> Context {
         let TaskHandles {
@@ -171,6 +175,7 @@ impl Context {
             remote_offsets,
             image,
             request_settings,
+            logins,
             authorizer,
             audit,
             opened: SetOnce::new(),

@@ -90,6 +90,13 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::ListTransactions, Resources("Describe on each listed transactional id"))
         .on_broker(Local(handler!(transaction::list_transactions::apply)))
         .holding(RequestAndResponse),
+    // `network/login` serves these during a login.
+    api(ApiKey::SaslHandshake, Acl::None)
+        .on_broker(Local(handler!(sync admin::sasl::handshake)))
+        .on_controller(ControllerRoute::Local(handler!(sync admin::sasl::handshake))),
+    api(ApiKey::SaslAuthenticate, Acl::None)
+        .on_broker(Local(handler!(sync admin::sasl::authenticate)))
+        .on_controller(ControllerRoute::Local(handler!(sync admin::sasl::authenticate))),
     // Reads of this node's metadata image.
     api(ApiKey::ApiVersions, Acl::None)
         .on_broker(BrokerRoute::Dispatcher)

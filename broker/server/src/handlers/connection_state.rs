@@ -50,6 +50,11 @@ impl ConnectionState {
         }
     }
 
+    /// Sets the principal of the following requests, after a login.
+    pub fn set_principal(&mut self, principal: Principal) {
+        self.origin.principal = principal;
+    }
+
     /// Whether the client is another node, and so may use the memory pools that are reserved for nodes.
     pub fn is_node(&self) -> bool {
         self.is_follower || self.is_controller_client

@@ -18,6 +18,7 @@ mod data;
 mod envelope;
 mod forward;
 mod group;
+mod keystore_changes;
 mod parsed_request;
 mod rejections;
 mod request_quota;
@@ -27,7 +28,7 @@ mod transaction;
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};
 pub use connection_state::ConnectionState;
 pub(crate) use data::write_txn_markers::write_markers;
-pub use parsed_request::{heartbeat_of, parse};
+pub use parsed_request::parse;
 
 use crate::context::Context;
 use crate::quotas::QuotaType;
@@ -38,7 +39,7 @@ use common::client_quota::ClientQuota;
 use common::decode;
 use model::Instant;
 use model::security::AclOperation;
-use parsed_request::{ParsedRequest, Request};
+use parsed_request::{ParsedRequest, Request, heartbeat_of};
 use protocol::ApiKey;
 use std::future::ready;
 use std::sync::Arc;
@@ -120,6 +121,9 @@ fn serve_on_broker<'a>(
         BrokerRoute::Stateful(handler) => enforce(api.acl, request, move |request| {
             handler(context, connection, request.context, request.body)
         }),
+        BrokerRoute::Forwarded if keystore_changes::may_apply(api.key, &request.body) => {
+            Box::pin(keystore_changes::apply(context, connection, api, request))
+        }
         BrokerRoute::Forwarded => Box::pin(forward::apply(context, connection, api, request)),
         BrokerRoute::Dispatcher | BrokerRoute::None => {
             Box::pin(ready(Err(RequestError::UnsupportedApi(api.key))))

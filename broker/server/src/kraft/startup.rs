@@ -209,11 +209,12 @@ impl ControllerTasks {
 /// Builds this replica's identity and the voter set from the settings.
 fn replicas(settings: &BrokerSettings, meta: &MetaProperties, security: &NodeSecurity) -> QuorumMembers {
     let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
+    let security_protocol = settings.security().protocol(name) as i16;
     let endpoint = |at: &Endpoint| NodeEndpoint {
         name: name.to_owned(),
         host: at.host.clone(),
         port: at.port,
-        security_protocol: 0,
+        security_protocol,
     };
     let voters: BTreeMap<BrokerId, NodeEndpoint> =
         settings.quorum_voters.iter().map(|voter| (voter.id, endpoint(&voter.endpoint))).collect();

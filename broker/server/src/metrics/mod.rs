@@ -5,6 +5,7 @@
 //! for a partition, and the coordinator for a group. The node's own metrics start with `tidemark_`, or with
 //! the standard `process_`.
 
+mod certificates;
 mod groups;
 mod memory;
 mod node;
@@ -60,6 +61,7 @@ pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> Strin
     let given = &context.settings.given;
     let mut memory = MetricsWriter::default();
     memory::write(&mut memory, context);
+    certificates::write(&mut memory, context);
     transactions::write(&mut memory, context).await;
     write(&MetricsInputs {
         me,

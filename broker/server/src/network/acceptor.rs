@@ -6,8 +6,11 @@
 //! `connection_creation_rate` quota). All of these are dynamic and apply to new connections. As in Kafka,
 //! controller listeners are exempt from all of them, and a dedicated inter-broker listener is exempt from the
 //! broker-wide ones. Every listener is also limited by its share of the file descriptors (`fd_budget`).
+//! On a secured listener, connections that have not logged in get at most half of them (`login::pending`).
 
 use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
+use super::login::LoginClient;
+use super::login::pending::{PendingLogin, PendingLogins};
 use super::{connection, connection_quota};
 use crate::context::Context;
 use crate::handlers::ListenerType;
@@ -22,6 +25,8 @@ use tracing::{debug, warn};
 
 /// How long accepting pauses when the system is out of descriptors or the broker is at `max.connections`.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+/// How long accepting pauses while too many connections are logging in.
+const LOGIN_BACKOFF: Duration = Duration::from_millis(5);
 /// Timeout for resolving all hosts in `max.connections.per.ip.overrides`.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -56,6 +61,8 @@ impl<R: Runtime> Acceptors<R> {
                 permits: permits.clone(),
                 connection_refs: connection_refs.clone(),
                 acceptor_count,
+                permits_max,
+                pending_logins: PendingLogins::default(),
                 per_ip: ConnectionsPerIp::default(),
                 overrides: PerIpOverrides::default(),
             };
@@ -87,6 +94,8 @@ struct Acceptor<R: Runtime> {
     /// acceptor.
     connection_refs: Arc<()>,
     acceptor_count: usize,
+    permits_max: u32,
+    pending_logins: PendingLogins,
     per_ip: ConnectionsPerIp,
     overrides: PerIpOverrides,
 }
@@ -130,9 +139,10 @@ impl<R: Runtime> Acceptor<R> {
                 });
                 continue;
             }
+            let login = self.admit_login(peer).await;
             self.rt.spawn_detached("connection", async move {
                 tokio::select! { biased;
-                    () = connection::serve(rt.clone(), stream, peer, context, name) => {}
+                    () = connection::serve(rt.clone(), stream, peer, context, name, login) => {}
                     // Pending responses continue in their own task, which ends with the process.
                     () = force_close.wait() => rt.observe(Event::Disconnected),
                 }
@@ -158,6 +168,23 @@ impl<R: Runtime> Acceptor<R> {
         let ip_permit =
             self.per_ip.admit(ip, self.overrides.by_ip.get(&ip).copied().unwrap_or(limits.per_ip))?;
         Some((ip_permit, connection_quota::connect(&self.context, ip).await))
+    }
+
+    /// On a secured listener, waits for a place among the connections that have not logged in.
+    async fn admit_login(&mut self, peer: SocketAddr) -> Option<Box<(LoginClient, PendingLogin)>> {
+        let (listener, connections_max) = match self.name {
+            (ListenerType::Broker, at) => {
+                (self.context.logins.broker_listeners[at].clone()?, self.limits().max)
+            }
+            (ListenerType::Controller, _) => (self.context.logins.controller_listener.clone()?, usize::MAX),
+        };
+        let slots = connections_max.min(self.permits_max as usize) / self.acceptor_count;
+        loop {
+            if let Some(pending) = self.pending_logins.admit(peer.ip(), self.rt.now(), slots) {
+                return Some(Box::new((LoginClient::new(listener, peer), pending)));
+            }
+            self.rt.sleep_until(self.rt.now() + LOGIN_BACKOFF).await;
+        }
     }
 
     /// Whether this is a dedicated inter-broker listener, separate from the clients' listener.

@@ -9,11 +9,13 @@
 //! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
 //! serves HTTP requests, even before the broker has joined the cluster; Kafka requests from clients wait
 //! until then. Memory that the client can hold is leased from `client_pools`, and `progress.rs` reports when
-//! the client stalls.
+//! the client stalls. On a secured listener, `login` runs first.
 
 pub use super::frame_reader::{FrameError, FrameReader};
 
 use super::http;
+use super::login::pending::PendingLogin;
+use super::login::{self, LoginClient, Reply, Session};
 use super::progress::{Peer, Progress};
 use super::response_queue::{AppliedRequest, InFlight, Responder};
 use crate::context::Context;
@@ -29,6 +31,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use sync::{Holder, Lease};
+use tls::MaybeTls;
 use tokio::io::AsyncRead;
 use tokio::sync::{Semaphore, mpsc};
 use tracing::{debug, info};
@@ -67,21 +70,33 @@ const INVALID_REQUEST_LOG_INTERVAL: Duration = Duration::from_secs(60);
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
 /// Serves one connection until it ends. `listener` is the index of the accepting listener among those of its
-/// type.
+/// type. `login` is set if that listener is secured.
 pub async fn serve<R: Runtime>(
     rt: R,
     stream: R::Stream,
     peer: SocketAddr,
     context: Arc<Context>,
     (listener_type, listener): (ListenerType, usize),
+    login: Option<Box<(LoginClient, PendingLogin)>>,
 ) {
     rt.observe(Event::Connected);
+    let mut connection = ConnectionState::new(rt.draw(), peer.ip().to_canonical(), listener_type, listener);
+    let (stream, session) = match login {
+        None => (MaybeTls::Plain(stream), None),
+        // Boxed, so that the login's state does not enlarge every connection's task.
+        Some(login) => {
+            match Box::pin(login::log_in(&rt, stream, &context, listener_type, &mut connection, *login)).await
+            {
+                Some((stream, session)) => (stream, Some(session)),
+                None => return rt.observe(Event::Disconnected),
+            }
+        }
+    };
     let (reader, writer) = stream.into_split();
     let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
     let reader =
         FrameReader::new(reader, context.settings.request_bytes_max as usize, context.frames.clone());
     let idle_max = context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis);
-    let mut connection = ConnectionState::new(rt.draw(), peer.ip().to_canonical(), listener_type, listener);
     let client = Peer { addr: peer, holder: Holder::default() };
     let history = connection.fetches.history();
     let responder = Responder {
@@ -94,9 +109,8 @@ pub async fn serve<R: Runtime>(
         idle_max,
     };
     let mut responder_task = rt.spawn("answers", responder.run(responses));
-    let end =
-        read_requests(&rt, reader, &context, (listener_type, &client), queue, idle_max, &mut connection)
-            .await;
+    let origin = (listener_type, &client, session);
+    let end = read_requests(&rt, reader, &context, origin, queue, idle_max, &mut connection).await;
     debug!(%peer, %end, "connection closed");
     if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = &end {
         log_invalid_request(&rt, &context, peer, &end);
@@ -109,6 +123,7 @@ pub async fn serve<R: Runtime>(
         CloseReason::Frame(FrameError::Closed | FrameError::Length(_))
         | CloseReason::Malformed(_)
         | CloseReason::Closing
+        | CloseReason::Login
         | CloseReason::Http => {
             let timeout = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT));
             tokio::select! { biased;
@@ -162,6 +177,8 @@ enum CloseReason {
     NotReady,
     /// The broker is shutting down.
     Closing,
+    /// The session has expired, or a re-authentication has failed.
+    Login,
     /// The client sent an HTTP request, and its response is queued.
     Http,
     /// A response could not be written, or a pool evicted the connection.
@@ -177,6 +194,7 @@ impl std::fmt::Display for CloseReason {
             CloseReason::Idle => f.write_str("idle for too long"),
             CloseReason::NotReady => f.write_str("the broker has not joined the cluster yet"),
             CloseReason::Closing => f.write_str("the broker is shutting down"),
+            CloseReason::Login => f.write_str("the client is no longer logged in"),
             CloseReason::Http => f.write_str("the HTTP request was served"),
             CloseReason::Unwritable => f.write_str("the client stalled or does not read responses"),
         }
@@ -186,9 +204,9 @@ impl std::fmt::Display for CloseReason {
 /// Reads and applies requests until the connection must end.
 async fn read_requests<R: Runtime>(
     rt: &R,
-    mut reader: FrameReader<<R::Stream as Stream>::Reader>,
+    mut reader: FrameReader<<MaybeTls<R::Stream> as Stream>::Reader>,
     context: &Arc<Context>,
-    (listener_type, peer): (ListenerType, &Peer),
+    (listener_type, peer, mut session): (ListenerType, &Peer, Option<Box<Session>>),
     queue: mpsc::Sender<InFlight>,
     idle_max: Duration,
     connection: &mut ConnectionState,
@@ -213,7 +231,8 @@ async fn read_requests<R: Runtime>(
             frame = next_frame(rt, &mut reader, context, peer, &mut class) => match frame {
                 Ok(frame) => frame,
                 Err(CloseReason::Frame(FrameError::Length(error))) if http::is_request(&error) => {
-                    return Box::pin(serve_http(rt, reader, context, queue)).await;
+                    let client = session.as_ref().map(|session| &session.client);
+                    return Box::pin(serve_http(rt, reader, context, client, queue)).await;
                 }
                 Err(end) => return end,
             },
@@ -227,6 +246,13 @@ async fn read_requests<R: Runtime>(
             }
         }
         let arrived = rt.now();
+        if let Some(session) = session.as_mut().filter(|session| !session.admits(&frame, arrived)) {
+            match Box::pin(reauthenticate(rt, context, session, connection, frame.clone(), &queue)).await {
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(end) => return end,
+            }
+        }
         let parsed = match handlers::parse(frame) {
             Ok(parsed) => parsed,
             Err(why) => return CloseReason::Malformed(why),
@@ -251,8 +277,6 @@ async fn read_requests<R: Runtime>(
         };
         drop(lease);
         let (api, version) = (parsed.api, parsed.version);
-        connection.heartbeat_sender =
-            handlers::heartbeat_of(listener_type, &parsed).or(connection.heartbeat_sender);
         let applied = handlers::apply(context, connection, parsed, arrived).await;
         drop(std::mem::take(&mut connection.memory));
         let outcome = match applied {
@@ -266,8 +290,7 @@ async fn read_requests<R: Runtime>(
         // may evict it.
         let total_pending = (PENDING_KIB_MAX as usize - waiting.available_permits()) * 1024;
         let is_pooled = pending_bytes > 0 && total_pending.max(pending_bytes) > UNPOOLED_BYTES;
-        let is_node = listener_type == ListenerType::Controller || connection.is_follower;
-        let pool = &context.pools.of_fetch(is_node).pending;
+        let pool = &context.pools.of_fetch(connection.is_node()).pending;
         let pending =
             is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
         // A response that is longer than its request takes the difference, so that the connection is not read
@@ -325,19 +348,61 @@ async fn wait_until_open<R: Runtime>(
 /// Serves an HTTP request.
 async fn serve_http<R: Runtime>(
     rt: &R,
-    mut reader: FrameReader<<R::Stream as Stream>::Reader>,
+    mut reader: FrameReader<<MaybeTls<R::Stream> as Stream>::Reader>,
     context: &Context,
+    client: Option<&LoginClient>,
     queue: mpsc::Sender<InFlight>,
 ) -> CloseReason {
     let arrived = rt.now();
     let parts = tokio::select! { biased;
         () = context.closing() => return CloseReason::Closing,
-        parts = http::handle(&mut reader, context, || rt.figures()) => match parts {
+        parts = http::handle(&mut reader, context, client, || rt.figures()) => match parts {
             Ok(parts) => parts,
             Err(error) => return CloseReason::Frame(error),
         },
         () = rt.sleep_until(arrived + HTTP_TIMEOUT) => return CloseReason::Stalled,
     };
+    match enqueue(&queue, (http::NO_API, 0), arrived, parts).await {
+        Ok(()) => CloseReason::Http,
+        Err(end) => end,
+    }
+}
+
+/// Passes a frame that `session` does not admit to the login. Returns false if the ordinary handler is to
+/// respond.
+async fn reauthenticate<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    session: &mut Session,
+    connection: &mut ConnectionState,
+    frame: Bytes,
+    queue: &mpsc::Sender<InFlight>,
+) -> Result<bool, CloseReason> {
+    let arrived = rt.now();
+    let api =
+        handlers::parse(frame.clone()).map(|it| (it.api, it.version)).map_err(CloseReason::Malformed)?;
+    let (response, result) = match session.process(rt, context, frame).await {
+        Reply::Serve => return Ok(false),
+        Reply::Send(response) => (response, Ok(true)),
+        Reply::LoggedIn(response, principal) => {
+            connection.set_principal(principal);
+            (response, Ok(true))
+        }
+        Reply::Close(response) => (response, Err(CloseReason::Login)),
+    };
+    if !response.is_empty() {
+        enqueue(queue, api, arrived, response).await?;
+    }
+    result
+}
+
+/// Queues a response that no handler has built, behind those to earlier requests.
+async fn enqueue(
+    queue: &mpsc::Sender<InFlight>,
+    (api, version): (i16, i16),
+    arrived: Instant,
+    parts: Vec<Bytes>,
+) -> Result<(), CloseReason> {
     let response = EncodedResponse {
         parts,
         files: Vec::new(),
@@ -347,12 +412,8 @@ async fn serve_http<R: Runtime>(
         charge: None,
     };
     let outcome = Outcome::Ready(Ok(response));
-    let applied =
-        AppliedRequest { api: http::NO_API, version: 0, arrived, outcome, permit: None, pending: None };
-    match queue.send(Box::new(applied)).await {
-        Ok(()) => CloseReason::Http,
-        Err(_) => CloseReason::Unwritable,
-    }
+    let applied = AppliedRequest { api, version, arrived, outcome, permit: None, pending: None };
+    queue.send(Box::new(applied)).await.map_err(|_| CloseReason::Unwritable)
 }
 
 /// Watches the lease of a frame that has arrived and waits for the responses to earlier requests. Never

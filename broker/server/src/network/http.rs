@@ -7,12 +7,17 @@
 //! `/health` reports that the process is alive, as soon as it has opened its metadata log. `/ready` reports
 //! whether the node can serve requests and, if not, why. Do not restart a node because it is not ready: it
 //! might never become ready.
+//!
+//! On a secured listener, `/metrics` needs the listener's login (`login::http`). It names topics and groups, so
+//! an authorizer also requires Describe on the cluster.
 
 use super::connection::{FrameError, FrameReader};
+use super::login::{self, LoginClient};
 use crate::context::Context;
 use crate::metrics;
 use bytes::Bytes;
-use protocol::FrameLengthError;
+use model::security::AclOperation;
+use protocol::{ApiKey, FrameLengthError};
 use runtime::RuntimeMetrics;
 use tokio::io::AsyncRead;
 
@@ -20,7 +25,7 @@ use tokio::io::AsyncRead;
 pub(crate) const NO_API: i16 = -1;
 
 /// Maximum bytes of the request line and headers. Enough for browsers, which send more than monitoring tools.
-const HEAD_MAX: usize = 16 * 1024;
+pub(super) const HEAD_MAX: usize = 16 * 1024;
 
 /// The methods of RFC 9110 and RFC 5789, each with the space that follows it in a request line.
 const METHODS: [&str; 9] =
@@ -38,13 +43,29 @@ pub(crate) fn is_request(length: &FrameLengthError) -> bool {
 pub(crate) async fn handle<S: AsyncRead + Unpin>(
     reader: &mut FrameReader<S>,
     context: &Context,
+    client: Option<&LoginClient>,
     metrics_snapshot: impl FnOnce() -> RuntimeMetrics,
 ) -> Result<Vec<Bytes>, FrameError> {
-    let Some(head) = reader.until(b"\r\n\r\n", HEAD_MAX).await? else {
-        return Ok(response("431 Request Header Fields Too Large", "", "too long\n".to_owned()));
+    let head = reader.until(b"\r\n\r\n", HEAD_MAX).await?;
+    Ok(respond(head, context, client, metrics_snapshot).await)
+}
+
+/// The response to a request's line and headers, which are `None` if they are too long. `client` is set on a
+/// secured listener.
+pub(super) async fn respond(
+    head: Option<Bytes>,
+    context: &Context,
+    client: Option<&LoginClient>,
+    metrics_snapshot: impl FnOnce() -> RuntimeMetrics,
+) -> Vec<Bytes> {
+    let Some(head) = head else {
+        return response("431 Request Header Fields Too Large", "", "too long\n".to_owned());
     };
     let mut parts = match route(&head) {
-        Ok(Route::Metrics) => response("200 OK", "", metrics::page(context, &metrics_snapshot()).await),
+        Ok(Route::Metrics) => match check_access(&head, context, client).await {
+            Ok(()) => response("200 OK", "", metrics::page(context, &metrics_snapshot()).await),
+            Err(response) => response,
+        },
         Ok(Route::Health) => response("200 OK", "", "alive\n".to_owned()),
         Ok(Route::Ready) => match Readiness::of(context).not_ready_reason() {
             None => response("200 OK", "", "ready\n".to_owned()),
@@ -55,7 +76,39 @@ pub(crate) async fn handle<S: AsyncRead + Unpin>(
     if head.starts_with(b"HEAD ") {
         parts.truncate(1);
     }
-    Ok(parts)
+    parts
+}
+
+/// Checks that the client may read the metrics. The error is the response.
+async fn check_access(
+    head: &[u8],
+    context: &Context,
+    client: Option<&LoginClient>,
+) -> Result<(), Vec<Bytes>> {
+    let Some(client) = client else { return Ok(()) };
+    let principal = match login::http::log_in(context, client, header(head, "Authorization")).await {
+        Ok(principal) => principal,
+        Err(challenges) => {
+            let headers = challenges.iter().map(|value| format!("WWW-Authenticate: {value}\r\n"));
+            let body = "log in as a Kafka client of this listener would\n".to_owned();
+            return Err(response("401 Unauthorized", &headers.collect::<Vec<_>>().concat(), body));
+        }
+    };
+    let access = context.authorizer.access(&principal, client.address(), ApiKey::DescribeCluster);
+    match access.authorize_cluster(AclOperation::Describe) {
+        true => Ok(()),
+        false => Err(response("403 Forbidden", "", "/metrics needs Describe on the cluster\n".to_owned())),
+    }
+}
+
+/// The value of the first header with this name.
+fn header<'a>(head: &'a [u8], name: &str) -> Option<&'a [u8]> {
+    head.split(|byte| *byte == b'\n').skip(1).find_map(|line| {
+        let (start, rest) = line.split_at_checked(name.len())?;
+        rest.strip_prefix(b":")
+            .filter(|_| start.eq_ignore_ascii_case(name.as_bytes()))
+            .map(<[u8]>::trim_ascii)
+    })
 }
 
 /// A page that GET and HEAD return.

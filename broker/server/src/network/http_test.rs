@@ -20,6 +20,13 @@ fn path_is_parsed_without_query_string() {
 }
 
 #[test]
+fn header_is_found_by_its_whole_name_in_any_case() {
+    let head = b"GET / HTTP/1.1\r\nAuthorization-Hint: a\r\nauthorization:  Basic b \r\n\r\n";
+    assert_eq!(header(head, "Authorization"), Some(&b"Basic b"[..]));
+    assert_eq!(header(head, "Host"), None);
+}
+
+#[test]
 fn response_has_content_length() {
     let parts = response("200 OK", "", "alive\n".to_owned()).concat();
     let text = String::from_utf8(parts).unwrap();

@@ -89,6 +89,7 @@ pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<Sock
 /// The endpoints to advertise, given the `bound` address of each listener in order. They come from
 /// `advertised.listeners`, or else are the bound addresses. Port 0 is replaced with the bound port.
 pub fn advertised_endpoints(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
+    let security = settings.security();
     let endpoint = |(listener, bound): (&Listener, &SocketAddr)| {
         let configured = advertised(settings).find(|configured| configured.name == listener.name);
         let (host, port) = match configured {
@@ -98,7 +99,8 @@ pub fn advertised_endpoints(settings: &BrokerSettings, bound: &[SocketAddr]) -> 
             None => return None,
         };
         let port = if port == 0 { bound.port() } else { port };
-        Some(NodeEndpoint { name: listener.name.clone(), host, port, security_protocol: 0 })
+        let security_protocol = security.protocol(&listener.name) as i16;
+        Some(NodeEndpoint { name: listener.name.clone(), host, port, security_protocol })
     };
     settings.listeners.iter().zip(bound).filter_map(endpoint).collect()
 }

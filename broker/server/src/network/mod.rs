@@ -1,4 +1,4 @@
-//! Listeners, connection limits, framing, and the task that serves one connection.
+//! Listeners, connection limits, logins, framing, and the task that serves one connection.
 
 pub(crate) mod acceptor;
 pub(crate) mod connection;
@@ -7,6 +7,7 @@ pub(crate) mod connections_per_ip;
 pub(crate) mod frame_reader;
 pub(crate) mod http;
 pub(crate) mod listeners;
+pub(crate) mod login;
 pub(crate) mod progress;
 pub(crate) mod response_queue;
 pub(crate) mod vectored_write;

@@ -14,6 +14,7 @@ use runtime::{Event, Runtime, Stream};
 use std::pin::pin;
 use std::sync::Arc;
 use sync::{Lease, Snapshot};
+use tls::MaybeTls;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tracing::warn;
 
@@ -40,7 +41,7 @@ pub(crate) struct AppliedRequest {
 /// The state of the task that writes a connection's responses.
 pub(crate) struct Responder<R: Runtime> {
     pub rt: R,
-    pub writer: <R::Stream as Stream>::Writer,
+    pub writer: <MaybeTls<R::Stream> as Stream>::Writer,
     pub context: Arc<Context>,
     pub peer: Peer,
     /// Responses of a controller listener share the followers' pool: clients must not close the quorum's
@@ -58,7 +59,7 @@ impl<R: Runtime> Responder<R> {
     pub(crate) async fn run(
         mut self,
         queue: mpsc::Receiver<InFlight>,
-    ) -> Option<<R::Stream as Stream>::Writer> {
+    ) -> Option<<MaybeTls<R::Stream> as Stream>::Writer> {
         let holder = self.peer.holder.clone();
         let pool = tokio::select! { biased;
             pool = holder.evicted() => pool,
@@ -135,9 +136,9 @@ impl<R: Runtime> Responder<R> {
         let mut progress = Progress::new(&*rt, peer, &context.incidents, before.class, problem);
         let timeout_at = began + *idle_max;
         let mut deadline = timeout_at.min(began + DETACH_AFTER);
-        while rest.bytes() > 0 {
+        while !rest.is_sent() {
             tokio::select! { biased;
-                written = rest.write::<R::Stream>(writer) => match written {
+                written = rest.write::<MaybeTls<R::Stream>>(writer) => match written {
                     Ok(written) => progress.moved(written, lease.as_mut()),
                     Err(_) => return false,
                 },

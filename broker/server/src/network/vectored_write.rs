@@ -7,7 +7,7 @@ use runtime::Stream;
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use tokio::io::AsyncWrite;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 /// Buffers handed to one system call; Linux takes 1,024 at most.
 const SLICES_MAX: usize = 64;
@@ -18,6 +18,8 @@ pub struct Unwritten {
     parts: VecDeque<Bytes>,
     files: VecDeque<FileRecords>,
     bytes: usize,
+    /// Whether the writer has been flushed after the last byte. TLS buffers what it has encrypted.
+    is_flushed: bool,
 }
 
 impl Unwritten {
@@ -26,12 +28,17 @@ impl Unwritten {
         parts.retain(|part| !part.is_empty() || !files.is_empty());
         assert_eq!(parts.iter().filter(|part| part.is_empty()).count(), files.len());
         let bytes = parts.iter().map(Bytes::len).chain(files.iter().map(|file| file.range.remaining())).sum();
-        Unwritten { parts: parts.into(), files: files.into(), bytes }
+        Unwritten { parts: parts.into(), files: files.into(), bytes, is_flushed: false }
     }
 
     /// Bytes left to write.
     pub fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Whether the socket has taken the whole response.
+    pub fn is_sent(&self) -> bool {
+        self.is_flushed
     }
 
     /// Copies the rest into buffers of its own. A part may be a slice of a much larger buffer, such as a
@@ -43,6 +50,11 @@ impl Unwritten {
 
     /// Writes once, and returns the number of bytes written. Safe to drop and call again.
     pub async fn write<S: Stream>(&mut self, writer: &mut S::Writer) -> io::Result<usize> {
+        if self.bytes == 0 {
+            writer.flush().await?;
+            self.is_flushed = true;
+            return Ok(0);
+        }
         let Some(file) = self.files.front_mut().filter(|_| self.parts[0].is_empty()) else {
             return self.write_buffers(writer).await;
         };

@@ -13,9 +13,10 @@
 //! * Synonyms, if requested, list every layer that sets a config, in order of precedence; the first is the
 //!   value's source. As in Kafka, synonyms in hours and minutes are omitted if the one in milliseconds is not
 //!   set, and the derived value is reported as a default.
+//! * The value of a password is null, also in synonyms.
 //! * A duplicated resource gets one result, for its first entry.
 
-use super::broker_loggers;
+use super::{broker_loggers, describe_listener_configs};
 use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, respond_lazily,
@@ -93,7 +94,14 @@ fn respond(
             }
             kind => describe(image, settings, kind, &resource_name).map(|described| {
                 let requested = described.entries.iter().filter(|entry| is_requested(entry.name));
-                requested.map(|entry| config_result(&described, entry, include)).collect()
+                let mut configs: Vec<_> =
+                    requested.map(|it| config_result(&described, it, include)).collect();
+                if described.scope == Scope::Broker && described.only.is_none() {
+                    let Include { synonyms, documentation } = include;
+                    let own = describe_listener_configs::results(&described.layers, synonyms, documentation);
+                    configs.extend(own.filter(|config| is_requested(&config.name)));
+                }
+                configs
             }),
         };
         let (error_code, error_message, configs) = match described {
@@ -198,7 +206,8 @@ fn config_result(
         value: Some(match synonym.source {
             Source::Topic | Source::Group | Source::ClientMetrics => entry.described(&synonym.value),
             Source::Broker | Source::Cluster | Source::Static | Source::Default => synonym.value,
-        }),
+        })
+        .filter(|_| !config.sensitive),
         source: synonym.source.code(),
     };
     let synonyms = if include.synonyms { synonyms.into_iter().map(synonym).collect() } else { Vec::new() };

@@ -177,3 +177,19 @@ fn values_are_printed_from_their_parsed_form_except_in_broker_synonyms_and_clust
     assert_eq!(summary(&results[1], "log.retention.bytes"), expected("8", 3, &synonyms[1..]));
     assert_eq!(summary(&results[2], "log.retention.bytes"), expected("08", 3, &synonyms[1..2]));
 }
+
+#[test]
+fn passwords_are_null_with_and_without_a_listener_prefix() {
+    let (location, password) =
+        ("listener.name.ssl.ssl.keystore.location", "listener.name.ssl.ssl.keystore.password");
+    let mut image = with_config(image(), BROKER, "1", location, "/new.jks");
+    for (broker, name) in [("1", password), ("1", "ssl.keystore.password"), ("", "ssl.key.password")] {
+        image = with_config(image, BROKER, broker, name, "hunter2");
+    }
+    let results = describe_resources(&image, &[(BROKER, "1", None), (BROKER, "", None)]);
+    let text = format!("{results:?}");
+    assert!(!text.contains("hunter2") && !text.contains("[hidden]"), "{text}");
+    assert_eq!(summary(&results[0], location), expected("/new.jks", 2, &[(location, "/new.jks", 2)]));
+    let hidden = results[0].configs.iter().find(|config| config.name == password).unwrap();
+    assert_eq!((hidden.is_sensitive, hidden.config_type, hidden.synonyms.len()), (true, 9, 2));
+}

@@ -38,7 +38,7 @@ pub(crate) async fn apply(
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn controller_request(request: AlterConfigsRequest) -> AlterConfigs {
+pub(crate) fn controller_request(request: AlterConfigsRequest) -> AlterConfigs {
     let set = |AlterableConfig { name, value }| AlteredConfig { name, operation: AlteredConfig::SET, value };
     let resource = |AlterConfigsResource { resource_type, resource_name, configs }| AlteredResource {
         kind: resource_type,

@@ -39,7 +39,7 @@ pub(crate) async fn apply(
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
 }
 
-fn controller_request(request: IncrementalAlterConfigsRequest) -> AlterConfigs {
+pub(crate) fn controller_request(request: IncrementalAlterConfigsRequest) -> AlterConfigs {
     let change = |AlterableConfig { name, config_operation, value }| AlteredConfig {
         name,
         operation: config_operation,

@@ -1,0 +1,254 @@
+//! The start of a connection to a secured listener: the TLS handshake, then the SASL login.
+//!
+//! Until it has logged in, a client has [`LOGIN_TIMEOUT`], little memory (`frames`), a share of the CPU
+//! (`security::login_limits`) and a place that a new connection may take (`pending`). Its connection has one
+//! task, which reads a request and writes the response in turn.
+
+mod authenticator;
+mod frames;
+pub(super) mod http;
+pub(super) mod pending;
+mod session;
+mod users;
+
+pub(super) use authenticator::Reply;
+
+use crate::context::Context;
+use crate::handlers::{self, ConnectionState, ListenerType, Outcome};
+use crate::security::audit::FailedLogin;
+use crate::security::listener::SecuredListener;
+use crate::support::principal::Principal;
+use authenticator::Authenticator;
+use bytes::Bytes;
+use frames::ReadError;
+use model::Instant;
+use model::security::KafkaPrincipal;
+use model::time::Duration;
+use pending::PendingLogin;
+use protocol::FrameLengthError;
+use runtime::Runtime;
+use sasl::Random;
+use std::fmt::Display;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use tls::{HandshakeError, MaybeTls};
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tracing::debug;
+
+/// The time for the TLS handshake and the login together. Kafka's clients give up after the same time.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The client of a secured listener.
+pub(crate) struct LoginClient {
+    listener: Arc<SecuredListener>,
+    address: IpAddr,
+    /// The principal that TLS gives on an SSL listener.
+    certificate_principal: Principal,
+}
+
+impl LoginClient {
+    pub(super) fn new(listener: Arc<SecuredListener>, peer: SocketAddr) -> LoginClient {
+        LoginClient {
+            listener,
+            address: peer.ip().to_canonical(),
+            certificate_principal: Principal::Anonymous,
+        }
+    }
+
+    pub(super) fn address(&self) -> IpAddr {
+        self.address
+    }
+
+    fn log_failure(&self, context: &Context, mechanism: &str, user: Option<&str>, cause: &dyn Display) {
+        let (listener, address) = (&self.listener.name, self.address);
+        context.audit.login_failed(&FailedLogin { listener, address, mechanism, user, reason: cause });
+    }
+
+    fn log_success(&self, context: &Context, mechanism: &str, principal: &Principal) {
+        context.audit.logged_in(&self.listener.name, self.address, mechanism, principal.as_kafka().as_str());
+    }
+}
+
+/// The login of a connection that serves requests.
+pub(super) struct Session {
+    pub(super) client: LoginClient,
+    /// Set on a SASL listener.
+    sasl: Option<Authenticator>,
+}
+
+impl Session {
+    /// Whether `frame` is an ordinary request of a valid session. Every other frame must go through
+    /// [`Session::process`].
+    pub(super) fn admits(&self, frame: &[u8], now: Instant) -> bool {
+        self.sasl.as_ref().is_none_or(|sasl| sasl.admits(frame, now))
+    }
+
+    /// Processes a frame of a login or a re-authentication.
+    pub(super) async fn process<R: Runtime>(&mut self, rt: &R, context: &Context, frame: Bytes) -> Reply {
+        let Some(sasl) = &mut self.sasl else { return Reply::Serve };
+        let mut random = Random::default();
+        random.chunks_exact_mut(8).for_each(|chunk| chunk.copy_from_slice(&rt.draw().to_le_bytes()));
+        sasl.process(context, &self.client, frame, random).await
+    }
+}
+
+/// Why a connection ended before it served requests.
+#[derive(Debug, thiserror::Error)]
+enum Ended {
+    /// This also happens to health checks and liveness probes, so it is not a failed login.
+    #[error("{0}")]
+    Disconnected(String),
+    #[error("{1}")]
+    Failed(&'static str, String),
+    /// The client got its response, and any failure is logged.
+    #[error("the last response is sent")]
+    Responded,
+}
+
+impl From<io::Error> for Ended {
+    fn from(error: io::Error) -> Ended {
+        HandshakeError::of(&error).map_or_else(|| Ended::Disconnected(error.to_string()), Ended::of_tls)
+    }
+}
+
+impl Ended {
+    fn of_tls(error: &HandshakeError) -> Ended {
+        match error.is_disconnect() {
+            true => Ended::Disconnected(error.to_string()),
+            false => Ended::Failed("TLS", error.to_string()),
+        }
+    }
+}
+
+/// Authenticates a new connection and sets its principal. Returns `None` if the connection has ended.
+pub(super) async fn log_in<R: Runtime>(
+    rt: &R,
+    stream: R::Stream,
+    context: &Arc<Context>,
+    listener_type: ListenerType,
+    connection: &mut ConnectionState,
+    (client, pending): (LoginClient, PendingLogin),
+) -> Option<(MaybeTls<R::Stream>, Box<Session>)> {
+    let sasl = client.listener.protocol.uses_sasl().then(|| Authenticator::new(&client));
+    let mut session = Box::new(Session { client, sasl });
+    let deadline = rt.now() + LOGIN_TIMEOUT + context.logins.failure_delay;
+    let steps = async {
+        let mut stream = handshake(rt, stream, context, &mut session.client).await?;
+        let principal = match session.sasl.is_some() {
+            true => exchange(rt, &mut stream, context, listener_type, connection, &mut session).await?,
+            false => session.client.certificate_principal.clone(),
+        };
+        connection.set_principal(principal);
+        Ok::<_, Ended>(stream)
+    };
+    let ended = tokio::select! { biased;
+        () = context.closing() => Ended::Disconnected("the broker is shutting down".to_owned()),
+        result = steps => match result {
+            Ok(stream) => return Some((stream, session)),
+            Err(ended) => ended,
+        },
+        () = pending.evicted() => Ended::Failed("none", "too many connections are waiting to log in".to_owned()),
+        () = rt.sleep_until(deadline) => match listener_type == ListenerType::Broker && !context.is_open() {
+            true => Ended::Disconnected("the broker has not joined the cluster yet".to_owned()),
+            false => Ended::Failed("none", format!("the client did not log in within {LOGIN_TIMEOUT:?}")),
+        },
+    };
+    match ended {
+        Ended::Failed(mechanism, cause) => session.client.log_failure(context, mechanism, None, &cause),
+        end => debug!(address = %session.client.address, %end, "connection closed before a login"),
+    }
+    None
+}
+
+/// Runs the TLS handshake if the listener has TLS, and maps the client's certificate to its principal.
+async fn handshake<R: Runtime>(
+    rt: &R,
+    stream: R::Stream,
+    context: &Context,
+    client: &mut LoginClient,
+) -> Result<MaybeTls<R::Stream>, Ended> {
+    let Some(tls) = &client.listener.tls else { return Ok(MaybeTls::Plain(stream)) };
+    let acceptor = tls.acceptor.load();
+    let accepted = context.logins.limits.compute(acceptor.accept(rt, stream)).await;
+    let (stream, subject) = accepted.map_err(|error| Ended::of_tls(&error))?;
+    if let Some(subject) = subject.filter(|_| !client.listener.protocol.uses_sasl()) {
+        let user = tls.mapper.map(&subject).map(|user| KafkaPrincipal::user(&user));
+        let Some(principal) = user.and_then(|user| Principal::new(user, false)) else {
+            return Err(Ended::Failed(
+                "TLS",
+                format!("no rule of ssl.principal.mapping.rules maps {subject}"),
+            ));
+        };
+        client.log_success(context, "TLS", &principal);
+        client.certificate_principal = principal;
+    }
+    Ok(stream)
+}
+
+/// Reads requests until the SASL login is complete.
+async fn exchange<R: Runtime>(
+    rt: &R,
+    stream: &mut MaybeTls<R::Stream>,
+    context: &Arc<Context>,
+    listener_type: ListenerType,
+    connection: &mut ConnectionState,
+    session: &mut Session,
+) -> Result<Principal, Ended> {
+    let failed = |cause: &dyn Display| Ended::Failed("SASL", cause.to_string());
+    loop {
+        let mut prefix = [0; 4];
+        stream.read_exact(&mut prefix).await?;
+        let (claimed, max) = (i32::from_be_bytes(prefix), session.client.listener.login_bytes_max);
+        if super::http::is_request(&FrameLengthError { claimed, max }) {
+            let head = frames::read_http_head(stream, prefix, super::http::HEAD_MAX).await?;
+            let response = super::http::respond(head, context, Some(&session.client), || rt.figures()).await;
+            send(stream, response).await?;
+            return Err(Ended::Responded);
+        }
+        let Some(length) = usize::try_from(claimed).ok().filter(|length| *length <= max) else {
+            return Err(match tls::is_tls_record(&prefix) {
+                true => failed(&"the client uses TLS, but the listener is SASL_PLAINTEXT"),
+                false => failed(&format!(
+                    "a request claims {claimed} bytes; sasl.server.max.receive.size is {max}"
+                )),
+            });
+        };
+        let (frame, _charge) = match frames::read_body(stream, length, &context.logins.limits.memory).await {
+            Ok(read) => read,
+            Err(ReadError::Io(error)) => return Err(error.into()),
+            Err(error) => return Err(failed(&error)),
+        };
+        // As on a PLAINTEXT listener, requests wait until the broker has joined the cluster. It then has the
+        // cluster's credentials.
+        if listener_type == ListenerType::Broker {
+            context.opened().await;
+        }
+        match session.process(rt, context, frame.clone()).await {
+            Reply::Serve => {
+                let parsed = handlers::parse(frame).map_err(|error| failed(&error))?;
+                match handlers::apply(context, connection, parsed, rt.now()).await {
+                    Ok(Outcome::Ready(Ok(response))) => send(stream, response.parts).await?,
+                    Ok(Outcome::Ready(Err(error))) | Err(error) => return Err(failed(&error)),
+                    Ok(_) => unreachable!("the response to ApiVersions is ready at once"),
+                }
+            }
+            Reply::Send(response) => send(stream, response).await?,
+            Reply::LoggedIn(response, principal) => {
+                send(stream, response).await?;
+                return Ok(principal);
+            }
+            Reply::Close(response) => {
+                send(stream, response).await?;
+                return Err(Ended::Responded);
+            }
+        }
+    }
+}
+
+async fn send<S: AsyncWrite + Unpin>(stream: &mut S, parts: Vec<Bytes>) -> io::Result<()> {
+    for part in parts {
+        stream.write_all(&part).await?;
+    }
+    stream.flush().await
+}
