@@ -174,6 +174,9 @@ public final class Transactions {
         for (int record = 0; record < RECORDS; record++) {
             producer.send(new ProducerRecord<>(topic, record % partitions, null, value));
         }
+        // The commit would wait for the records too, but the client's sender thread looks for unsent records
+        // before it takes its next request. It can then send EndTxn first, which fails with INVALID_TXN_STATE.
+        producer.flush();
         producer.commitTransaction();
         return new Commit(began, System.nanoTime());
     }
