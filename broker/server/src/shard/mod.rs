@@ -32,7 +32,7 @@ pub(crate) mod produce;
 pub(crate) mod purgatory;
 pub(crate) mod replica;
 
-pub use partition::produce_rules;
+pub use produce::placement::produce_rules;
 
 use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;

@@ -1,12 +1,12 @@
-//! One partition as its shard owns it: the log, the replication state, and the validation and offset
-//! assignment of produced batches.
+//! One partition as its shard owns it: the log, the replication state, and the leader's append.
 
 use super::corruption::CorruptionReporter;
 use super::error_codes;
-use super::fetch::tail_cache::{Entry, TailCache};
+use super::fetch::tail_cache::TailCache;
 use super::fetch::watchers::Watchers;
-use super::messages::{AppendRejection, AppendedBatch, ProducePart, TransactionCheck};
-use super::produce::sequence_gate::{History, SequenceGate};
+use super::messages::{AppendRejection, AppendedBatch, ProducePart};
+use super::produce::placement::Placement;
+use super::produce::sequence_gate::SequenceGate;
 use super::produce::transactions::WriteState;
 use super::produce::verification::Verifications;
 use super::replica::messages::{FetchPosition, Role};
@@ -15,24 +15,15 @@ use super::replica::open_log::{OpenedLog, log_config};
 use super::replica::open_queue::PendingReplica;
 use crate::support::file_records::FileRangeLimit;
 use crate::support::topic_stats::TopicStats;
-use bytes::{Bytes, BytesMut};
-use log::producers::{Admission, AppendOrigin};
 use log::{AppendBatch, AppendError, Log, PartitionName};
-use model::config::{Durability, TimestampType, TopicConfig};
+use model::config::{Durability, TopicConfig};
 use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use records::batch::{BatchHeader, HEADER_LEN, ProduceRules, Produced, validate};
+use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
 use runtime::{Disk, Event};
 use std::sync::Arc;
-
-/// Batches shorter than this are copied into one buffer with their new header. For longer ones only the
-/// header is copied, and the rest stays in the request's buffer.
-const COPY_BELOW: usize = 32 * 1024;
-
-/// The minimum value of `segment.bytes`.
-const SEGMENT_BYTES_MIN: u32 = 1024 * 1024;
 
 /// A partition of which this broker has a replica.
 pub struct Partition<D: Disk> {
@@ -116,14 +107,6 @@ pub struct New {
     pub crc: u32,
     /// Whether the append rolled a segment.
     pub rolled: bool,
-}
-
-/// The result of validating one batch.
-enum Placement {
-    /// A new batch, with its final header, its bytes and its response.
-    New { header: BatchHeader, entry: Entry, placed: AppendedBatch },
-    /// A duplicate of a batch that is in the log or in this write, with its response.
-    Duplicate(AppendedBatch),
 }
 
 impl<D: Disk> Partition<D> {
@@ -441,15 +424,6 @@ impl<D: Disk> Partition<D> {
         Ok(AppendOutcome { results, new: Some(new), step })
     }
 
-    /// Whether the log knows every producer that has written to the partition.
-    fn producer_history(&self) -> History {
-        // A replica that copies a log with a deleted prefix or a compacted log misses producers, and a full
-        // table drops a tenth of them.
-        let is_whole = self.log.start() == Offset::ZERO && !self.config.cleanup.compact;
-        let was_full = self.log.producers().len() > log::producers::PRODUCERS_MAX / 2;
-        if is_whole && !was_full && !self.forgot_producers { History::Complete } else { History::Partial }
-    }
-
     /// Offset below which `acks=1` requests may be acknowledged.
     pub fn local_end(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
@@ -464,105 +438,6 @@ impl<D: Disk> Partition<D> {
                 Step::default()
             }
         }
-    }
-
-    /// Validates one batch and assigns its base offset, its epoch and, for LogAppendTime, its timestamp. A
-    /// duplicate from an idempotent producer keeps its original offsets.
-    fn place(
-        &self,
-        part: ProducePart,
-        base: Offset,
-        (now, wall): (Instant, Timestamp),
-        state: &mut WriteState<'_>,
-    ) -> Result<Placement, AppendRejection> {
-        let ProducePart { batch, keeps_alive, validated, faults_max, led_in, transaction, .. } = part;
-        if led_in.is_some_and(|epoch| epoch != self.epoch()) {
-            return Err(ErrorCode::NotLeaderOrFollower.into());
-        }
-        let mut rules = produce_rules(&self.config, part.zstd, wall);
-        if led_in.is_some() {
-            rules.batch_bytes_max = usize::MAX;
-        }
-        let Produced { mut header, batch } = match validated {
-            Some(Ok(header)) => Produced { header, batch },
-            Some(Err(rejection)) => {
-                // The producer retries this batch, so its later ones have to wait.
-                if let (ErrorCode::RequestTimedOut, Ok(header)) = (rejection.code, BatchHeader::parse(&batch))
-                {
-                    state.sequence_gate.rejected(&header, rejection.code, now);
-                }
-                return Err(rejection);
-            }
-            None if matches!(transaction, TransactionCheck::Marker { .. }) => {
-                Produced { header: BatchHeader::parse(&batch).expect("the sender built a marker"), batch }
-            }
-            None => validate(&batch, &rules, faults_max).map_err(error_codes::rejected)?,
-        };
-        // Only tests have smaller segments (`internal.segment.bytes`), possibly one for each batch.
-        if led_in.is_none() && batch.len() > self.config.segment_bytes.max(SEGMENT_BYTES_MIN) as usize {
-            return Err(ErrorCode::RecordListTooLarge.into());
-        }
-        let mut log_append_time = Timestamp::NONE;
-        if self.config.timestamp_type == TimestampType::LogAppendTime {
-            header.stamp_log_append_time(wall, &batch[HEADER_LEN..]);
-            log_append_time = wall;
-        }
-        header.assign_offset(base, self.epoch());
-        let log_start = self.log.start();
-        let origin = if led_in.is_some() { AppendOrigin::Coordinator } else { AppendOrigin::Client };
-        if origin == AppendOrigin::Client && !header.is_control() {
-            let WriteState { producers, sequence_gate, .. } = state;
-            sequence_gate.check(&header, producers.get(header.producer_id), self.producer_history(), now)?;
-        }
-        let admission = match transaction {
-            TransactionCheck::Marker { transaction_version } => {
-                state.admit_marker((&header, &batch), transaction_version)?
-            }
-            check if header.is_transactional() => {
-                self.admit_transactional(state, &header, (origin, check), now)?
-            }
-            _ => state.producers.admit(&header).map_err(error_codes::producer)?,
-        };
-        let known = match admission {
-            Admission::Append => None,
-            Admission::Duplicate(kept) => Some(AppendedBatch {
-                base: Some(kept.first_offset()),
-                end: kept.last_offset.plus(1),
-                log_append_time: kept.timestamp,
-                log_start,
-            }),
-            Admission::Written { below } => {
-                Some(AppendedBatch { base: None, end: below, log_append_time: Timestamp::NONE, log_start })
-            }
-        };
-        if let Some(placed) = known {
-            return Ok(Placement::Duplicate(placed));
-        }
-        let (pieces, keeps_alive) = if batch.len() < COPY_BELOW || batch.len() < keeps_alive / 2 {
-            let mut copy = BytesMut::with_capacity(batch.len());
-            copy.extend_from_slice(&header.to_bytes());
-            copy.extend_from_slice(&batch[HEADER_LEN..]);
-            ([copy.freeze(), Bytes::new()], batch.len())
-        } else {
-            let (head, body) = header.pieces(&batch);
-            ([head, body], keeps_alive)
-        };
-        let end = header.next_offset();
-        let placed = AppendedBatch { base: Some(base), end, log_append_time, log_start };
-        Ok(Placement::New { header, entry: Entry { base, end, pieces, keeps_alive }, placed })
-    }
-}
-
-/// The validation rules for a topic's batches. `zstd` is whether the request's version allows that codec.
-pub fn produce_rules(config: &TopicConfig, zstd: bool, now: Timestamp) -> ProduceRules {
-    ProduceRules {
-        now,
-        batch_bytes_max: config.max_message_bytes as usize,
-        timestamp_type: config.timestamp_type,
-        before_max_ms: i64::try_from(config.timestamp_before_max_ms).unwrap_or(i64::MAX),
-        after_max_ms: i64::try_from(config.timestamp_after_max_ms).unwrap_or(i64::MAX),
-        zstd,
-        keys: config.cleanup.compact,
     }
 }
 

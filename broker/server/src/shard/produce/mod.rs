@@ -1,9 +1,10 @@
-//! Appends by producers: delayed produce, sequence ordering, transactions and producer expiry.
+//! Appends by producers: validation, delayed produce, sequence ordering, transactions and producer expiry.
 
 pub(crate) mod append;
 pub(crate) mod delayed_produce;
 pub(crate) mod describe_producers;
 pub(crate) mod messages;
+pub(crate) mod placement;
 pub(crate) mod producer_expiry;
 pub(crate) mod sequence_gate;
 pub(crate) mod transactions;
