@@ -47,8 +47,8 @@ pub struct BrokerSettings {
     pub controller_listeners: Vec<Listener>,
     /// `advertised.listeners`. If empty, the bound addresses are advertised.
     pub advertised_listeners: Vec<Listener>,
-    /// `inter.broker.listener.name`. Defaults to the listener for `security.inter.broker.protocol`, or else the
-    /// first listener.
+    /// `inter.broker.listener.name`. Defaults to the listener for `security.inter.broker.protocol`, or else
+    /// the first listener.
     pub inter_broker_listener: String,
     /// `controller.quorum.voters`. Empty if this node is the only voter.
     pub quorum_voters: Vec<Voter>,

@@ -8,8 +8,8 @@
 //! whether the node can serve requests and, if not, why. Do not restart a node because it is not ready: it
 //! might never become ready.
 //!
-//! On a secured listener, `/metrics` needs the listener's login (`login::http`). It names topics and groups, so
-//! an authorizer also requires Describe on the cluster.
+//! On a secured listener, `/metrics` needs the listener's login (`login::http`). It names topics and groups,
+//! so an authorizer also requires Describe on the cluster.
 
 use super::connection::{FrameError, FrameReader};
 use super::login::{self, LoginClient};

@@ -1,4 +1,4 @@
-//! The part of a DescribeConfigs response that lists the configs with a listener's prefix. Passwords are null.
+//! The configs with a listener's prefix in a DescribeConfigs response. Passwords are null.
 
 use model::config::{Change, Kind, Layers, ListenerConfig, Source, documentation};
 use protocol::messages::describe_configs::{DescribeConfigsResourceResult, DescribeConfigsSynonym};

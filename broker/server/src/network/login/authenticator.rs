@@ -1,7 +1,8 @@
 //! Runs a connection's [`SaslSession`] with this node's credentials, limits and audit log.
 //!
 //! Clients treat a failed login as fatal. So a SCRAM login fails only once this node has confirmed that its
-//! credentials are current. If it cannot, it closes the connection without a response, and the client retries.
+//! credentials are current. If it cannot, it closes the connection without a response, and the client
+//! retries.
 
 use super::LoginClient;
 use super::session::{Inputs, Rejection, SaslSession, Step};

@@ -137,6 +137,9 @@ impl SaslSession {
     }
 
     fn try_step(&mut self, frame: Bytes, inputs: &Inputs<'_>) -> Result<Step, Rejection> {
+        if self.admits(&frame, inputs.now) {
+            return Ok(Step::Serve);
+        }
         if let State::Exchange { is_bare: true, .. } = self.state {
             return self.exchange(&frame, None, inputs);
         }

@@ -74,11 +74,8 @@ impl Fixture {
 
     fn step(&mut self, frame: Bytes) -> Step {
         let now = Instant(0) + Duration::from_millis(self.ms);
-        let admitted = self.session.admits(&frame, now);
         let inputs = Inputs { credentials: &Users, now, wall_ms: self.ms as i64, random: &[0; 32] };
-        let step = self.session.step(frame, &inputs);
-        assert!(!admitted || step == Step::Serve, "{step:?}");
-        step
+        self.session.step(frame, &inputs)
     }
 
     fn log_in(&mut self, mechanism: &str, message: &'static str) -> SaslAuthenticateResponse {
