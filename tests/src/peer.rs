@@ -73,7 +73,12 @@ impl Peer {
     }
 
     /// Stops Kafka, with a clean shutdown or SIGKILL, and starts Tidemark on the same address and directory.
-    pub fn replace_with_tidemark(mut self, clean_shutdown: bool) -> Broker {
+    pub fn replace_with_tidemark(self, clean_shutdown: bool) -> Broker {
+        self.replace_configured(clean_shutdown, &[])
+    }
+
+    /// Like [`Peer::replace_with_tidemark`], with additional settings (`key=value`).
+    pub fn replace_configured(mut self, clean_shutdown: bool, more: &[&str]) -> Broker {
         if clean_shutdown {
             let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
             assert!(sent.is_ok_and(|status| status.success()), "cannot send SIGTERM to Apache Kafka");
@@ -89,7 +94,8 @@ impl Peer {
             format!("listeners=PLAINTEXT://{},CONTROLLER://127.0.0.1:{}", self.address(), self.quorum),
             "offsets.topic.replication.factor=1".to_owned(),
         ];
-        Broker::start_on(std::mem::replace(&mut self.directory, directory()), self.port, settings.to_vec())
+        let settings = settings.into_iter().chain(more.iter().map(|setting| setting.to_string())).collect();
+        Broker::start_on(std::mem::replace(&mut self.directory, directory()), self.port, settings)
     }
 
     /// Starts a Tidemark broker, node 2, whose controller is this node.

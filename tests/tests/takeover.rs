@@ -1,10 +1,10 @@
 //! Starts Tidemark on Apache Kafka's data directory. It must serve every record unchanged, and groups must
-//! resume from their committed offsets.
+//! resume from their committed offsets. ACLs, SCRAM users and delegation tokens must keep their effect.
 
-// Runs kcat.
+// Runs kcat and Kafka's tools.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use tidemark_tests::{Peer, kcat, run};
+use tidemark_tests::{Peer, directory, kafka_tools, kcat, run};
 
 /// Client-facing features that Tidemark does not support. On a cluster where they are finalized,
 /// `kafka-features downgrade` disables them.
@@ -65,4 +65,71 @@ fn serves_kafka_data_after_clean_shutdown() {
 #[test]
 fn serves_kafka_data_after_kill() {
     let _ = take_over(false);
+}
+
+/// Makes the client listener need a login. The controller listener stays open to the anonymous super user.
+const SECURED: &[&str] = &[
+    "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "inter.broker.listener.name=PLAINTEXT",
+    "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"admin\" password=\"secret\" user_admin=\"secret\";",
+    "listener.name.plaintext.scram-sha-512.sasl.jaas.config=\
+     org.apache.kafka.common.security.scram.ScramLoginModule required;",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:admin;User:ANONYMOUS",
+    "delegation.token.secret.key=key",
+];
+
+/// Runs one of Kafka's tools with a login, and returns its output. `login` is the options of the JAAS line.
+fn run_tool(address: &str, (mechanism, login): (&str, &str), command: &str) -> Option<String> {
+    let module = if mechanism == "PLAIN" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
+    let scratch = directory();
+    let file = scratch.path().join("client.properties");
+    let properties = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n\
+         sasl.jaas.config=org.apache.kafka.common.security.{module} required {login};\n"
+    );
+    std::fs::write(&file, properties).expect("writing the client's properties");
+    let mut tool = kafka_tools()?;
+    tool.args(command.split(' ')).args(["--bootstrap-server", address, "--command-config"]).arg(&file);
+    Some(run(&mut tool, b"").expect(command).text())
+}
+
+fn take_over_secured() -> Option<()> {
+    const TOOLS: &str = "org.apache.kafka.tools";
+    let peer = Peer::start_configured(DOWNGRADED, SECURED)?;
+    let address = peer.address();
+    let admin =
+        |command: &str| run_tool(&address, ("PLAIN", r#"username="admin" password="secret""#), command);
+    let as_admin = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=admin";
+    for topic in ["orders", "payroll"] {
+        let produce = format!("-P -t {topic} {as_admin} -X sasl.password=secret");
+        run_kcat(&address, &produce.split(' ').collect::<Vec<_>>(), "record\n")?;
+    }
+    admin("kafka.admin.ConfigCommand --alter --user alice --add-config SCRAM-SHA-512=[password=hers]")?;
+    admin(&format!(
+        "{TOOLS}.AclCommand --add --allow-principal User:alice --operation Read --topic ord \
+         --resource-pattern-type prefixed"
+    ))?;
+    let created = admin(&format!(
+        "{TOOLS}.DelegationTokenCommand --create --max-life-time-period -1 --owner-principal User:alice"
+    ))?;
+    let row = created.lines().find(|line| line.contains("User:alice") && line.contains("=="));
+    let columns: Vec<&str> =
+        row.unwrap_or_else(|| panic!("no token in {created}")).split_whitespace().collect();
+    let token = format!(r#"username="{}" password="{}" tokenauth="true""#, columns[0], columns[1]);
+
+    let _broker = peer.replace_configured(false, SECURED);
+    for login in [r#"username="alice" password="hers""#, &token] {
+        let topics = run_tool(&address, ("SCRAM-SHA-512", login), &format!("{TOOLS}.TopicCommand --list"))?;
+        assert_eq!(topics.trim(), "orders");
+    }
+    Some(())
+}
+
+#[test]
+fn enforces_kafka_acls_for_its_users_and_tokens() {
+    let _ = take_over_secured();
 }

@@ -72,6 +72,7 @@ const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "libr
 
 /// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
 const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-without-java"];
+const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", "100", "--skip-without-java"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|arg| STAGES.iter().all(|stage| stage.name != arg.as_str())) {
@@ -204,7 +205,8 @@ fn clients(run: &mut Run) -> Outcome {
 }
 
 fn compare_with_kafka(run: &mut Run) -> Outcome {
-    skips::collect(&mut differential::command(&built()?, &DIFFERENTIAL), &mut run.skips, run_command)
+    skips::collect(&mut differential::command(&built()?, &DIFFERENTIAL), &mut run.skips, run_command)?;
+    skips::collect(&mut differential::command(&built()?, &DIFFERENTIAL_SECURED), &mut run.skips, run_command)
 }
 
 fn simulation(run: &mut Run) -> Outcome {

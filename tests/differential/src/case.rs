@@ -13,6 +13,8 @@ pub struct Step {
     pub api: String,
     /// The API version. `None` is the highest version that both brokers support.
     pub version: Option<i16>,
+    /// The user who sends the request to a secured broker. `None` is the super user.
+    pub user: Option<String>,
     /// The request. A missing field has its ordinary value (`codec::ordinary`).
     pub body: Value,
 }
@@ -20,13 +22,20 @@ pub struct Step {
 impl Step {
     /// A request at the highest version.
     pub fn new(api: &str, body: Value) -> Step {
-        Step { api: api.to_owned(), version: None, body }
+        Step { api: api.to_owned(), version: None, user: None, body }
     }
 
     /// The step as one line of a case file.
     pub fn to_line(&self) -> String {
         let version = self.version.map(|version| format!("\"version\":{version},")).unwrap_or_default();
-        format!("{{\"api\":{},{version}\"body\":{}}}", json!(self.api), self.body)
+        let user = self.user.as_ref().map(|user| format!("\"user\":{},", json!(user))).unwrap_or_default();
+        format!("{{\"api\":{},{version}{user}\"body\":{}}}", json!(self.api), self.body)
+    }
+
+    /// The API, the version and the user, for a report.
+    pub fn title(&self, version: i16) -> String {
+        let user = self.user.as_ref().map(|user| format!(" as {user}")).unwrap_or_default();
+        format!("{} v{version}{user}", self.api)
     }
 
     /// Parses one line of a case file.
@@ -34,7 +43,12 @@ impl Step {
         let json: Value = serde_json::from_str(line).map_err(|why| format!("{why}: {line}"))?;
         let api = json["api"].as_str().ok_or_else(|| format!("no \"api\" in {line}"))?;
         let version = json["version"].as_i64().map(|version| version as i16);
-        Ok(Step { api: api.to_owned(), version, body: json["body"].clone() })
+        Ok(Step {
+            api: api.to_owned(),
+            version,
+            user: json["user"].as_str().map(str::to_owned),
+            body: json["body"].clone(),
+        })
     }
 }
 
@@ -47,12 +61,15 @@ pub fn read(file: &Path) -> Result<Vec<Step>, String> {
         .collect()
 }
 
-/// The case files of differences that are fixed.
-pub fn regressions() -> Result<Vec<PathBuf>, String> {
+/// The case files of differences that are fixed. The names of those for secured brokers start with `secured`.
+pub fn regressions(secured: bool) -> Result<Vec<PathBuf>, String> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");
     let files =
         std::fs::read_dir(&directory).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     let mut files: Vec<PathBuf> = files.map_err(|why| format!("{}: {why}", directory.display()))?;
+    files.retain(|file| {
+        file.file_name().is_some_and(|name| name.to_string_lossy().starts_with("secured")) == secured
+    });
     files.sort();
     Ok(files)
 }

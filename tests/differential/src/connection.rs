@@ -42,6 +42,19 @@ impl Connection {
         Ok(Connection { stream, correlation_id: 0, in_flight: VecDeque::new() })
     }
 
+    /// Logs in with SASL/PLAIN as one of the users in `SECURED_SETTINGS`.
+    pub fn log_in(&mut self, user: &str) -> Result<(), String> {
+        let token = json!({"AuthBytes": codec::hex(format!("\0{user}\0{user}-secret").as_bytes())});
+        for (api, request) in [("SaslHandshake", json!({"Mechanism": "PLAIN"})), ("SaslAuthenticate", token)]
+        {
+            let response = self.call(api, 1, &request);
+            if response["ErrorCode"] != 0 {
+                return Err(format!("cannot log in as {user}: {response}"));
+            }
+        }
+        Ok(())
+    }
+
     /// Sends a request. If the broker has closed the connection, the next receive reports that.
     pub fn send(&mut self, api: &str, version: i16, body: &Value) {
         let schema = apis::request(api);

@@ -41,6 +41,21 @@ const SETTINGS: &[&str] = &[
     "controller.quorum.append.linger.ms=0",
 ];
 
+/// Further settings for `--secured`. The client listener keeps its name, and needs a login. Each password is
+/// the user's name and `-secret`.
+const SECURED_SETTINGS: &[&str] = &[
+    "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "inter.broker.listener.name=PLAINTEXT",
+    "sasl.enabled.mechanisms=PLAIN",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\" \
+     user_alice=\"alice-secret\" user_bob=\"bob-secret\";",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:admin;User:ANONYMOUS",
+    "delegation.token.secret.key=differential",
+];
+
 /// Sends the same requests to Apache Kafka and to Tidemark and compares the responses.
 #[derive(Parser)]
 #[command(name = "cargo xtask differential")]
@@ -57,6 +72,9 @@ struct Options {
     /// Areas to test, separated by commas [default: all]
     #[arg(long, value_delimiter = ',', value_parser = areas::names())]
     area: Vec<String>,
+    /// Give both brokers an authorizer, and run each case under random ACLs
+    #[arg(long)]
+    secured: bool,
     /// Run the case in this file and print every response
     #[arg(long, value_name = "FILE")]
     replay: Option<PathBuf>,
@@ -87,19 +105,21 @@ fn main() -> ExitCode {
 
 /// Returns whether the run found no unlisted difference.
 fn run(options: &Options) -> Result<bool, String> {
-    let own_kafka = options.kafka.is_none().then(|| Peer::start_configured(&[], SETTINGS)).flatten();
+    let settings = [SETTINGS, if options.secured { SECURED_SETTINGS } else { &[] }].concat();
+    let own_kafka = options.kafka.is_none().then(|| Peer::start_configured(&[], &settings)).flatten();
     let Some(kafka) = options.kafka.clone().or(own_kafka.as_ref().map(Peer::address)) else {
         let why = "starting Apache Kafka needs Java and Maven";
         return if options.skip_without_java { Ok(true) } else { Err(why.to_owned()) };
     };
     let own_tidemark =
-        options.tidemark.is_none().then(|| Broker::start_cluster(1, SETTINGS)?.pop()).flatten();
+        options.tidemark.is_none().then(|| Broker::start_cluster(1, &settings)?.pop()).flatten();
     let tidemark = options.tidemark.clone().or(own_tidemark.as_ref().map(Broker::address));
     let tidemark = tidemark.ok_or("TIDEMARK_PEER is set: unset it, or pass --tidemark")?;
-    let result = Pair::connect(&kafka, &tidemark).and_then(|mut pair| match &options.replay {
-        Some(file) => search::replay(&mut pair, file),
-        None => search::run(&mut pair, options),
-    });
+    let result =
+        Pair::connect(&kafka, &tidemark, options.secured).and_then(|mut pair| match &options.replay {
+            Some(file) => search::replay(&mut pair, file),
+            None => search::run(&mut pair, options),
+        });
     if let (Err(_), Some(broker)) = (&result, &own_tidemark) {
         let log = broker.output();
         let lines: Vec<&str> = log.lines().collect();

@@ -48,12 +48,12 @@ pub fn now() -> i64 {
 
 impl Pair {
     /// Connects to both brokers and waits until they are ready.
-    pub fn connect(kafka: &str, tidemark: &str) -> Result<Pair, String> {
-        let mut kafka = Node::prepare(kafka, true, now())?;
-        let mut tidemark = Node::prepare(tidemark, false, now())?;
+    pub fn connect(kafka: &str, tidemark: &str, secured: bool) -> Result<Pair, String> {
+        let mut kafka = Node::prepare(kafka, true, secured, now())?;
+        let mut tidemark = Node::prepare(tidemark, false, secured, now())?;
         let offered =
             [kafka.call("ApiVersions", 3, &software())?, tidemark.call("ApiVersions", 3, &software())?];
-        let mut catalog = Catalog::default();
+        let mut catalog = Catalog { secured, ..Catalog::default() };
         for (api, _) in APIS {
             let schema = apis::request(api);
             let (mut min, mut max) = (schema.versions.min, schema.versions.max);

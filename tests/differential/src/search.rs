@@ -50,7 +50,7 @@ pub fn run(pair: &mut Pair, options: &Options) -> Result<bool, String> {
         None => began.elapsed().as_secs_f64() < options.minutes * 60.0,
     };
     let mut regressions_pass = true;
-    for file in if options.area.is_empty() { case::regressions()? } else { Vec::new() } {
+    for file in if options.area.is_empty() { case::regressions(options.secured)? } else { Vec::new() } {
         let steps = case::read(&file)?;
         let exchanges = pair.run(&steps, Pace::SLOW)?;
         let comparison = compare(&steps, &exchanges);
@@ -135,13 +135,14 @@ impl Findings {
         let exchanges = pair.run(steps, Pace::SLOW)?;
         for (index, step) in steps.iter().enumerate() {
             let label = if index + 1 == steps.len() { "request: " } else { "setup:   " };
-            println!("  {label} {} v{} {}", step.api, exchanges[index].version, abbreviated(&step.body));
+            println!("  {label} {} {}", step.title(exchanges[index].version), abbreviated(&step.body));
         }
         let last = exchanges.last().expect("a case has a request");
         println!("  Kafka:    {}\n  Tidemark: {}", abbreviated(&last.kafka), abbreviated(&last.tidemark));
         compare(steps, &exchanges).unlisted.iter().filter(|d| d.kind() == kind).take(3).for_each(print_field);
-        println!("  replay:   cargo xtask differential --replay {}", file.display());
-        println!("  unshrunk: cargo xtask differential --area {area} --seed {seed} --cases 1");
+        let secured = if pair.catalog.secured { " --secured" } else { "" };
+        println!("  replay:   cargo xtask differential{secured} --replay {}", file.display());
+        println!("  unshrunk: cargo xtask differential{secured} --area {area} --seed {seed} --cases 1");
         Ok(())
     }
 
@@ -190,7 +191,7 @@ pub fn replay(pair: &mut Pair, file: &Path) -> Result<bool, String> {
     }
     let exchanges = pair.run(&steps, Pace::SLOW)?;
     for (step, exchange) in steps.iter().zip(&exchanges) {
-        println!("{} v{} {}", step.api, exchange.version, step.body);
+        println!("{} {}", step.title(exchange.version), step.body);
         if exchange.kafka == exchange.tidemark {
             println!("  both:     {}", exchange.kafka);
         } else {

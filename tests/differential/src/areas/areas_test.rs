@@ -8,6 +8,7 @@ fn catalog() -> Catalog {
     let versions = |api: &str| apis::request(api).versions.min..=apis::request(api).versions.max;
     let config = |name: &str| vec![Config { name: name.to_owned(), config_type: 5, read_only: false }];
     Catalog {
+        secured: false,
         versions: APIS.iter().map(|(api, _)| (*api, versions(api))).collect(),
         topic_configs: config("retention.ms"),
         broker_configs: config("log.retention.ms"),
@@ -17,7 +18,7 @@ fn catalog() -> Catalog {
 #[test]
 fn every_api_that_tidemark_offers_to_clients_is_generated() {
     let mut generated = BTreeSet::new();
-    for (_, strategy) in generators(&catalog(), &[]) {
+    for (_, strategy) in generators(&catalog(), &names().into_iter().map(String::from).collect::<Vec<_>>()) {
         generated.extend((0..60).flat_map(|seed| generate(&strategy, seed)).map(|step| step.api));
     }
     let offered: BTreeSet<String> =
@@ -27,7 +28,8 @@ fn every_api_that_tidemark_offers_to_clients_is_generated() {
 
 #[test]
 fn case_is_determined_by_seed_and_round_trips_through_its_file() {
-    for (area, strategy) in generators(&catalog(), &[]) {
+    let secured = Catalog { secured: true, ..catalog() };
+    for (area, strategy) in [catalog(), secured].iter().flat_map(|catalog| generators(catalog, &[])) {
         let steps = generate(&strategy, 1);
         assert_eq!(steps, generate(&strategy, 1), "{area}");
         assert_ne!(steps, generate(&strategy, 2), "{area}");

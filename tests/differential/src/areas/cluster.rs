@@ -50,31 +50,6 @@ fn quotas(catalog: &Catalog) -> Steps {
     ])
 }
 
-fn security(catalog: &Catalog) -> Steps {
-    let filter = object! {
-        ResourceTypeFilter: pick![1, 2, 3],
-        ResourceNameFilter: sometimes(50, topic()),
-        PatternTypeFilter: pick![1, 3, 4],
-        Operation: pick![1, 3],
-        PermissionType: pick![1, 3],
-    };
-    let acl = object! {
-        ResourceType: pick![2, 3],
-        ResourceName: topic(),
-        Principal: pick!["User:alice", "alice"],
-        Host: pick!["*"],
-        Operation: pick![2, 3],
-        PermissionType: pick![2, 3],
-    };
-    let users = sometimes(70, few(object! {Name: pick!["alice", "bob", ""]}));
-    weighted(vec![
-        (1, catalog.request("DescribeAcls", filter.clone())),
-        (1, catalog.request("CreateAcls", object! {Creations: few(acl)})),
-        (1, catalog.request("DeleteAcls", object! {Filters: few(filter)})),
-        (1, catalog.request("DescribeUserScramCredentials", object! {Users: users})),
-    ])
-}
-
 /// Requests that need no topic.
 pub fn case(catalog: &Catalog) -> Steps {
     let software = |usual: &str| mostly(pick![usual], 20, pick!["", "has space", "-x", "a.b-c"]);
@@ -101,7 +76,7 @@ pub fn case(catalog: &Catalog) -> Steps {
     };
     let step = weighted(vec![
         (10, quotas(catalog)),
-        (3, security(catalog)),
+        (3, super::security::request(catalog)),
         (2, catalog.request("ApiVersions", api_versions)),
         (2, catalog.request("DescribeCluster", describe_cluster)),
         (2, catalog.request("DescribeQuorum", object! {Topics: few(quorum_topic)})),

@@ -9,6 +9,7 @@ mod configs;
 mod fetch;
 mod groups;
 mod produce;
+mod security;
 mod transactions;
 
 use crate::case::Step;
@@ -33,11 +34,16 @@ const AREAS: &[Area] = &[
     ("transactions", transactions::case),
 ];
 
+/// The area that only secured brokers have. For the others, `cluster` includes its requests.
+const SECURITY: Area = ("security", security::case);
+
 /// The broker versions and configs that the generators use.
 #[derive(Default)]
 pub struct Catalog {
     /// The versions of each API that both brokers support.
     pub versions: BTreeMap<&'static str, RangeInclusive<i16>>,
+    /// Whether the brokers have an authorizer and need a login.
+    pub secured: bool,
     /// Kafka's topic configs.
     pub topic_configs: Vec<Config>,
     /// Kafka's broker configs.
@@ -80,14 +86,18 @@ impl Catalog {
 
 /// The names of all areas.
 pub fn names() -> Vec<&'static str> {
-    AREAS.iter().map(|(name, _)| *name).collect()
+    AREAS.iter().chain([&SECURITY]).map(|(name, _)| *name).collect()
 }
 
 /// The strategies of the `selected` areas, or of all areas if none is selected.
 pub fn generators(catalog: &Catalog, selected: &[String]) -> Vec<(&'static str, Steps)> {
-    let areas =
-        AREAS.iter().filter(|(name, _)| selected.is_empty() || selected.iter().any(|other| other == name));
-    areas.map(|(name, strategy)| (*name, strategy(catalog))).collect()
+    let is_selected = |(name, _): &&Area| match selected {
+        [] => catalog.secured || *name != SECURITY.0,
+        _ => selected.iter().any(|other| other == name),
+    };
+    let restricted = |case: Steps| if catalog.secured { security::restricted(case) } else { case };
+    let areas = AREAS.iter().chain([&SECURITY]).filter(is_selected);
+    areas.map(|(name, strategy)| (*name, restricted(strategy(catalog)))).collect()
 }
 
 /// The case of a seed.

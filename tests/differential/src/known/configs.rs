@@ -55,9 +55,11 @@ pub const KNOWN: &[Known] = &[
         rejected && broker_configs(d).any(is_missing)
     }),
     response("fixed-listeners", |d| {
-        d.field() == "ReadOnly"
-            && *d.tidemark == true
-            && matches!(d.config(), Some("listeners" | "listener.security.protocol.map"))
+        let of_listeners = |name: &str| {
+            matches!(name, "listeners" | "listener.security.protocol.map" | "principal.builder.class")
+                || ["ssl.", "sasl.", "listener.name."].iter().any(|start| name.starts_with(start))
+        };
+        d.field() == "ReadOnly" && *d.tidemark == true && d.config().is_some_and(of_listeners)
     }),
     state("thread-counts", |d| {
         d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))

@@ -11,6 +11,7 @@ use crate::apis::{self, Effect};
 use crate::case::Step;
 use crate::connection::{Connection, OUTCOME, TIMEOUT, outcome};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use symbols::Symbols;
 
@@ -62,7 +63,8 @@ struct Session<'a> {
     node: &'a mut Node,
     run: &'a Run<'a>,
     symbols: Symbols,
-    connection: Connection,
+    /// The open connection of each user.
+    connections: BTreeMap<Option<String>, Connection>,
     /// JoinGroup and SyncGroup requests without a response yet, each on its own connection, by step.
     waiting: Vec<(usize, Connection)>,
     responses: Vec<Value>,
@@ -74,10 +76,10 @@ struct Session<'a> {
 /// Returns one response for each step. An error means that the broker no longer works.
 pub fn run(node: &mut Node, run: &Run) -> Result<Vec<Value>, String> {
     let symbols = Symbols::new(&run.prefix, run.start, &node.log_dir);
-    let connection = Connection::open(&node.address)?;
+    let connections = BTreeMap::new();
     let responses = vec![outcome("waiting for other members"); run.steps.len()];
     let mut session =
-        Session { node, run, symbols, connection, waiting: Vec::new(), responses, released: Vec::new() };
+        Session { node, run, symbols, connections, waiting: Vec::new(), responses, released: Vec::new() };
     for index in 0..run.steps.len() {
         session.step(index)?;
     }
@@ -99,11 +101,11 @@ impl Session<'_> {
         let body = self.symbols.resolve(&apis::request(&step.api).fields, version, &step.body);
         let effect = apis::effect(step);
         if effect == Effect::Rebalance {
-            let mut connection = Connection::open(&self.node.address)?;
+            let mut connection = self.node.connect(step.user.as_deref())?;
             connection.send(&step.api, version, &body);
             self.waiting.push((index, connection));
         } else {
-            let response = self.call(&step.api, version, &body)?;
+            let response = self.call(step, version, &body)?;
             self.record(index, response);
         }
         match effect {
@@ -126,18 +128,20 @@ impl Session<'_> {
         Ok(())
     }
 
-    fn call(&mut self, api: &str, version: i16, body: &Value) -> Result<Value, String> {
-        self.connection.send(api, version, body);
+    fn call(&mut self, step: &Step, version: i16, body: &Value) -> Result<Value, String> {
+        let open = self.connections.remove(&step.user);
+        let mut connection = open.map_or_else(|| self.node.connect(step.user.as_deref()), Ok)?;
+        connection.send(&step.api, version, body);
         // With acks=0 a broker reports an error by closing the connection. The next request shows that.
         let unacknowledged = body["Acks"] == 0;
         if unacknowledged {
-            self.connection.send("ApiVersions", 0, &json!({}));
+            connection.send("ApiVersions", 0, &json!({}));
         }
-        let response = self.connection.receive(self.run.pace.stuck).unwrap_or_else(|| outcome(TIMEOUT));
+        let response = connection.receive(self.run.pace.stuck).unwrap_or_else(|| outcome(TIMEOUT));
         if response[OUTCOME].is_string() {
-            self.connection = Connection::open(&self.node.address)?;
             return Ok(response);
         }
+        self.connections.insert(step.user.clone(), connection);
         Ok(if unacknowledged { outcome("no response") } else { response })
     }
 

@@ -8,6 +8,9 @@ use crate::connection::{Connection, OUTCOME, RESPONSE_TIMEOUT};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
+/// The user of the test's own requests to a secured broker.
+const SUPER_USER: &str = "admin";
+
 /// A broker and the test's own connection to it.
 pub struct Node {
     /// `HOST:PORT`.
@@ -16,6 +19,8 @@ pub struct Node {
     pub applies_metadata_late: bool,
     /// The broker's log directory.
     pub log_dir: String,
+    /// Whether connections must log in.
+    secured: bool,
     connection: Connection,
     /// The name of the topic, the group and the subscription that the barriers use.
     marker: String,
@@ -24,12 +29,18 @@ pub struct Node {
 
 impl Node {
     /// Connects, creates the marker topic, and waits until the coordinators are loaded.
-    pub fn prepare(address: &str, applies_metadata_late: bool, now: i64) -> Result<Node, String> {
+    pub fn prepare(
+        address: &str,
+        applies_metadata_late: bool,
+        secured: bool,
+        now: i64,
+    ) -> Result<Node, String> {
         let mut node = Node {
             address: address.to_owned(),
             applies_metadata_late,
             log_dir: String::new(),
-            connection: Connection::open(address)?,
+            secured,
+            connection: connect(address, secured.then_some(SUPER_USER))?,
             marker: format!("{RESERVED}marker"),
             marker_value: now,
         };
@@ -50,6 +61,11 @@ impl Node {
         let dirs = node.call("DescribeLogDirs", 2, &json!({"Topics": []}))?;
         node.log_dir = dirs["Results"][0]["LogDir"].as_str().unwrap_or_default().to_owned();
         Ok(node)
+    }
+
+    /// Opens a connection. On a secured broker it logs in as `user`, by default the super user.
+    pub fn connect(&self, user: Option<&str>) -> Result<Connection, String> {
+        connect(&self.address, self.secured.then_some(user.unwrap_or(SUPER_USER)))
     }
 
     /// Sends a request that the broker must respond to.
@@ -118,7 +134,7 @@ impl Node {
         self.call("Metadata", 12, &json!({"Topics": null}))
     }
 
-    /// Removes the topics, groups, quotas and broker configs that a case has created, and aborts its
+    /// Removes the topics, groups, quotas, broker configs, ACLs and tokens that a case has created, and aborts its
     /// transactions.
     pub fn clean_up(&mut self, steps: &[Step], symbols: &Symbols) -> Result<(), String> {
         for id in symbols.transactional_ids() {
@@ -147,7 +163,26 @@ impl Node {
         if broker {
             self.remove_broker_configs()?;
         }
-        if quotas || broker { self.metadata_barrier() } else { Ok(()) }
+        if self.secured {
+            self.remove_acls_and_tokens()?;
+        }
+        if quotas || broker || self.secured { self.metadata_barrier() } else { Ok(()) }
+    }
+
+    fn remove_acls_and_tokens(&mut self) -> Result<(), String> {
+        let any =
+            json!({"ResourceTypeFilter": 1, "PatternTypeFilter": 1, "Operation": 1, "PermissionType": 1});
+        self.call("DeleteAcls", 3, &json!({"Filters": [any]}))?;
+        for token in elements(&self.call("DescribeDelegationToken", 3, &json!({}))?["Tokens"]) {
+            // Even a super user cannot expire the token of another owner.
+            let expire = json!({"Hmac": token["Hmac"], "ExpiryTimePeriodMs": -1});
+            let response =
+                self.connect(token["PrincipalName"].as_str())?.call("ExpireDelegationToken", 2, &expire);
+            if response["ErrorCode"] != 0 {
+                return Err(format!("{}: cannot remove a token: {response}", self.address));
+            }
+        }
+        Ok(())
     }
 
     fn remove_quotas(&mut self) -> Result<(), String> {
@@ -177,4 +212,10 @@ impl Node {
             false => Err(format!("{}: cannot reset the broker configs: {response}", self.address)),
         }
     }
+}
+
+fn connect(address: &str, user: Option<&str>) -> Result<Connection, String> {
+    let mut connection = Connection::open(address)?;
+    user.map_or(Ok(()), |user| connection.log_in(user))?;
+    Ok(connection)
 }

@@ -15,7 +15,9 @@ const WORDING: &[&str] = &["BatchIndexErrorMessage", "Documentation", "ErrorMess
 /// compared, and whether a string is empty.
 const NODE_SPECIFIC: &[(&str, &str)] = &[
     ("*", "ClusterId"),
+    ("*", "Hmac"),
     ("*", "Port"),
+    ("*", "TokenId"),
     ("ApiVersions", "FinalizedFeaturesEpoch"),
     ("DescribeLogDirs", "LogDir"),
     ("DescribeLogDirs", "TotalBytes"),
@@ -41,15 +43,18 @@ const KEYS: &[&str] = &[
     "Feature",
     "GroupId",
     "Key",
+    "Mechanism",
     "MemberId",
     "Name",
     "Partition",
     "PartitionId",
     "PartitionIndex",
     "Index",
+    "Principal",
     "ProducerId",
     "ResourceType",
     "ResourceName",
+    "TokenId",
     "Topic",
     "TopicName",
     "TopicId",
@@ -171,6 +176,9 @@ impl Normalizer<'_> {
         }
         match number.checked_sub(self.symbols.start) {
             Some(offset) if CLOCK_RANGE.contains(&offset) => json!("(clock)"),
+            Some(offset @ 0..) if self.api.ends_with("DelegationToken") => {
+                json!(format!("(clock) + {} ms", offset - offset % CLOCK_RANGE.end))
+            }
             Some(offset) if offset.unsigned_abs() < RELATIVE_RANGE => json!(format!("T{offset:+}")),
             _ => json!(number),
         }

@@ -9,6 +9,7 @@
 //! | `$generation` | the last generation in a JoinGroup response |
 //! | `$producer0`, `$epoch0`, `$sequence0` | the state of a transactional producer (`producers.rs`) |
 //! | `$session` | the last fetch session id |
+//! | `$hmac` | the HMAC of the last delegation token that was created |
 //! | `$log_dir` | the broker's log directory |
 //! | an object in `Records` | a record batch (`batch/mod.rs`) |
 //! | `subscribe:` and topics in `Metadata` | a subscription of the consumer protocol |
@@ -44,6 +45,7 @@ pub struct Symbols {
     current_members: BTreeMap<String, String>,
     generation: i64,
     session: i64,
+    hmac: String,
 }
 
 impl Symbols {
@@ -93,6 +95,7 @@ impl Symbols {
         let named = text.replace('~', &self.prefix);
         match (ty, text) {
             ("uuid", _) => json!(self.topic_id(&named)),
+            ("bytes", "$hmac") => json!(self.hmac),
             ("bytes", _) => {
                 json!(hex(&named.strip_prefix("subscribe:").map_or(named.clone().into(), subscription)))
             }
@@ -146,6 +149,9 @@ impl Symbols {
         self.producers.learn(step, response);
         if let Some(session) = response["SessionId"].as_i64().filter(|session| *session != 0) {
             self.session = session;
+        }
+        if let Some(hmac) = response["Hmac"].as_str().filter(|hmac| !hmac.is_empty()) {
+            self.hmac = hmac.to_owned();
         }
         if step.api != "JoinGroup" {
             return;
