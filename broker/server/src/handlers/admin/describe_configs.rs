@@ -191,6 +191,9 @@ fn check_broker(name: &str, me: i32) -> Result<(), String> {
     Ok(())
 }
 
+/// Kafka's broker does not know the settings of its authorizer, so it describes them without type and value.
+const AUTHORIZER_CONFIGS: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
+
 fn config_result(
     described: &ResourceConfigs<'_>,
     config: &ConfigEntry,
@@ -198,6 +201,8 @@ fn config_result(
 ) -> DescribeConfigsResourceResult {
     let ResourceConfigs { layers, scope, only, .. } = described;
     let Lookup::Known(entry) = lookup(*scope, config.name) else { unreachable!("listed from the table") };
+    let is_untyped = AUTHORIZER_CONFIGS.contains(&config.name);
+    let is_sensitive = config.sensitive || is_untyped;
     let mut synonyms = layers.synonyms(entry);
     synonyms.retain(|synonym| only.is_none_or(|only| synonym.source == only));
     let source = synonyms.first().map_or(Source::Default, |synonym| synonym.source);
@@ -207,7 +212,7 @@ fn config_result(
             Source::Topic | Source::Group | Source::ClientMetrics => entry.described(&synonym.value),
             Source::Broker | Source::Cluster | Source::Static | Source::Default => synonym.value,
         })
-        .filter(|_| !config.sensitive),
+        .filter(|_| !is_sensitive),
         source: synonym.source.code(),
     };
     let synonyms = if include.synonyms { synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
@@ -216,12 +221,13 @@ fn config_result(
         value: config
             .value
             .as_ref()
+            .filter(|_| !is_untyped)
             .map(|text| if only.is_some() { text.clone() } else { entry.described(text) }),
         read_only: config.read_only,
         config_source: source.code(),
-        is_sensitive: config.sensitive,
+        is_sensitive,
         synonyms,
-        config_type: config.kind.code(),
+        config_type: if is_untyped { 0 } else { config.kind.code() },
         documentation: include.documentation.then(|| documentation(entry)),
     }
 }
