@@ -62,7 +62,16 @@ pub fn restricted(case: Steps) -> Steps {
             steps.retain(|step| !step.api.starts_with("Sasl"));
             let setup = usize::from(steps.first().is_some_and(|step| step.api == "CreateTopics"));
             for (step, user) in steps[setup..].iter_mut().zip(users.iter().cycle()) {
-                step.user = user.map(str::to_owned);
+                // A fetch session belongs to one connection in Tidemark, and each user has its own.
+                let in_session = step.api == "Fetch" && !step.body["SessionEpoch"].is_null();
+                step.user = if in_session { Some("alice") } else { *user }.map(str::to_owned);
+                // Kafka never responds if it denies this request and the list is null.
+                if step.api == "DescribeUserScramCredentials"
+                    && user.is_some()
+                    && step.body["Users"].is_null()
+                {
+                    step.body["Users"] = json!([]);
+                }
             }
             steps.insert(0, Step::new("CreateAcls", json!({"Creations": acls})));
             steps

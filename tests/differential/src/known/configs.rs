@@ -55,12 +55,9 @@ pub const KNOWN: &[Known] = &[
         rejected && broker_configs(d).any(is_missing)
     }),
     response("fixed-listeners", |d| {
-        let of_listeners = |name: &str| {
-            matches!(name, "listeners" | "listener.security.protocol.map" | "principal.builder.class")
-                || ["ssl.", "sasl.", "listener.name."].iter().any(|start| name.starts_with(start))
-        };
-        d.field() == "ReadOnly" && *d.tidemark == true && d.config().is_some_and(of_listeners)
+        d.field() == "ReadOnly" && *d.tidemark == true && d.config().is_some_and(is_of_listeners)
     }),
+    state("fixed-listeners", |d| d.tidemark == "INVALID_REQUEST" && broker_configs(d).any(is_of_listeners)),
     state("thread-counts", |d| {
         d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))
     }),
@@ -121,6 +118,12 @@ pub const KNOWN: &[Known] = &[
 /// Whether Tidemark does not have this broker config.
 fn is_missing(name: &str) -> bool {
     !matches!(lookup(Scope::Broker, name), Lookup::Known(_))
+}
+
+/// Whether this broker config describes listeners or their security.
+fn is_of_listeners(name: &str) -> bool {
+    matches!(name, "listeners" | "listener.security.protocol.map" | "principal.builder.class")
+        || ["ssl.", "sasl.", "listener.name."].iter().any(|start| name.starts_with(start))
 }
 
 fn alters_a_broker(d: &Difference) -> bool {

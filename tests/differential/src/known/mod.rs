@@ -8,6 +8,7 @@ mod configs;
 mod fetch;
 mod groups;
 mod produce;
+mod security;
 mod transactions;
 
 use crate::case::{elements, find_all};
@@ -34,9 +35,17 @@ const fn state(id: &'static str, matches: fn(&Difference) -> bool) -> Known {
 }
 
 fn all() -> impl Iterator<Item = &'static Known> {
-    [admin::KNOWN, configs::KNOWN, fetch::KNOWN, groups::KNOWN, produce::KNOWN, transactions::KNOWN]
-        .into_iter()
-        .flatten()
+    [
+        admin::KNOWN,
+        configs::KNOWN,
+        fetch::KNOWN,
+        groups::KNOWN,
+        produce::KNOWN,
+        security::KNOWN,
+        transactions::KNOWN,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// The listed difference that explains this one.
