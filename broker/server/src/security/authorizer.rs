@@ -41,7 +41,7 @@ impl Authorizer {
     /// What the client at `address` may do in a request of this API.
     pub fn access(&self, principal: &Principal, address: IpAddr, api: ApiKey) -> Access {
         Access(self.0.as_ref().map(|rules| {
-            let is_super_user = rules.settings.super_users.contains(principal.as_kafka());
+            let is_super_user = rules.settings.super_users.contains(&*principal.as_kafka());
             let (rules, principal, taken) = (rules.clone(), principal.clone(), Counter::default());
             Arc::new(Client { rules, principal, address: address.to_canonical(), api, is_super_user, taken })
         }))
@@ -91,7 +91,7 @@ impl Access {
         let image = client.rules.image.loaded();
         let rule = client.rule(image.as_deref(), operation, resource_type, name);
         let action = Action {
-            principal: client.principal.as_kafka().as_str(),
+            principal: client.principal.as_str(),
             address: client.address,
             api: client.api,
             operation,
@@ -132,7 +132,7 @@ impl Access {
         let Some(image) = client.rules.image.loaded() else { return false };
         let acls = image.visible().acls();
         (client.rules.settings.allow_if_no_acl && acls.default_applies_to_any(resource_type))
-            || acls.allows_any(client.principal.as_kafka().as_str(), client.address, operation, resource_type)
+            || acls.allows_any(client.principal.as_str(), client.address, operation, resource_type)
     }
 
     /// Those of the `supported` operations that the client may perform on a resource. Both are Kafka's bit
@@ -182,7 +182,7 @@ impl Client {
             return Rule::SuperUser;
         }
         let Some(image) = image else { return Rule::NotLoaded };
-        let principal = self.principal.as_kafka().as_str();
+        let principal = self.principal.as_str();
         match image.visible().acls().decide(principal, self.address, operation, resource_type, name) {
             AclVerdict::Allowed(acl) => Rule::Allow(acl),
             AclVerdict::Denied(acl) => Rule::Deny(acl),

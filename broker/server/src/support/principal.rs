@@ -3,12 +3,14 @@
 use bytes::Bytes;
 use model::security::KafkaPrincipal;
 use records::codec::{Reader, Writer};
-use std::sync::{Arc, LazyLock};
+use std::borrow::Cow;
+use std::sync::Arc;
 
 /// Maximum bytes of a principal's type and of its name: the limit of a string in an envelope.
 const FIELD_BYTES_MAX: usize = i16::MAX as usize;
 
-static ANONYMOUS: LazyLock<KafkaPrincipal> = LazyLock::new(|| KafkaPrincipal::user("ANONYMOUS"));
+const ANONYMOUS: &str = "User:ANONYMOUS";
+const ANONYMOUS_NAME: &str = "ANONYMOUS";
 
 /// The principal of a request. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +35,7 @@ impl Principal {
         if principal.principal_type().len().max(principal.name().len()) > FIELD_BYTES_MAX {
             return None;
         }
-        Some(match principal == *ANONYMOUS && !token_authenticated {
+        Some(match principal.as_str() == ANONYMOUS && !token_authenticated {
             true => Principal::Anonymous,
             false => {
                 Principal::Authenticated(Arc::new(AuthenticatedPrincipal { principal, token_authenticated }))
@@ -42,17 +44,28 @@ impl Principal {
     }
 
     /// The principal that ACLs, `super.users` and delegation tokens refer to.
-    pub fn as_kafka(&self) -> &KafkaPrincipal {
+    pub fn as_kafka(&self) -> Cow<'_, KafkaPrincipal> {
         match self {
-            Principal::Anonymous => &ANONYMOUS,
-            Principal::Authenticated(user) => &user.principal,
+            Principal::Anonymous => Cow::Owned(KafkaPrincipal::user(ANONYMOUS_NAME)),
+            Principal::Authenticated(user) => Cow::Borrowed(&user.principal),
+        }
+    }
+
+    /// `type:name`, without an allocation.
+    pub fn as_str(&self) -> &str {
+        match self {
+            Principal::Anonymous => ANONYMOUS,
+            Principal::Authenticated(user) => user.principal.as_str(),
         }
     }
 
     /// The name by which user quotas refer to the principal. Kafka percent-encodes both this name and that of
     /// the quota's entity before it compares them, which gives the same result.
     pub fn name(&self) -> &str {
-        self.as_kafka().name()
+        match self {
+            Principal::Anonymous => ANONYMOUS_NAME,
+            Principal::Authenticated(user) => user.principal.name(),
+        }
     }
 
     /// Whether the client logged in with a delegation token.

@@ -24,7 +24,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     let access = request_ctx.access();
     check_entry_count(request.renewers.iter().map(|_| 0))?;
-    let requester = request_ctx.principal.as_kafka();
+    let requester = &request_ctx.principal.as_kafka().into_owned();
     let owner = match request.owner_principal_name.as_deref() {
         None | Some("") => requester.clone(),
         Some(name) => KafkaPrincipal::new(request.owner_principal_type.as_deref().unwrap_or_default(), name),

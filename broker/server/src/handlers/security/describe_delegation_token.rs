@@ -48,7 +48,7 @@ pub(crate) fn apply(
             owners.as_ref().is_none_or(|owners| principals(token).any(|it| owners.contains(it)))
         };
         let is_visible = |token: &&DelegationToken| {
-            principals(token).any(|it| it == client.as_kafka())
+            principals(token).any(|it| it.as_str() == client.as_str())
                 || access.allows(AclOperation::Describe, ResourceType::DelegationToken, &token.id)
                 || access.allows(AclOperation::DescribeTokens, ResourceType::User, token.owner.as_str())
         };

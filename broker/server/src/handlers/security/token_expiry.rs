@@ -15,7 +15,7 @@ pub(crate) async fn renew(
     request_ctx: RequestContext,
     request: RenewDelegationTokenRequest,
 ) -> Result<Outcome, RequestError> {
-    let requester = request_ctx.principal.as_kafka().clone();
+    let requester = request_ctx.principal.as_kafka().into_owned();
     let change = metadata.renew_token(&request.hmac, requester, request.renew_period_ms);
     let (error, expiry_timestamp_ms) = if_allowed(&request_ctx, change).await;
     let response =
@@ -28,7 +28,7 @@ pub(crate) async fn expire(
     request_ctx: RequestContext,
     request: ExpireDelegationTokenRequest,
 ) -> Result<Outcome, RequestError> {
-    let requester = request_ctx.principal.as_kafka().clone();
+    let requester = request_ctx.principal.as_kafka().into_owned();
     let change = metadata.expire_token(&request.hmac, requester, request.expiry_time_period_ms);
     let (error, expiry_timestamp_ms) = if_allowed(&request_ctx, change).await;
     let response =

@@ -66,7 +66,7 @@ impl LoginClient {
     }
 
     fn log_success(&self, context: &Context, mechanism: &str, principal: &Principal) {
-        context.audit.logged_in(&self.listener.name, self.address, mechanism, principal.as_kafka().as_str());
+        context.audit.logged_in(&self.listener.name, self.address, mechanism, principal.as_str());
     }
 }
 

@@ -246,7 +246,7 @@ impl SaslSession {
         let Some(principal) = Principal::new(user, login.token.is_some()) else {
             return Err(refuse("The user name is too long".to_owned()));
         };
-        let user = principal.as_kafka().clone();
+        let user = principal.as_kafka().into_owned();
         if let Some(previous) = previous.filter(|previous| previous.user != user) {
             let [from, to] =
                 [&previous.user, &user].map(|it| format!("{}.{}", it.principal_type(), it.name()));

@@ -91,7 +91,7 @@ fn loaded_image(context: &Context) -> Option<Arc<ClusterImage>> {
 
 /// Whether a user may log in with a credential from the disk.
 pub(super) fn may_log_in_before_loading(context: &Context, principal: &Principal) -> bool {
-    context.logins.super_users.as_ref().is_none_or(|users| users.contains(principal.as_kafka()))
+    context.logins.super_users.as_ref().is_none_or(|users| users.contains(&*principal.as_kafka()))
 }
 
 /// Waits until this node has the credentials that the cluster had at `since`. Returns false on timeout.
