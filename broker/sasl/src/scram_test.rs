@@ -89,7 +89,7 @@ fn malformed_first_messages_fail() {
 #[test]
 fn unknown_user_looks_like_a_wrong_password() {
     let users = Users::example();
-    let salt = |user: &str| match server().step(format!("n,,n={user},r=x").as_bytes(), &users, NOW_MS) {
+    let first_salt = |message: String| match server().step(message.as_bytes(), &users, NOW_MS) {
         ServerStep::Challenge(challenge) => {
             let first = messages::ServerFirst::parse(str::from_utf8(&challenge).unwrap()).unwrap();
             assert_eq!(first.iterations, 4096);
@@ -97,6 +97,8 @@ fn unknown_user_looks_like_a_wrong_password() {
         }
         other => panic!("{other:?}"),
     };
+    let salt = |user: &str| first_salt(format!("n,,n={user},r=x"));
+    assert_ne!(salt("a"), first_salt("n,,n=a,r=x,tokenauth=true".to_owned()));
     assert_eq!(salt("a"), salt("a"));
     assert_ne!(salt("a"), salt("b"));
     assert!(salt("a").len() > 20 && salt("a").chars().all(|digit| digit.is_digit(36)));

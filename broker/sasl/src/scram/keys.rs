@@ -43,9 +43,11 @@ pub fn new_salt(random: &Random) -> Vec<u8> {
     encoding::random_text(random).into_bytes()
 }
 
-/// The salt for a name that has no stored one. It has the same form as a real salt.
-pub(super) fn derived_salt(key: &[u8], mechanism: ScramMechanism, name: &str) -> Vec<u8> {
-    let bytes = sign(ScramMechanism::Sha256, key, format!("{},{name}", mechanism.name()).as_bytes());
+/// The salt for a name that has no stored one. It has the same form as a real salt. A user and a token of one
+/// name get different salts, because equal ones would show that the user does not exist.
+pub(super) fn derived_salt(key: &[u8], mechanism: ScramMechanism, name: &str, is_token: bool) -> Vec<u8> {
+    let input = format!("{},{is_token},{name}", mechanism.name());
+    let bytes = sign(ScramMechanism::Sha256, key, input.as_bytes());
     new_salt(&bytes.try_into().expect("SHA-256 has 32 bytes"))
 }
 

@@ -36,7 +36,12 @@ impl Exchange {
         let first = ClientFirst::parse(bare).map_err(|problem| failure(Cause::Malformed(problem)))?;
         let mut exchange = Exchange {
             mechanism,
-            salt: keys::derived_salt(&credentials.unknown_user_key(), mechanism, &first.user),
+            salt: keys::derived_salt(
+                &credentials.unknown_user_key(),
+                mechanism,
+                &first.user,
+                first.token_auth,
+            ),
             iterations: ITERATIONS_DEFAULT,
             user: first.user,
             token_auth: first.token_auth,

@@ -15,6 +15,8 @@ use tracing::info;
 
 /// Size of a token's HMAC, which uses SHA-512.
 const HMAC_LEN: usize = 64;
+/// The HMACs that a search for a token computes before it lets other tasks run.
+const HMACS_PER_YIELD: usize = 128;
 
 impl Handle {
     /// Whether this node has an authorizer.
@@ -121,7 +123,10 @@ impl Handle {
         };
         let not_found =
             || ApiError { reason: Reason::TokenNotFound, message: "There is no such token.".to_owned() };
-        token_with_hmac(&image, key, hmac, requester).map(|token| token.id.clone()).ok_or_else(not_found)
+        token_with_hmac(&image, key, hmac, requester)
+            .await
+            .map(|token| token.id.clone())
+            .ok_or_else(not_found)
     }
 
     /// Removes expired tokens at each interval, while this node is the active controller. Ends when the
@@ -154,7 +159,7 @@ fn token_id(random: &mut dyn FnMut() -> u64) -> String {
 }
 
 /// HMACs are not stored, so this computes them: first for the tokens that `requester` may change.
-fn token_with_hmac<'a>(
+async fn token_with_hmac<'a>(
     image: &'a ClusterImage,
     key: &Secret,
     hmac: &[u8],
@@ -166,7 +171,14 @@ fn token_with_hmac<'a>(
     let is_own = |token: &&DelegationToken| token.owner == *requester || token.renewers.contains(requester);
     let (own, others) =
         (image.delegation_tokens().filter(is_own), image.delegation_tokens().filter(|it| !is_own(it)));
-    own.chain(others).find(|token| token_hmac_matches(key, &token.id, hmac))
+    let tokens: Vec<&DelegationToken> = own.chain(others).collect();
+    for tokens in tokens.chunks(HMACS_PER_YIELD) {
+        if let Some(token) = tokens.iter().find(|token| token_hmac_matches(key, &token.id, hmac)) {
+            return Some(*token);
+        }
+        runtime::yield_now().await;
+    }
+    None
 }
 
 #[cfg(test)]

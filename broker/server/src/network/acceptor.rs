@@ -10,7 +10,7 @@
 
 use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
 use super::login::LoginClient;
-use super::login::pending::{PendingLogin, PendingLogins};
+use super::login::pending::{Admission, PendingLogin, PendingLogins};
 use super::{connection, connection_quota};
 use crate::context::Context;
 use crate::handlers::ListenerType;
@@ -100,6 +100,9 @@ struct Acceptor<R: Runtime> {
     overrides: PerIpOverrides,
 }
 
+/// A connection's address has its share of the listener's pending logins.
+struct TooManyLogins;
+
 /// `max.connections.per.ip.overrides`. As in Kafka, names are resolved when they are set.
 #[derive(Default)]
 struct PerIpOverrides {
@@ -139,7 +142,10 @@ impl<R: Runtime> Acceptor<R> {
                 });
                 continue;
             }
-            let login = self.admit_login(peer).await;
+            let Ok(login) = self.admit_login(peer).await else {
+                debug!(%peer, "closing connection: too many connections from its address are logging in");
+                continue;
+            };
             self.rt.spawn_detached("connection", async move {
                 tokio::select! { biased;
                     () = connection::serve(rt.clone(), stream, peer, context, name, login) => {}
@@ -171,19 +177,26 @@ impl<R: Runtime> Acceptor<R> {
     }
 
     /// On a secured listener, waits for a place among the connections that have not logged in.
-    async fn admit_login(&mut self, peer: SocketAddr) -> Option<Box<(LoginClient, PendingLogin)>> {
-        let (listener, connections_max) = match self.name {
-            (ListenerType::Broker, at) => {
-                (self.context.logins.broker_listeners[at].clone()?, self.limits().max)
-            }
-            (ListenerType::Controller, _) => (self.context.logins.controller_listener.clone()?, usize::MAX),
+    async fn admit_login(
+        &mut self,
+        peer: SocketAddr,
+    ) -> Result<Option<Box<(LoginClient, PendingLogin)>>, TooManyLogins> {
+        let listener = match self.name {
+            (ListenerType::Broker, at) => &self.context.logins.broker_listeners[at],
+            (ListenerType::Controller, _) => &self.context.logins.controller_listener,
         };
+        let Some(listener) = listener.clone() else { return Ok(None) };
+        let connections_max =
+            if self.name.0 == ListenerType::Broker { self.limits().max } else { usize::MAX };
         let slots = connections_max.min(self.permits_max as usize) / self.acceptor_count;
         loop {
-            if let Some(pending) = self.pending_logins.admit(peer.ip(), self.rt.now(), slots) {
-                return Some(Box::new((LoginClient::new(listener, peer), pending)));
+            match self.pending_logins.admit(peer.ip(), self.rt.now(), slots) {
+                Admission::Admitted(pending) => {
+                    return Ok(Some(Box::new((LoginClient::new(listener, peer, &pending), pending))));
+                }
+                Admission::Rejected => return Err(TooManyLogins),
+                Admission::Wait => self.rt.sleep_until(self.rt.now() + LOGIN_BACKOFF).await,
             }
-            self.rt.sleep_until(self.rt.now() + LOGIN_BACKOFF).await;
         }
     }
 

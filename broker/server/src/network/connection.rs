@@ -104,7 +104,6 @@ pub async fn serve<R: Runtime>(
         writer,
         context: context.clone(),
         peer: client.clone(),
-        listener_type,
         history,
         idle_max,
     };
@@ -290,7 +289,8 @@ async fn read_requests<R: Runtime>(
         // may evict it.
         let total_pending = (PENDING_KIB_MAX as usize - waiting.available_permits()) * 1024;
         let is_pooled = pending_bytes > 0 && total_pending.max(pending_bytes) > UNPOOLED_BYTES;
-        let pool = &context.pools.of_fetch(connection.is_node()).pending;
+        let is_node = connection.is_node();
+        let pool = &context.pools.of_fetch(is_node).pending;
         let pending =
             is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
         // A response that is longer than its request takes the difference, so that the connection is not read
@@ -303,8 +303,15 @@ async fn read_requests<R: Runtime>(
             );
         }
         // While the queue is full the responder is writing, and its wait for the client has a timeout.
-        let in_flight =
-            Box::new(AppliedRequest { api, version, arrived, outcome, permit: Some(permit), pending });
+        let in_flight = Box::new(AppliedRequest {
+            api,
+            version,
+            arrived,
+            outcome,
+            permit: Some(permit),
+            pending,
+            is_node,
+        });
         if queue.send(in_flight).await.is_err() {
             return CloseReason::Unwritable;
         }
@@ -412,7 +419,8 @@ async fn enqueue(
         charge: None,
     };
     let outcome = Outcome::Ready(Ok(response));
-    let applied = AppliedRequest { api, version, arrived, outcome, permit: None, pending: None };
+    let applied =
+        AppliedRequest { api, version, arrived, outcome, permit: None, pending: None, is_node: false };
     queue.send(Box::new(applied)).await.map_err(|_| CloseReason::Unwritable)
 }
 

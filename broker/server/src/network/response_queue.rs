@@ -6,7 +6,7 @@
 use super::progress::{Peer, Progress};
 use super::vectored_write::Unwritten;
 use crate::context::Context;
-use crate::handlers::{EncodedResponse, ListenerType, Outcome, measured};
+use crate::handlers::{EncodedResponse, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use model::Instant;
 use model::time::Duration;
@@ -36,6 +36,9 @@ pub(crate) struct AppliedRequest {
     pub permit: Option<OwnedSemaphorePermit>,
     /// Its part of the pool of pending requests, if it needs one.
     pub pending: Option<Lease>,
+    /// Whether the client is a node. Its responses share the followers' pool: other clients must not close
+    /// the quorum's connections.
+    pub is_node: bool,
 }
 
 /// The state of the task that writes a connection's responses.
@@ -44,9 +47,6 @@ pub(crate) struct Responder<R: Runtime> {
     pub writer: <MaybeTls<R::Stream> as Stream>::Writer,
     pub context: Arc<Context>,
     pub peer: Peer,
-    /// Responses of a controller listener share the followers' pool: clients must not close the quorum's
-    /// connections.
-    pub listener_type: ListenerType,
     /// Published for the connection's fetches.
     pub history: Arc<Snapshot<ReadHistory>>,
     /// How long one response may take: `connections.max.idle.ms`.
@@ -75,7 +75,7 @@ impl<R: Runtime> Responder<R> {
     async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) {
         let rt = self.rt.clone();
         while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
-            let AppliedRequest { api, version, arrived, outcome, permit, pending } = applied;
+            let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node } = applied;
             let response = match outcome {
                 Outcome::Ready(response_result) => Some(response_result),
                 Outcome::Delayed(response_result) => Some(response_result.await),
@@ -97,9 +97,8 @@ impl<R: Runtime> Responder<R> {
                     rt.observe(event);
                 }
                 let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
-                if !measured(pin!(self.write(Unwritten::new(parts, files), lease)), thread_time, || rt.now())
-                    .await
-                {
+                let written = self.write(Unwritten::new(parts, files), lease, is_node);
+                if !measured(pin!(written), thread_time, || rt.now()).await {
                     return;
                 }
                 if let Some(charge) = charge {
@@ -115,19 +114,13 @@ impl<R: Runtime> Responder<R> {
 
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
     /// any other long response is charged here.
-    async fn write(&mut self, mut rest: Unwritten, mut lease: Option<Lease>) -> bool {
-        let Responder { rt, writer, context, peer, listener_type, history, idle_max } = self;
+    async fn write(&mut self, mut rest: Unwritten, mut lease: Option<Lease>, is_node: bool) -> bool {
+        let Responder { rt, writer, context, peer, history, idle_max } = self;
         let bytes = rest.bytes();
         match &mut lease {
             Some(lease) => lease.resize(bytes),
             None if bytes > UNPOOLED_BYTES => {
-                lease = Some(
-                    context
-                        .pools
-                        .of_fetch(*listener_type == ListenerType::Controller)
-                        .responses
-                        .charge(bytes),
-                )
+                lease = Some(context.pools.of_fetch(is_node).responses.charge(bytes))
             }
             None => {}
         }

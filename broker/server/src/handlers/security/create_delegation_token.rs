@@ -12,7 +12,7 @@ use protocol::ErrorCode;
 use protocol::messages::create_delegation_token::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse,
 };
-use tracing::warn;
+use tracing::debug;
 
 /// The first version whose response names the requester.
 const REQUESTER_VERSION: i16 = 3;
@@ -72,9 +72,10 @@ pub(crate) async fn apply(
             response.hmac = hmac.expose().clone().into();
         }
         Err(error) => {
-            // The response has no field for the message, which names the limit.
+            // The response has no field for the message, which names the limit. Any user can cause this line
+            // at any rate, so it is no warning.
             if error.reason == controller::Reason::PolicyViolation {
-                warn!(requester = ?requester.as_str(), "rejected a new delegation token: {}", error.message);
+                debug!(requester = ?requester.as_str(), "rejected a new delegation token: {}", error.message);
             }
             response.error_code = error_codes::controller(error.reason) as i16;
         }

@@ -77,6 +77,7 @@ impl Authenticator {
                 // Some clients disconnect instead of acknowledging the rejection of their token.
                 if let Some(failure) = self.session.pending_failure() {
                     client.log_failure(context, mechanism, failure.user.as_deref(), &failure.cause);
+                    context.sleep_until(context.now() + context.logins.failure_delay).await;
                 }
                 return Reply::Send(response);
             }
@@ -117,6 +118,6 @@ impl Authenticator {
                 Inputs { credentials: &users, now: context.now(), wall_ms: context.wall().0, random };
             (self.session.step(frame.clone(), &inputs), users.into_lookups())
         };
-        context.logins.limits.compute(work).await
+        context.logins.limits.compute(&client.queue, work).await
     }
 }

@@ -92,7 +92,7 @@ pub(crate) async fn log_in(
     let Some(header) = header else { return Err(challenges(listener)) };
     let authorization = Authorization::parse(header);
     let verified = match &authorization {
-        Some(authorization) => verify(context, listener, authorization).await,
+        Some(authorization) => verify(context, client, authorization).await,
         None => Err("the Authorization header is not valid Basic or Bearer".to_owned()),
     };
     let cause = match verified {
@@ -110,11 +110,12 @@ pub(crate) async fn log_in(
 
 async fn verify(
     context: &Context,
-    listener: &SecuredListener,
+    client: &LoginClient,
     authorization: &Authorization,
 ) -> Result<Principal, String> {
+    let listener = &*client.listener;
     let attempt = || {
-        context.logins.limits.compute(async {
+        context.logins.limits.compute(&client.queue, async {
             let users = Users::of(context, listener);
             (authorization.verify(&listener.mechanisms, &users, context.wall().0), users.into_lookups())
         })

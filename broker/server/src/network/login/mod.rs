@@ -17,6 +17,7 @@ use crate::context::Context;
 use crate::handlers::{self, ConnectionState, ListenerType, Outcome};
 use crate::security::audit::FailedLogin;
 use crate::security::listener::SecuredListener;
+use crate::security::login_limits::AddressQueue;
 use crate::support::principal::Principal;
 use authenticator::Authenticator;
 use bytes::Bytes;
@@ -43,15 +44,21 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct LoginClient {
     listener: Arc<SecuredListener>,
     address: IpAddr,
+    queue: AddressQueue,
     /// The principal that TLS gives on an SSL listener.
     certificate_principal: Principal,
 }
 
 impl LoginClient {
-    pub(super) fn new(listener: Arc<SecuredListener>, peer: SocketAddr) -> LoginClient {
+    pub(super) fn new(
+        listener: Arc<SecuredListener>,
+        peer: SocketAddr,
+        pending: &PendingLogin,
+    ) -> LoginClient {
         LoginClient {
             listener,
             address: peer.ip().to_canonical(),
+            queue: pending.queue.clone(),
             certificate_principal: Principal::Anonymous,
         }
     }
@@ -170,7 +177,7 @@ async fn handshake<R: Runtime>(
 ) -> Result<MaybeTls<R::Stream>, Ended> {
     let Some(tls) = &client.listener.tls else { return Ok(MaybeTls::Plain(stream)) };
     let acceptor = tls.acceptor.load();
-    let accepted = context.logins.limits.compute(acceptor.accept(rt, stream)).await;
+    let accepted = context.logins.limits.compute(&client.queue, acceptor.accept(rt, stream)).await;
     let (stream, subject) = accepted.map_err(|error| Ended::of_tls(&error))?;
     if let Some(subject) = subject.filter(|_| !client.listener.protocol.uses_sasl()) {
         let user = tls.mapper.map(&subject).map(|user| KafkaPrincipal::user(&user));

@@ -1,8 +1,11 @@
 //! The connections of one listener that have not logged in yet, so that they cannot use up its slots.
 //!
-//! At the limit, a new connection replaces the oldest one of the address that has the most. It first waits
-//! until that one has had time to log in, or a burst of clients would evict each other and none would finish.
+//! At the limit, a new connection replaces the oldest one of the address that has the most. Among addresses
+//! with equal shares, that connection first gets time to log in, or a burst of clients would evict each other
+//! and none would finish. The listener never waits for an address that already has a place, because the
+//! connections of other addresses would wait behind it.
 
+use crate::security::login_limits::AddressQueue;
 use model::Instant;
 use model::time::Duration;
 use std::cmp::Reverse;
@@ -14,23 +17,38 @@ use tokio::sync::SetOnce;
 /// Maximum pending logins of a listener, however many connections it may have.
 const PENDING_MAX: usize = 1024;
 
-/// The time for which a connection cannot be evicted.
+/// The time for which a connection cannot be evicted, unless its address has more than its share.
 const EVICT_AFTER: Duration = Duration::from_millis(500);
 
 /// One connection's place among the pending logins, released on drop.
-pub(crate) struct PendingLogin(Arc<SetOnce<()>>);
+pub(crate) struct PendingLogin {
+    evict: Arc<SetOnce<()>>,
+    /// Shared with the other pending logins of the address.
+    pub(super) queue: AddressQueue,
+}
 
 impl PendingLogin {
     /// Completes when a new connection takes this place.
     pub(super) async fn evicted(&self) {
-        self.0.wait().await;
+        self.evict.wait().await;
     }
+}
+
+/// What becomes of a new connection.
+pub(crate) enum Admission {
+    /// It may log in.
+    Admitted(PendingLogin),
+    /// It is closed, because its address has its share of the places.
+    Rejected,
+    /// The caller must try again later: each place belongs to a recent connection of another address.
+    Wait,
 }
 
 struct Entry {
     network: IpAddr,
     since: Instant,
     evict: Weak<SetOnce<()>>,
+    queue: AddressQueue,
 }
 
 /// The pending logins of one listener, oldest first. Entries that have ended are removed at the limit.
@@ -38,27 +56,31 @@ struct Entry {
 pub(crate) struct PendingLogins(Vec<Entry>);
 
 impl PendingLogins {
-    /// Admits a connection, or returns `None` if the caller must try again later. Pending logins get at most
-    /// half of `slots`, the listener's share of the connections.
-    pub(crate) fn admit(&mut self, ip: IpAddr, now: Instant, slots: usize) -> Option<PendingLogin> {
-        let max = (slots / 2).clamp(1, PENDING_MAX);
+    /// Decides on a new connection. Pending logins get at most half of `slots`, the listener's share of the
+    /// connections.
+    pub(crate) fn admit(&mut self, ip: IpAddr, now: Instant, slots: usize) -> Admission {
+        let (network, max) = (network(ip), (slots / 2).clamp(1, PENDING_MAX));
         if self.0.len() >= max {
             self.0.retain(|entry| entry.evict.strong_count() > 0);
         }
+        let same_network = self.0.iter().rev().find(|entry| entry.network == network);
+        let queue = same_network.map(|entry| entry.queue.clone()).unwrap_or_default();
         if self.0.len() >= max {
             let mut counts: BTreeMap<IpAddr, usize> = BTreeMap::new();
             self.0.iter().for_each(|entry| *counts.entry(entry.network).or_default() += 1);
-            let at = (0..self.0.len()).min_by_key(|at| Reverse(counts[&self.0[*at].network]))?;
-            if now < self.0[at].since + EVICT_AFTER {
-                return None;
+            let count = |at: &usize| counts[&self.0[*at].network];
+            let at = (0..self.0.len()).min_by_key(|at| Reverse(count(at))).expect("the limit is at least 1");
+            let own = counts.get(&network).copied().unwrap_or(0);
+            if now < self.0[at].since + EVICT_AFTER && count(&at) <= own + 1 {
+                return if own > 0 { Admission::Rejected } else { Admission::Wait };
             }
             if let Some(evict) = self.0.remove(at).evict.upgrade() {
                 let _ = evict.set(());
             }
         }
         let evict = Arc::new(SetOnce::new());
-        self.0.push(Entry { network: network(ip), since: now, evict: Arc::downgrade(&evict) });
-        Some(PendingLogin(evict))
+        self.0.push(Entry { network, since: now, evict: Arc::downgrade(&evict), queue: queue.clone() });
+        Admission::Admitted(PendingLogin { evict, queue })
     }
 }
 
