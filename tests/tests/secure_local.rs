@@ -1,4 +1,4 @@
-//! Follows a new user through `tidemark local --secure`: the printed files, users, ACLs and the usual mistakes.
+//! Follows a new user through `tidemark local --secure`: its files, users, ACLs and the usual mistakes.
 
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

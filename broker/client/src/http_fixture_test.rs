@@ -1,4 +1,4 @@
-//! A mock HTTP server.
+//! A mock HTTP server for the tests of the HTTP client and of OAuth tokens.
 
 use crate::mock_runtime::MockRuntime;
 use runtime::Runtime;

@@ -1,6 +1,6 @@
 //! One SASL login: SaslHandshake, then SaslAuthenticate until the mechanism has finished.
 //!
-//! Both requests have version 1, which every broker since Kafka 2.2 supports, so no ApiVersions precedes them.
+//! Both requests have version 1, which Kafka supports since 2.2, so no ApiVersions precedes them.
 
 use super::{OpenError, Security};
 use bytes::Bytes;

@@ -186,7 +186,8 @@ impl<R: Runtime> RecoveredQuorum<R> {
 }
 
 impl ControllerTasks {
-    /// Starts unclean recovery, the removal of expired tokens and the failure detector, if this node is a controller.
+    /// Starts unclean recovery, the removal of expired tokens and the failure detector, if this node is a
+    /// controller.
     pub fn start<R: Runtime>(self, rt: &R, settings: &BrokerSettings) {
         if !settings.roles.controller {
             return;
