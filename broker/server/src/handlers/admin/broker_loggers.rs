@@ -50,6 +50,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.security.audit",
     "tidemark_server.shard",
     "tidemark_server.storage",
+    "tidemark_server.support",
     "tidemark_server.transactions",
 ];
 
