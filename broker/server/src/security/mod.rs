@@ -8,7 +8,7 @@ pub(crate) mod audit;
 pub(crate) mod authorizer;
 mod jwks;
 pub(crate) mod listener;
-pub mod login_limits;
+pub(crate) mod login_limits;
 pub(crate) mod logins;
 pub(crate) mod reload;
 
