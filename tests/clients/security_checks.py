@@ -15,13 +15,12 @@ from pathlib import Path
 from typing import Any
 
 import kafka
+from checks import DEADLINE_S, check, equal, main, topic, until
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka import admin as rd
 from confluent_kafka.cimpl import NewTopic
 from kafka.errors import TopicAuthorizationFailedError
 from kafka.net.sasl.oauth import AbstractTokenProvider
-
-from checks import DEADLINE_S, check, equal, main, topic, until
 
 Config = dict[str, Any]
 
@@ -148,10 +147,15 @@ def kafka_python_uses_every_mechanism(_: str) -> None:
         consumer.close()
 
 
-def send_until_logged_twice(logger: logging.Logger, text: str, send: Callable[[], None]) -> None:
+def capture(logger: logging.Logger) -> BufferingHandler:
     log = BufferingHandler(capacity=1_000_000)
     logger.addHandler(log)
     logger.setLevel(logging.DEBUG)
+    return log
+
+
+def send_until_logged_twice(logger: logging.Logger, text: str, send: Callable[[], None]) -> None:
+    log = capture(logger)
 
     def logged_twice() -> bool | None:
         send()
@@ -198,12 +202,14 @@ def expired_session_is_closed(_: str) -> None:
 
 @check
 def kafka_python_uses_handshake_v0(_: str) -> None:
-    name = topic("alice-old")
+    name, log = topic("alice-old"), capture(logging.getLogger("kafka"))
     equal(rd_send(Producer(rd_config("PLAIN")), name, [b"x"]), [None], name)
     for mechanism in ["PLAIN", "SCRAM-SHA-512", "OAUTHBEARER"]:
         consumer = kafka.KafkaConsumer(api_version=(0, 10, 0), **python_config(mechanism))
         equal(name in consumer.topics(), True, mechanism)
         consumer.close()
+    sent = "\n".join(record.getMessage() for record in log.buffer)
+    equal(["SaslBytesRequest" in sent, "SaslAuthenticateRequest" in sent], [True, False], "tokens without a header")
 
 
 @check

@@ -27,7 +27,7 @@ for (const [name, kafka] of Object.entries(clients)) {
   const producer = kafka.producer()
   await producer.connect()
   await producer.send({ topic, messages })
-  await assert.rejects(producer.send({ topic: 'bob', messages }), { type: 'TOPIC_AUTHORIZATION_FAILED' })
+  await assert.rejects(producer.send({ topic: 'bob', messages }), /Topic authorization failed/)
   await producer.disconnect()
 
   const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 })
