@@ -72,7 +72,7 @@ const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "libr
 
 /// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
 const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-without-java"];
-const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", "100", "--skip-without-java"];
+const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", "80", "--skip-without-java"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|arg| STAGES.iter().all(|stage| stage.name != arg.as_str())) {

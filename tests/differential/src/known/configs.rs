@@ -54,6 +54,10 @@ pub const KNOWN: &[Known] = &[
         let rejected = d.tidemark == "INVALID_REQUEST" || d.tidemark == "INVALID_CONFIG" && changes_a_list(d);
         rejected && broker_configs(d).any(is_missing)
     }),
+    state("missing-broker-configs", |d| {
+        // Kafka's broker does not know this setting of its authorizer, and stores it like any unknown name.
+        d.tidemark == "INVALID_REQUEST" && broker_configs(d).any(|name| name == "super.users")
+    }),
     response("fixed-listeners", |d| {
         d.field() == "ReadOnly" && *d.tidemark == true && d.config().is_some_and(is_of_listeners)
     }),

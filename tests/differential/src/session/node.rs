@@ -134,8 +134,8 @@ impl Node {
         self.call("Metadata", 12, &json!({"Topics": null}))
     }
 
-    /// Removes the topics, groups, quotas, broker configs, ACLs and tokens that a case has created, and aborts its
-    /// transactions.
+    /// Removes the topics, groups, quotas, broker configs, ACLs and tokens that a case has created, and
+    /// aborts its transactions.
     pub fn clean_up(&mut self, steps: &[Step], symbols: &Symbols) -> Result<(), String> {
         for id in symbols.transactional_ids() {
             self.call("InitProducerId", 4, &json!({"TransactionalId": id}))?;

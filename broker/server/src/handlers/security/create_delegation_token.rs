@@ -1,6 +1,6 @@
 //! CreateDelegationToken (key 38): issues a token, through the controller (KIP-48).
 //!
-//! * A client that has not logged in, or has logged in with a token, gets DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+//! * An anonymous client, and one that has logged in with a token, gets DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 //! * A token for another owner needs CreateTokens on that user (KIP-373).
 
 use crate::handlers::common::{
