@@ -1,6 +1,7 @@
 //! DescribeAcls (key 29): lists the ACLs that a filter selects, by resource pattern.
 //!
 //! * A node without an authorizer returns SECURITY_DISABLED.
+//! * The ACLs are those that the authorizer enforces. The published image lags while the broker opens logs.
 //! * A filter with an unknown id selects nothing.
 
 use super::acl_fields;
@@ -21,10 +22,13 @@ pub(crate) fn apply(
     request: DescribeAclsRequest,
 ) -> Result<Outcome, RequestError> {
     Ok(respond_lazily(context, request_ctx, move |context| match context.metadata.has_authorizer() {
-        true => DescribeAclsResponse {
-            resources: resources(context.image().acls(), request),
-            ..Default::default()
-        },
+        true => {
+            let image = context.metadata.security_image().loaded().unwrap_or_else(|| context.image());
+            DescribeAclsResponse {
+                resources: resources(image.visible().acls(), request),
+                ..Default::default()
+            }
+        }
         false => DescribeAclsResponse {
             error_code: ErrorCode::SecurityDisabled as i16,
             error_message: Some("No Authorizer is configured on the broker".to_owned()),
