@@ -136,6 +136,9 @@ pub(super) struct HuntArguments {
     /// Leave a feature out of the swarm. Can be repeated
     #[arg(long, value_name = "FEATURE")]
     pub without: Vec<String>,
+    /// Select a feature in every swarm seed that has its needs and no conflict. Can be repeated
+    #[arg(long, value_name = "FEATURE")]
+    pub with: Vec<String>,
 }
 
 fn positive(text: &str) -> Result<f64, &'static str> {

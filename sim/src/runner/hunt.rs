@@ -39,6 +39,7 @@ struct Hunt<'a> {
 /// Runs a hunt. Returns an error if a run fails.
 pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     let mut swarm = source::swarm()?;
+    arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
     arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
     let sources: Vec<Source> =
         [Source::Swarm(swarm)].into_iter().chain(all()?.into_iter().map(Source::from)).collect();

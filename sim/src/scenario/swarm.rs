@@ -78,9 +78,18 @@ impl Swarm {
 
     /// Removes a feature, and so every feature that needs it.
     pub fn disable(&mut self, name: &str) -> Result<(), String> {
+        self.set_percent(name, 0)
+    }
+
+    /// Lets every seed select a feature. Its needs and conflicts may still drop it.
+    pub fn enable(&mut self, name: &str) -> Result<(), String> {
+        self.set_percent(name, 100)
+    }
+
+    fn set_percent(&mut self, name: &str, percent: u32) -> Result<(), String> {
         let feature =
             self.features.get_mut(name).ok_or_else(|| format!("the swarm has no feature {name}"))?;
-        feature.percent = 0;
+        feature.percent = percent;
         Ok(())
     }
 

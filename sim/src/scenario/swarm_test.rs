@@ -50,6 +50,14 @@ fn disabled_feature_and_its_dependents_are_never_selected() {
 }
 
 #[test]
+fn enabled_feature_is_always_selected() {
+    let mut swarm = parse(FEATURES).unwrap();
+    swarm.enable("cluster").unwrap();
+    assert!((0..100).all(|seed| swarm.features(seed).contains(&"cluster")));
+    assert!(swarm.enable("typo").is_err());
+}
+
+#[test]
 fn invalid_feature_is_rejected_by_name() {
     for (keys, why) in [
         ("needs = ['other']", "unknown feature other"),
