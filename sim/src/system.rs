@@ -5,7 +5,10 @@
 use crate::harness::{BrokerSpec, Format, Stop};
 use crate::ports::CONTROLLER_PORT;
 use crate::runtime::SimRuntime;
+use crate::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
 use model::config::BrokerSettings;
+use model::security::ScramMechanism;
+use sasl::scram::{self, ScramUser};
 use server::{Broker, Formatting, Stopped};
 use std::future::Future;
 use std::pin::Pin;
@@ -22,7 +25,7 @@ pub fn broker(
 async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<(), String> {
     let mut pairs = spec.configs;
     pairs.insert("node.id".into(), spec.id.to_string());
-    let mut listeners = format!("PLAINTEXT://{}", spec.listen);
+    let mut listeners = format!("{}://{}", listener_name(&pairs), spec.listen);
     if let Some(voters) = pairs.get("controller.quorum.voters") {
         if voters.split(',').any(|voter| voter.starts_with(&format!("{}@", spec.id))) {
             listeners += &format!(",CONTROLLER://{}:{CONTROLLER_PORT}", spec.listen.ip());
@@ -31,12 +34,16 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
         }
     }
     pairs.insert("listeners".into(), listeners);
+    let scram = scram_between_nodes(&pairs);
     let (settings, _) = BrokerSettings::from_pairs(pairs).map_err(|e| e.to_string())?;
     if let Some(format) = spec.format
         && server::identity(&runtime).await.map_err(|e| e.to_string())?.is_none()
     {
         let formatting = Formatting { replacement: format == Format::Replacement, ..Formatting::default() };
-        server::format(&runtime, &settings, formatting).await.map_err(|e| e.to_string())?;
+        let users = Vec::from_iter(scram.map(node_user));
+        server::format_with_users(&runtime, &settings, formatting, &users)
+            .await
+            .map_err(|e| e.to_string())?;
     }
     let broker = Broker::start(runtime, settings, spec.descriptors_max).await.map_err(|e| e.to_string())?;
     let stopped = tokio::select! {
@@ -49,4 +56,11 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
         Stopped::Unclean => Err("stopped, but the clean-shutdown file was not written".to_owned()),
         Stopped::Fenced(why) => Err(format!("fenced: {why:?}")),
     }
+}
+
+/// The credential with which nodes log in to each other, as given to `tidemark format --add-scram`.
+fn node_user(mechanism: ScramMechanism) -> ScramUser {
+    let credential =
+        scram::credential_from_password(mechanism, STATIC_PASSWORD, b"node-salt", scram::ITERATIONS_DEFAULT);
+    ScramUser { name: NODE.into(), mechanism, credential }
 }

@@ -159,6 +159,11 @@ impl Timeline {
         self.emit(nanos, client.to_string(), TraceEvent { subjects, ..event });
     }
 
+    /// Writes an observation about security.
+    pub(crate) fn security(&mut self, nanos: u64, client: &str, text: String) {
+        self.emit(nanos, client.to_string(), TraceEvent::new(Kind::Outcome, text));
+    }
+
     /// Writes that a fault has healed, unless that is already known.
     pub(crate) fn healed(&mut self, nanos: u64, fault: &str) {
         if self.faults.remove(fault) {

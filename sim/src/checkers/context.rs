@@ -37,6 +37,7 @@ pub struct Context {
     pub(super) unclean: Option<UncleanElections>,
     pub(super) conditions: Conditions,
     pub(super) transactions: Tracker,
+    pub(super) security: super::security::tracker::Tracker,
 }
 
 impl Context {

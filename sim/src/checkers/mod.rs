@@ -15,6 +15,7 @@ pub(crate) mod liveness;
 pub(crate) mod log;
 pub(crate) mod quorum;
 pub(crate) mod replication;
+pub(crate) mod security;
 pub(crate) mod support;
 pub(crate) mod transactions;
 
@@ -339,6 +340,10 @@ impl Checkers {
             without_events(transactions::read_cycles::ReadCycles::default()),
             with_events(transactions::producer_errors::ProducerErrors::default()),
             with_events(transactions::decided_markers::DecidedMarkers::default()),
+            without_events(security::authorization::Authorization),
+            without_events(security::authentication::Authentication),
+            without_events(security::security_changes::SecurityChanges::default()),
+            without_events(security::security_progress::SecurityProgress),
         ]);
         all
     }
@@ -366,6 +371,11 @@ impl Checkers {
     /// The conditions that decide whether time limits apply.
     pub(crate) fn conditions(&mut self) -> &mut support::conditions::Conditions {
         &mut self.context.conditions
+    }
+
+    /// The latest committed ACLs, credentials and tokens, if the run tracks them.
+    pub(crate) fn committed_security(&self) -> &security::state::SecurityState {
+        self.context.security.latest()
     }
 
     /// Registers the name of a topic ID.
@@ -484,6 +494,9 @@ impl Checkers {
 
     fn see(&mut self, seen: &Seen<'_>) {
         self.report.now = self.context.now;
+        if self.context.conditions.tracks_security {
+            self.context.security.observe(self.context.now, seen);
+        }
         let is_event = matches!(seen, Seen::Event { .. });
         for RegisteredChecker { checker, wants_events } in &mut self.checkers {
             if is_event && !*wants_events {

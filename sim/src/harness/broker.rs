@@ -3,7 +3,7 @@
 use crate::checkers::Usage;
 use crate::history::Note;
 use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub_at, stored, unproven};
-use crate::oracle::metadata::DIR as METADATA_DIR;
+use crate::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use crate::ports::PORT;
 use crate::recorder::{MachineInspector, Recorder};
 use crate::runtime::{NodeHandle, SimRuntime, World};
@@ -116,9 +116,12 @@ impl Broker {
         budget: &Usage,
         main: Main,
     ) -> Broker {
-        let (metadata_node, log_node) = (node.clone(), node.clone());
+        let (metadata_node, records_node, log_node) = (node.clone(), node.clone(), node.clone());
         let inspector = MachineInspector {
             metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
+            metadata_records: Arc::new(move |offsets| {
+                records_at(&files(&records_node, |path| is_metadata(path) && path.ends_with(".log")), offsets)
+            }),
             log: Arc::new(move |partition| {
                 (stored(&log_of(&log_node, partition)), log_node.clock().latest_wall_ms())
             }),

@@ -143,7 +143,15 @@ async fn read(
         poll_interval_max: Duration::from_secs(6),
         ..config(&client, group)
     };
-    let member = Member::start(client.runtime(), cluster(&client), consumer_config(), group_config);
+    let (security, isolation) = (client.security().await, Default::default());
+    let member = Member::start_secured(
+        client.runtime(),
+        cluster(&client),
+        security,
+        consumer_config(),
+        group_config,
+        isolation,
+    );
     let mut member = member.map_err(|error| error.to_string())?;
     let mut reading = MemberProgress::new(group);
     while !is_done(ends, progress) {

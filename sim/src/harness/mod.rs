@@ -18,6 +18,7 @@ mod liveness;
 mod lost_link;
 mod readback;
 mod same_state;
+mod security;
 mod transactions;
 
 pub use crate::oracle::data_dir as replay;
@@ -34,6 +35,7 @@ use crate::history::Note;
 use crate::oracle::data_dir;
 use crate::recorder::triggers::Triggers;
 use crate::runtime::{NodeHandle, Scheduler, World, WorldParams};
+use crate::scenario::security::{listener_name, scram_between_nodes};
 use crate::scenario::transactions::TransactionalClient;
 use crate::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use crate::timeline::Timeline;
@@ -125,7 +127,12 @@ struct Run {
 impl Run {
     fn new(world: World, recorder: Arc<Recorder>, scenario: Scenario, main: Main) -> Run {
         let mut params = scenario.knobs.clone();
+        // Only `tidemark format` can store the nodes' first credential.
+        params.formatted |= scram_between_nodes(&params.configs).is_some();
         let configs = &mut params.configs;
+        for (key, value) in scenario.security_configs() {
+            configs.entry(key).or_insert(value);
+        }
         configs.insert("tidemark.shards".into(), scenario.knobs.shards.to_string());
         let ids = &scenario.topology.brokers;
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
@@ -144,7 +151,8 @@ impl Run {
                 node.set_scheduler(scenario.scheduler);
                 let mut params = params.clone();
                 if params.unreachable.contains(id) {
-                    let advertised = format!("PLAINTEXT://{}:{FORWARDED_PORT}", node.ip());
+                    let name = listener_name(&params.configs);
+                    let advertised = format!("{name}://{}:{FORWARDED_PORT}", node.ip());
                     params.configs.insert("advertised.listeners".into(), advertised);
                 }
                 Broker::new(&world, &recorder, *id, node, &params, &scenario.budget, main)
@@ -162,11 +170,13 @@ impl Run {
         self.watch_usage();
         self.create_topics().await?;
         self.move_logs().await?;
+        self.prepare_security().await?;
         self.prepare_transactions().await?;
         self.chaos(timed).await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
         self.wait_for_reassignments().await?;
+        self.check_security(1).await;
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
@@ -177,6 +187,7 @@ impl Run {
         self.read_transactions(2).await?;
         self.compare_cluster(before, &readback::marker_name(2)).await;
         self.read_in_groups(2).await?;
+        self.check_security(2).await;
         self.expect_controlled_shutdown();
         self.stop_and_scrub().await?;
         self.start_brokers();
@@ -213,9 +224,13 @@ impl Run {
         let context = self.quiesce_context();
         let until = context.until;
         let scenario = &self.scenario;
-        let topics =
-            [scenario.topology.topics.clone(), scenario.auditor_topics(), scenario.transactional_topics()]
-                .concat();
+        let topics = [
+            scenario.topology.topics.clone(),
+            scenario.auditor_topics(),
+            scenario.transactional_topics(),
+            scenario.secured_topics(),
+        ]
+        .concat();
         self.harness.boot(move |runtime| async move {
             let mut client = Client::of_harness("admin", context, runtime);
             let mut left = topics.iter();

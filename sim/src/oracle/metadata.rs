@@ -8,6 +8,7 @@ use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, split};
 use records::metadata::MetadataRecord;
 use records::snapshot::{Part, Reader, metadata};
+use std::ops::Range;
 
 /// Name prefix of the metadata log's directories.
 pub(crate) const DIR: &str = "__cluster_metadata-";
@@ -30,6 +31,19 @@ pub(crate) fn read(files: &Files, dir: &str, start: Offset, located: Vec<(Batch,
     }
     read.snapshots.sort_by_key(|snapshot| (snapshot.end, snapshot.epoch));
     read
+}
+
+/// The records at these offsets in the segments of a metadata log, ascending.
+pub(crate) fn records_at(segments: &Files, offsets: Range<Offset>) -> Vec<(Offset, MetadataRecord)> {
+    let mut found = Vec::new();
+    for batch in segments.values().flat_map(|bytes| split(bytes.clone()).map_while(Result::ok)) {
+        if let Ok(header) = BatchHeader::parse(&batch)
+            && offsets.contains(&header.base_offset)
+        {
+            found.extend((header.base_offset.0..).map(Offset).zip(records_of(batch)));
+        }
+    }
+    found
 }
 
 /// The records of a snapshot file, or an error if it is incomplete.

@@ -6,6 +6,7 @@
 
 mod leader_appends;
 mod quorum_leaders;
+mod security;
 pub(crate) mod triggers;
 
 use crate::checkers::audits::Observation;
@@ -23,8 +24,10 @@ use ::runtime::Event;
 use leader_appends::LeaderAppends;
 use model::{Offset, PartitionKey, TopicId, Uuid};
 use quorum_leaders::QuorumLeaders;
+use records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use triggers::Triggers;
 
@@ -50,6 +53,8 @@ struct Inner {
     reconfigured: BTreeSet<String>,
     /// The offset up to which each broker last compacted each log.
     cleaned: BTreeMap<(i32, PartitionKey), Offset>,
+    /// The offset below which the security checkers have got the committed metadata records.
+    metadata_read: Offset,
     completions: Completions,
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
@@ -63,9 +68,14 @@ struct Inner {
 pub struct MachineInspector {
     /// Reads the cluster metadata from its disk.
     pub metadata: Arc<dyn Fn() -> Metadata + Send + Sync>,
+    /// Reads the metadata records at a range of offsets from its disk.
+    pub metadata_records: ReadRecords,
     /// Reads a partition's batches from its disk, and its wall clock in milliseconds.
     pub log: Arc<dyn Fn(PartitionKey) -> (Vec<Stored>, i64) + Send + Sync>,
 }
+
+/// A callback that returns the metadata records at a range of offsets.
+pub type ReadRecords = Arc<dyn Fn(Range<Offset>) -> Vec<(Offset, MetadataRecord)> + Send + Sync>;
 
 /// A callback that injects a triggered fault.
 pub type InjectFault = Arc<dyn Fn(Fault) + Send + Sync>;
@@ -103,6 +113,7 @@ impl Recorder {
             deletions: BTreeMap::new(),
             reconfigured: BTreeSet::new(),
             cleaned: BTreeMap::new(),
+            metadata_read: Offset::ZERO,
             completions: Completions::default(),
             peak: Usage::default(),
             inject: None,
@@ -351,7 +362,8 @@ impl Recorder {
         let due = inner.record(record);
         let needs_inspection =
             matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
-        if due.is_empty() && !needs_inspection {
+        let committed = inner.newly_committed(&record.what);
+        if due.is_empty() && !needs_inspection && committed.is_none() {
             // The common case.
             return;
         }
@@ -361,6 +373,9 @@ impl Recorder {
         // Release the lock first: injecting a fault or inspecting a disk calls the world, which calls back
         // into the recorder.
         drop(inner);
+        if let (Some(offsets), Some((_, inspector))) = (committed, &inspector) {
+            self.read_security_records(inspector, offsets);
+        }
         match (&record.what, inspector) {
             (RecordKind::Event(Event::SnapshotTaken { .. }), Some((broker, inspector))) => {
                 self.observe(&Seen::Snapshotted { broker, metadata: &(inspector.metadata)() });
@@ -452,5 +467,5 @@ impl Inner {
 
 /// Whether an event only feeds counters, and so is irrelevant to checkers, faults and the timeline.
 fn is_counter_only(what: &RecordKind) -> bool {
-    matches!(what, RecordKind::Event(Event::Connected | Event::Disconnected))
+    matches!(what, RecordKind::Event(Event::Connected | Event::Disconnected | Event::LoggedIn))
 }

@@ -12,6 +12,11 @@ const SENTENCES: &[(&str, &str)] = &[
     ("acked_offset", "A record is stored twice, or not at the offset that was acknowledged."),
     ("acked_synced", "A leader committed or acknowledged records before it had fsynced them."),
     ("atomicity", "A transaction was committed in one place and aborted in another."),
+    (
+        "authentication",
+        "A node accepted an invalid login, rejected a valid one, or served an expired session.",
+    ),
+    ("authorization", "A node decided a request against the committed ACLs."),
     ("bounded", "A broker used more memory, descriptors, tasks or disk space than its budget."),
     ("committed", "Committed metadata was lost, differs between nodes, or was not durable on a majority."),
     ("committed_offsets", "A group got an offset that is not its latest commit."),
@@ -59,6 +64,8 @@ const SENTENCES: &[(&str, &str)] = &[
     ("recovered", "What a broker recovered or derived from its disk does not match the log segments."),
     ("responses", "A healthy cluster gave another response than Kafka's rules require."),
     ("same_state", "The state of an idle cluster differs between brokers, or changed in a restart."),
+    ("security_changes", "A change of an ACL, a credential or a token was lost, or made without a request."),
+    ("security_progress", "A healed cluster did not serve a valid login or an allowed request in time."),
     ("sequences", "A log has a producer's batch twice, out of sequence, or from a stale producer epoch."),
     ("settled", "A leader did not finish its work on a log although the cluster was healthy and idle."),
     ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
@@ -74,6 +81,8 @@ const SENTENCES: &[(&str, &str)] = &[
 /// More exact sentences, by the checker's name and a part of its text.
 const EXACT_SENTENCES: &[(&str, &str, &str)] = &[
     ("acked_durable", "records lost", "The cluster lost records that it had acknowledged."),
+    ("authorization", "had not loaded", "A node permitted a request before it had loaded the ACLs."),
+    ("authorization", "was permitted", "A node permitted a request that the committed ACLs forbid."),
     ("in_sync", "truncated its log", "A replica in the ISR truncated committed records."),
     ("in_sync", "committed up to", "A leader committed records that a replica in the ISR does not have."),
     ("one_leader", "already led", "Two leaderships had the same leader epoch."),

@@ -4,6 +4,7 @@
 //! in `checkers/audits`. It runs in the fault phase, and again in the audit phase, which has no faults.
 
 use super::distribution::Range;
+use super::security::RESTRICTED;
 use super::{Action, ClientKind, ClientSpec, Scenario, TopicSpec};
 use crate::random::Stream;
 use crate::workload::RECREATED;
@@ -44,6 +45,10 @@ pub enum Audit {
     Transactions,
     /// Sends invalid admin requests, and compares the error codes with Kafka's.
     Rejections,
+    /// Changes the ACLs, SCRAM credentials and delegation tokens of a secured cluster.
+    SecurityAdmin,
+    /// Logs in and sends requests, with and without the rights for them.
+    RestrictedUser,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -64,6 +69,8 @@ pub(super) struct Audits {
     recreation: Option<Range>,
     transactions: Option<Range>,
     rejections: Option<Range>,
+    security_admins: Option<Range>,
+    restricted_users: Option<Range>,
 }
 
 impl Audits {
@@ -86,6 +93,8 @@ impl Audits {
             // The prefix marks the auditor's topic as transactional.
             ("transactional_audit", Audit::Transactions, self.transactions, Range(300, 2_000)),
             ("rejections", Audit::Rejections, self.rejections, Range(200, 1_000)),
+            ("security", Audit::SecurityAdmin, self.security_admins, Range(50, 500)),
+            (RESTRICTED, Audit::RestrictedUser, self.restricted_users, Range(20, 200)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -125,6 +134,10 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
             ("transaction.state.log.num.partitions", Range(1, 3)),
             ("transaction.abort.timed.out.transaction.cleanup.interval.ms", Range(100, 1_000)),
             ("transaction.remove.expired.transaction.cleanup.interval.ms", Range(100, 1_000)),
+        ],
+        Audit::RestrictedUser => &[
+            ("offsets.topic.num.partitions", Range(3, 3)),
+            ("transaction.state.log.num.partitions", Range(1, 3)),
         ],
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]

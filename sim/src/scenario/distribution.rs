@@ -11,6 +11,7 @@ use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::liveness::LivenessDistribution;
 use super::schedulers::Schedulers;
+use super::security::SecurityDistribution;
 use super::stalls::Stalls;
 use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
@@ -50,6 +51,7 @@ pub struct Distribution {
     load: Load,
     stalls: Option<Stalls>,
     transactions: Option<TransactionsDistribution>,
+    security: Option<SecurityDistribution>,
     #[serde(default)]
     audits: Audits,
     #[serde(default)]
@@ -256,6 +258,7 @@ impl Distribution {
             expected: Vec::new(),
         };
         self.transactions.iter().for_each(|transactions| transactions.add_to(&mut scenario, &stream));
+        self.security.iter().for_each(|security| security.add_to(&mut scenario, &mut stream("security")));
         self.audits.add_to(&mut scenario, &stream);
         self.extremes.add_to(&mut scenario, &stream);
         scenario.liveness =

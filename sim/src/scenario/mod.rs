@@ -19,6 +19,7 @@ pub(crate) mod load;
 pub mod partition;
 mod partition_shapes;
 mod schedulers;
+pub(crate) mod security;
 mod stalls;
 pub mod swarm;
 mod swarm_faults;
@@ -305,6 +306,7 @@ impl Scenario {
             scheduler.validate().map_err(|why| format!("scheduler: {why}"))?;
         }
         self.validate_transactions()?;
+        self.validate_security()?;
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
                 return Err(format!("{}: there is no broker {}", fault.name, fault.broker));

@@ -38,7 +38,8 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         poll_records_max: (*poll_records).max(1) as usize,
         ..ConsumerConfig::default()
     };
-    let mut consumer = Consumer::new(client.runtime.clone(), cluster, config);
+    let (security, isolation) = (client.security().await, Default::default());
+    let mut consumer = Consumer::secured(client.runtime.clone(), cluster, security, config, isolation);
     for _ in 0..(*partitions).max(1) {
         let Some(topic) = client.stream.pick(&topics).cloned() else { return };
         let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;

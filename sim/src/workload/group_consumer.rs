@@ -108,8 +108,10 @@ pub(crate) fn durable(client: &Client) -> Vec<TopicSpec> {
 }
 
 async fn run_incarnation(client: &mut Client, settings: &MemberSettings) {
+    let (consumer, group) = (settings.consumer.clone(), settings.group.clone());
+    let (security, isolation) = (client.security().await, Default::default());
     let member =
-        Member::start(&client.runtime, cluster(client), settings.consumer.clone(), settings.group.clone());
+        Member::start_secured(&client.runtime, cluster(client), security, consumer, group, isolation);
     let mut member = member.expect("the config is valid");
     let mut progress = MemberProgress::new(&settings.group.group);
     let mut polls = 0;

@@ -59,7 +59,8 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         replicas_timeout: request_timeout,
         ..ProducerConfig::default()
     };
-    let producer = Producer::start(&client.runtime, cluster, config).expect("the config is valid");
+    let producer = Producer::start_secured(&client.runtime, cluster, client.security().await, config);
+    let producer = producer.expect("the config is valid");
     let mut pending: VecDeque<SimTask<()>> = VecDeque::new();
     let mut counter = 0;
     loop {

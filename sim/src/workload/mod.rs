@@ -32,7 +32,7 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use auditors::{
-    Facts, RECREATED, cluster_state, elect_preferred, group_with_members, misplaced_leader,
+    Facts, RECREATED, cluster_state, elect_preferred, group_with_members, misplaced_leader, security,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;
@@ -51,8 +51,10 @@ use crate::history::{Call, Reply, Step};
 use crate::random::Stream;
 use crate::recorder::Recorder;
 use crate::runtime::{SimRuntime, World};
+use crate::scenario::security::{ADMIN, STATIC_PASSWORD, WORKLOAD, is_secured};
 use crate::scenario::{ClientKind, ClientSpec, TopicSpec};
 use ::runtime::Runtime;
+use client::Security;
 use model::time::{Duration, Instant};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -86,6 +88,8 @@ pub struct Client {
     context: ClientContext,
     runtime: SimRuntime,
     name: String,
+    /// The user as which it logs in to a secured cluster.
+    user: &'static str,
     stream: Stream,
     gap_us: u64,
     burst: u32,
@@ -99,8 +103,9 @@ pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) 
     let stream = context.world.stream(&format!("client/{}", spec.name));
     let operations_left = spec.operations_max.unwrap_or(u64::MAX);
     let (gap_us, burst) = (spec.gap_us, spec.burst);
+    let (name, user) = (spec.name, WORKLOAD);
     let client =
-        Client { context, runtime, name: spec.name, stream, gap_us, burst, burst_left: 0, operations_left };
+        Client { context, runtime, name, user, stream, gap_us, burst, burst_left: 0, operations_left };
     match spec.kind {
         ClientKind::Producer { .. } => raw_producer::run(client, &spec.kind).await,
         ClientKind::Consumer { start, max_bytes, max_wait_ms, polls, partitions, any_replica } => {
@@ -151,7 +156,17 @@ impl Client {
         let stream = context.world.stream(&format!("client/{name}"));
         let name = name.to_string();
         let operations_left = u64::MAX;
-        Client { context, runtime, name, stream, gap_us: 0, burst: 1, burst_left: 0, operations_left }
+        Client {
+            context,
+            runtime,
+            name,
+            user: ADMIN,
+            stream,
+            gap_us: 0,
+            burst: 1,
+            burst_left: 0,
+            operations_left,
+        }
     }
 
     /// The client's name.
@@ -162,6 +177,22 @@ impl Client {
     /// The runtime of the client's process.
     pub fn runtime(&self) -> &SimRuntime {
         &self.runtime
+    }
+
+    /// How the client logs in: not at all, or in a secured cluster with PLAIN, which costs least.
+    pub(crate) async fn security(&self) -> Security {
+        if !self.recorder().conditions(|run| is_secured(&run.configs)) {
+            return Security::default();
+        }
+        let properties = [
+            ("security.protocol", "SASL_PLAINTEXT"),
+            ("sasl.mechanism", "PLAIN"),
+            ("sasl.username", self.user),
+            ("sasl.password", STATIC_PASSWORD),
+        ];
+        let lookup =
+            |key: &str| properties.iter().find(|(name, _)| *name == key).map(|(_, value)| value.to_string());
+        Security::load(&self.runtime, &lookup).await.expect("the properties are valid")
     }
 
     /// Whether the client has reached its deadline or operation limit.

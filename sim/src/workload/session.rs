@@ -118,7 +118,10 @@ impl Session {
     /// Makes one attempt to open a session with this broker.
     pub async fn open_at(client: &mut Client, addr: SocketAddr) -> Option<Session> {
         let deadline = client.after_ms(OPEN_MS);
-        let mut connection = Connection::open(&client.runtime, addr, &client.name, deadline).await.ok()?;
+        let (host, security) = (addr.ip().to_string(), client.security().await);
+        let opening =
+            Connection::open_secured(&client.runtime, addr, &host, &client.name, &security, deadline);
+        let mut connection = opening.await.ok()?;
         let version = client.stream.between(0, ApiVersionsRequest::SCHEMA.versions.max as u64) as i16;
         let offer = connection.call(version, &api_versions_request(), deadline).await.ok()?;
         let offered = offered(&offer);

@@ -63,4 +63,6 @@ pub(crate) enum Observation {
     StateDiffers(String),
     /// A client of the transactional topics has sent or received something.
     Transactional(super::transactions::Observed),
+    /// A security client has sent or received something, or a security record was committed.
+    Security(super::security::observed::Observed),
 }

@@ -21,6 +21,8 @@ pub(crate) struct Conditions {
     pub(crate) unsteady_clocks: bool,
     /// Whether clients may exhaust a broker's memory pools.
     pub(crate) crowded: bool,
+    /// Whether clients change or test ACLs and credentials, so that the checkers follow their records.
+    pub(crate) tracks_security: bool,
     /// The brokers' static configs.
     pub(crate) configs: BTreeMap<String, String>,
     /// Whether a fault has been injected whose effects may still last.
@@ -38,6 +40,7 @@ impl Conditions {
             lossy: scenario.net.link.loss_ppm > 0,
             unsteady_clocks: !scenario.has_steady_clocks(),
             crowded: scenario.clients.iter().any(|client| crowds(&client.kind)),
+            tracks_security: scenario.audits_security(),
             configs: scenario.knobs.configs.clone(),
             ..Conditions::default()
         }

@@ -14,6 +14,7 @@ mod rebalances;
 mod recreation;
 mod rejections;
 mod rounds;
+pub(crate) mod security;
 mod topics;
 mod transactions;
 
@@ -61,6 +62,8 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::Recreation => recreation::run(client, number).await,
         Audit::Transactions => transactions::run(client, number).await,
         Audit::Rejections => rejections::run(client).await,
+        Audit::SecurityAdmin => security::admin::run(client).await,
+        Audit::RestrictedUser => security::user::run(client, number).await,
         Audit::Cleanup => {}
     }
 }

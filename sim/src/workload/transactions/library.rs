@@ -67,7 +67,14 @@ impl Application {
             protocol_v2: self.spec.new_protocol,
             ..TransactionConfig::new(&self.spec.id)
         };
-        let producer = TransactionalProducer::start(&client.runtime, cluster(client), config, transactions);
+        let security = client.security().await;
+        let producer = TransactionalProducer::start_secured(
+            &client.runtime,
+            cluster(client),
+            security,
+            config,
+            transactions,
+        );
         let mut producer = producer.expect("the config is valid");
         producer.init(client.after_ms(CALL_MS)).await?;
         self.pipeline.iter_mut().for_each(Pipeline::forget_position);
@@ -186,8 +193,9 @@ pub(super) async fn consume(mut client: Client) {
         poll_records_max: 1 << client.stream.between(2, 9),
         ..ConsumerConfig::default()
     };
-    let isolation = IsolationLevel::ReadCommitted;
-    let mut consumer = Consumer::with_isolation(client.runtime.clone(), cluster(&client), config, isolation);
+    let (security, isolation) = (client.security().await, IsolationLevel::ReadCommitted);
+    let mut consumer =
+        Consumer::secured(client.runtime.clone(), cluster(&client), security, config, isolation);
     let mut from = 0;
     consumer.assign(&place.0, place.1, Start::At(from));
     while !client.over() {

@@ -1,0 +1,71 @@
+//! Invariant I71: a node accepts a login if and only if the committed metadata has its credential, and serves
+//! a session for at most `connections.max.reauth.ms`. A node that has not loaded the credentials accepts only
+//! super users and the PLAIN users of its settings.
+//!
+//! The [tracker](super::tracker) says which committed states a node may act on. Expiry times are not checked
+//! in a scenario with clock faults.
+
+use super::observed::{Credential, Login, Observed};
+use super::state::SecurityState;
+use super::tracker::Decider;
+use crate::checkers::context::Context;
+use crate::checkers::support::conditions::MS;
+use crate::checkers::{Checker, Report, Seen};
+use crate::scenario::security::{SESSION_MS, STATIC_PASSWORD};
+
+/// The state of the `authentication` checker.
+pub struct Authentication;
+
+impl Checker for Authentication {
+    fn name(&self) -> &'static str {
+        "authentication"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I71"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match super::observed(seen) {
+            Some((_, began, Observed::Login(login))) => check_login(login, began, context, report),
+            Some((_, began, Observed::Request(request))) if !context.conditions.unsteady_clocks => {
+                let (age_ms, limit_ms) =
+                    ((began - request.logged_in) / MS, context.conditions.config(SESSION_MS, 0));
+                if limit_ms > 0 && age_ms > limit_ms {
+                    report.violation(format!(
+                        "{request} {age_ms} ms after the login, but the session ends after {limit_ms} ms"
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn check_login(login: &Login, began: u64, context: &Context, report: &mut Report) {
+    let window = context.security.window(Decider::Node(login.node), began);
+    // The earliest and the latest time that the node's clock may have shown.
+    let (earliest_ms, latest_ms) =
+        if context.conditions.unsteady_clocks { (i64::MIN, i64::MAX) } else { login.wall_ms };
+    let is_valid = |state: &SecurityState, at_ms: i64| match &login.credential {
+        Credential::Scram { user, mechanism, password } => {
+            state.password(user, *mechanism) == Some(password.as_str())
+        }
+        Credential::Plain { password, .. } => password == STATIC_PASSWORD,
+        Credential::Token { id, .. } => state.tokens.get(id).is_some_and(|expiry_ms| at_ms <= *expiry_ms),
+    };
+    // The settings have the PLAIN passwords, so a node needs no metadata for them.
+    let is_static = matches!(login.credential, Credential::Plain { .. })
+        && is_valid(&SecurityState::default(), earliest_ms);
+    if login.accepted && !is_static && !window.any(|state| is_valid(state, earliest_ms)) {
+        report.violation(format!("{login}, but {}", window.describe("that credential is invalid")));
+    }
+    if !login.accepted && !window.loading && window.all(|state| is_valid(state, latest_ms.saturating_add(1)))
+    {
+        report.violation(format!("{login}, but {}", window.describe("that credential is valid")));
+    }
+}
+
+#[cfg(test)]
+#[path = "authentication_test.rs"]
+mod tests;
