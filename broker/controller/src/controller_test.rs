@@ -473,5 +473,5 @@ fn invalid_records_fail_replay_and_leave_image_unchanged() {
         "a metadata transaction is nested or ends without a begin record"
     );
     let acl = records::metadata::AccessControlEntryRecord::default();
-    assert_eq!(rejected(acl.into()), "AccessControlEntryRecord is not supported");
+    assert_eq!(rejected(acl.into()), "invalid value for AccessControlEntryRecord.ResourceType: 0");
 }
