@@ -102,6 +102,23 @@ fn kcat_logs_in_with_a_password_or_a_certificate() {
 }
 
 #[test]
+fn user_quota_throttles_only_the_user_who_logged_in() {
+    let Some(cluster) = SecuredCluster::start(1) else { return };
+    let mut configs = java("kafka.admin.ConfigCommand");
+    configs.args(["--bootstrap-server", &cluster.address(1, "SASL_SSL")]);
+    configs.args("--command-config admin.properties --alter --user alice".split(' '));
+    cluster.run(configs.args(["--add-config", "producer_byte_rate=10"])).expect("setting the quota");
+    for (user, is_throttled) in [("admin", false), ("alice", true)] {
+        let login = [format!("sasl.username={user}"), format!("sasl.password={user}-secret")];
+        let settings = ["SASL_SSL", "sasl.mechanism=PLAIN", &login[0], &login[1]];
+        let arguments = ["-P", "-v", "-t", "alice-quota", "ca.crt"];
+        let Some(produced) = run_kcat(&cluster, "SASL_SSL", &settings, &arguments) else { return };
+        let messages = produced.expect("producing").stderr;
+        assert_eq!(messages.contains("throttled"), is_throttled, "{user}: {messages}");
+    }
+}
+
+#[test]
 fn old_clients_log_in_with_sasl_handshake_v0() {
     let Some(cluster) = SecuredCluster::start(1) else { return };
     cluster.check(&["kafka_python_uses_handshake_v0"]);
