@@ -46,11 +46,11 @@ fn invalid_setting_is_reported_with_exit_code() {
 /// The client only sees its connection close and reconnects immediately, so the log must not repeat the
 /// message.
 #[test]
-fn tls_or_sasl_client_is_logged_once() {
-    // The start of a TLS handshake, and the header of a SaslHandshake (17) version 0 request.
+fn tls_client_or_malformed_request_is_logged_once() {
+    // The start of a TLS handshake, and a SaslHandshake (17) version 0 request without a body.
     let sasl = [0, 0, 0, 10, 0, 17, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
     for (prefix, message) in
-        [(&[0x16, 3, 1, 1][..], "looks like a TLS handshake"), (&sasl[..], "SaslHandshake")]
+        [(&[0x16, 3, 1, 1][..], "looks like a TLS handshake"), (&sasl[..], "malformed request")]
     {
         let Some(broker) = Broker::start_own(&[]) else { return };
         for _ in 0..3 {
