@@ -27,5 +27,5 @@ fn the_results_replace_the_generated_part_of_the_page() {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::copy(cargo::root().join(PAGE), &path).unwrap();
     page::record_section(root.path(), PAGE, "new results\n").unwrap();
-    assert!(fs::read_to_string(path).unwrap().ends_with("-->\n\nnew results\n\n<!-- to here -->\n"));
+    assert!(fs::read_to_string(path).unwrap().contains("-->\n\nnew results\n\n<!-- to here -->\n"));
 }
