@@ -1,0 +1,1 @@
+//! CSV, JSON and JSON Lines as records, converted to and from a schema.
