@@ -7,8 +7,10 @@
 //!
 //! `cargo xtask conformance exactly_once` runs only Kafka Streams, Kafka Connect and Flink in their
 //! exactly-once modes. `cargo xtask conformance security` runs only the tests with TLS, SASL and ACLs.
-//! `cargo xtask conformance suites` runs the clients' own test suites.
+//! `cargo xtask conformance suites` runs the clients' own test suites, and
+//! `cargo xtask conformance integrations` the examples.
 
+mod integrations;
 mod suites;
 
 use crate::{Outcome, cargo, python};
@@ -29,10 +31,10 @@ struct Run {
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    if let Some((name, rest)) = args.split_first()
-        && name == "suites"
-    {
-        return suites::run(rest);
+    match args.split_first() {
+        Some((name, rest)) if name == "suites" => return suites::run(rest),
+        Some((name, rest)) if name == "integrations" => return integrations::run(rest),
+        _ => {}
     }
     let program = status()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
