@@ -1,9 +1,9 @@
 //! `cargo xtask ci`: runs every check of the project, with the fastest feedback first.
 //!
 //! The stages run in sequence and are timed. The first failure ends the run, because later stages would
-//! usually repeat it. The simulation starts early, in the background of `clients`, so the time shown for
-//! `simulate` is only its remainder. The last line counts each test, and each stage without tests, as one
-//! check.
+//! usually repeat it. The simulation runs in the background of `clients` and `differential`, so the
+//! time shown for `simulate` is only its remainder. The last line counts each test, and each stage without
+//! tests, as one check.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
 //! `.ci/run` sets, a skip fails the run.
@@ -51,8 +51,8 @@ const STAGES: &[Stage] = &[
     Stage { name: "doc", run: doc },
     Stage { name: "report", run: test_report },
     Stage { name: "clients", run: clients },
-    Stage { name: "simulate", run: simulation },
     Stage { name: "differential", run: compare_with_kafka },
+    Stage { name: "simulate", run: simulation },
     Stage { name: "chaos", run: chaos_round },
 ];
 
@@ -60,7 +60,7 @@ const STAGES: &[Stage] = &[
 const EXCLUDE_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
 
 /// The profile for tests, the simulator and the broker: optimised but quick to build, with all assertions on.
-const PROFILE: &str = "ci";
+pub(crate) const PROFILE: &str = "ci";
 
 /// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
 /// match. Use `cargo xtask simulate` to search for bugs.
@@ -142,19 +142,23 @@ fn check_profile() -> &'static str {
     if is_ci() { PROFILE } else { "dev" }
 }
 
+/// A cargo command that compiles with [`PROFILE`], and leaves most test programs unoptimized.
+pub(crate) fn compile(verb: &str) -> Command {
+    let mut command = cargo::command(&[verb, "--locked", "--quiet", "--profile", PROFILE]);
+    command.env("RUSTC_WORKSPACE_WRAPPER", cargo::root().join(".ci/rustc-wrapper"));
+    command
+}
+
 /// Builds tests and binaries once for all stages, and returns the output directory. A smaller package
 /// selection would resolve different features and recompile most crates.
 fn built() -> Result<PathBuf, String> {
-    let mut command =
-        cargo::command(&["build", "--locked", "--quiet", "--all-targets", "--profile", PROFILE]);
-    run_command(command.args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS))?;
+    run_command(compile("build").arg("--all-targets").args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS))?;
     Ok(cargo::target_dir().join(PROFILE))
 }
 
 fn test(run: &mut Run) -> Outcome {
-    let mut command =
-        cargo::command(&["test", "--locked", "--quiet", "--no-fail-fast", "--profile", PROFILE]);
-    run_and_count(command.args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS), &mut run.tally)
+    let mut command = compile("test");
+    run_and_count(command.arg("--no-fail-fast").args(EXCLUDE_BENCH).args(EXCLUDE_CLIENTS), &mut run.tally)
 }
 
 /// Tests the shared-memory primitives under every interleaving that loom explores.
@@ -195,9 +199,8 @@ fn clients(run: &mut Run) -> Outcome {
         let simulation = simulate::command(&simulator, SIMULATION.map(String::from).to_vec());
         run.simulation = Some(BackgroundJob::start(&simulation)?);
     }
-    let mut command =
-        cargo::command(&["test", "--locked", "--quiet", "--no-fail-fast", "--profile", PROFILE]);
-    command.args(["--package", "tidemark-tests"]);
+    let mut command = compile("test");
+    command.args(["--no-fail-fast", "--package", "tidemark-tests"]);
     command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", simulator);
     // Run one broker at a time, and show the skip notices.
     command.args(["--", "--test-threads=1", "--nocapture"]);

@@ -2,15 +2,12 @@
 //!
 //! All arguments go to the test program; `--help` lists them. docs/differential-test.md describes the test.
 
-use crate::{Outcome, cargo};
+use crate::{Outcome, cargo, ci};
 use std::path::Path;
 use std::process::Command;
 
-/// Optimised, with all assertions on.
-const PROFILE: &str = "ci";
-
 pub(crate) fn run(args: &[String]) -> Outcome {
-    let mut build = cargo::command(&["build", "--locked", "--quiet", "--profile", PROFILE]);
+    let mut build = ci::compile("build");
     build.args(["--package", "tidemark-differential", "--package", "tidemark"]);
     match build.status() {
         Ok(status) if status.success() => {}
@@ -18,7 +15,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Err(why) => return Err(format!("cargo build: {why}")),
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    match command(&cargo::target_dir().join(PROFILE), &args).status() {
+    match command(&cargo::target_dir().join(ci::PROFILE), &args).status() {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("the test failed ({status})")),
         Err(why) => Err(format!("tidemark-differential: {why}")),
