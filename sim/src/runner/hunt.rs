@@ -16,7 +16,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 const DEFAULT_MINUTES: f64 = 5.0;
-/// The swarm's share of the processor time. The named scenarios share the rest equally.
+/// The swarm's share of the processor time. The named scenarios share the rest by weight.
 const SWARM_SHARE: f64 = 0.5;
 /// Time limit for shrinking a failure, in minutes.
 const SHRINK_MINUTES: f64 = 2.0;
@@ -41,10 +41,10 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     let mut swarm = source::swarm()?;
     arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
     arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
+    let named = all()?;
+    let weights = shares(&named.iter().map(|it| it.hunt_weight.get().into()).collect::<Vec<f64>>());
     let sources: Vec<Source> =
-        [Source::Swarm(swarm)].into_iter().chain(all()?.into_iter().map(Source::from)).collect();
-    let mut weights = vec![(1.0 - SWARM_SHARE) / (sources.len() - 1) as f64; sources.len()];
-    weights[0] = SWARM_SHARE;
+        [Source::Swarm(swarm)].into_iter().chain(named.into_iter().map(Source::from)).collect();
     let from =
         arguments.from.unwrap_or_else(|| if arguments.shard.is_some() { 0 } else { seed_from_clock() });
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
@@ -79,6 +79,15 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
         explain(scenario, &arguments.keep)?;
     }
     hunt.tally.verdict()
+}
+
+/// The shares of the processor time: the swarm's, then those of the named scenarios with these weights.
+fn shares(weights: &[f64]) -> Vec<f64> {
+    let total: f64 = weights.iter().sum();
+    [SWARM_SHARE]
+        .into_iter()
+        .chain(weights.iter().map(|weight| (1.0 - SWARM_SHARE) * weight / total))
+        .collect()
 }
 
 fn lock<'a, 'b>(hunt: &'a Mutex<Hunt<'b>>) -> MutexGuard<'a, Hunt<'b>> {

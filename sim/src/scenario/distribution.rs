@@ -22,6 +22,7 @@ use crate::scenario::load::Load;
 use model::config::{Lookup, Scope, lookup};
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 /// A named distribution: a file of `scenarios/`.
 #[derive(Clone, Debug, Deserialize)]
@@ -37,6 +38,9 @@ pub struct Distribution {
     /// Whether a seed takes minutes of CPU time. A heavy scenario runs only by name, not with `all`.
     #[serde(default)]
     pub heavy: bool,
+    /// Its share of a hunt's processor time, relative to a scenario without this key.
+    #[serde(default = "hunt_weight")]
+    pub(crate) hunt_weight: NonZeroU32,
     /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
     duration_s: Range,
@@ -172,6 +176,10 @@ impl Default for Brokers {
             operated: false,
         }
     }
+}
+
+fn hunt_weight() -> NonZeroU32 {
+    NonZeroU32::MIN
 }
 
 fn quiesce_s() -> u64 {

@@ -195,7 +195,7 @@ impl TransactionsDistribution {
         for (prefix, count, gap_ms, client) in [
             ("tc", self.consumers.sample(own), Range(30, 300), TransactionalClient::Consumer),
             ("tl", self.library_consumers.sample(own), Range(30, 300), TransactionalClient::LibraryConsumer),
-            ("tp", self.plain_producers.sample(own).min(1), Range(100, 1_000), plain),
+            ("tp", self.plain_producers.sample(own).min(1), Range(10, 500), plain),
             ("td", self.deleters.sample(own), Range(500, 3_000), TransactionalClient::Deleter),
             (
                 "tv",

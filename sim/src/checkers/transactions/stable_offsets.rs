@@ -7,7 +7,7 @@
 //! the read-back shows where each transaction began and ended.
 
 use super::tracker::Span;
-use super::{Log, Name, Observed, Read, Unsequenced, observed};
+use super::{BatchKind, Log, Name, Observed, Read, Unsequenced, observed};
 use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
 use crate::history::COMPACTED;
 use std::collections::BTreeMap;
@@ -97,6 +97,12 @@ impl StableOffsets {
                  stable offset"
             ));
         }
+        if let Some((batch, marker)) = foreign_marker(log) {
+            report.violation(format!(
+                "{topic}-{partition}: the batch at offset {batch} has lost its marker; the next one, at offset \
+                 {marker}, is of a later epoch"
+            ));
+        }
         let held = self.held.remove(&log.place).unwrap_or_default();
         if topic.starts_with(COMPACTED) || context.may_begin_at(&log.place).0 > 0 {
             return;
@@ -113,6 +119,24 @@ impl StableOffsets {
             ));
         }
     }
+}
+
+/// The offsets of a batch and of its producer's next marker, if that marker ends a later transaction. A marker
+/// has the epoch of its batches, or the next one.
+fn foreign_marker(log: &Log) -> Option<(i64, i64)> {
+    let mut open = BTreeMap::new();
+    log.batches.iter().find_map(|batch| match batch.kind {
+        BatchKind::Transactional if !batch.records.is_empty() => {
+            open.entry(batch.producer.id).or_insert(batch);
+            None
+        }
+        BatchKind::Marker { .. } => {
+            let first = open.remove(&batch.producer.id)?;
+            (batch.producer.epoch.saturating_sub(first.producer.epoch) > 1)
+                .then_some((first.base, batch.base))
+        }
+        _ => None,
+    })
 }
 
 #[cfg(test)]

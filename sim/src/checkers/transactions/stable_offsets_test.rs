@@ -36,3 +36,14 @@ fn every_transaction_ends() {
         .saw(Observed::Unfinished("id is still in state Ongoing".into()))
         .assert_violations(&["stable_offsets"]);
 }
+
+#[test]
+fn a_batch_keeps_its_own_marker() {
+    let ended_in = |epoch| {
+        let mut end = marker(1, 1, false);
+        end.producer.epoch = epoch;
+        run().began(1, 0).wrote(1, "t", 0).has_log("t", &[data(1, 0), end])
+    };
+    ended_in(1).assert_violations(&[]);
+    ended_in(2).assert_violations(&["stable_offsets"]);
+}

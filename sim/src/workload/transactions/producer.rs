@@ -25,8 +25,13 @@ pub(super) const RESTART_MS: u64 = 1_500;
 pub(super) const RESTART_PERCENT: u32 = 4;
 /// Percentage of writes of the old protocol that omit AddPartitionsToTxn or AddOffsetsToTxn.
 const UNADDED_PERCENT: u32 = 4;
-/// Percentage of transactions with an unanswered request that InitProducerId aborts instead of EndTxn.
+/// Percentage of transactions that InitProducerId aborts instead of EndTxn, among those with an unanswered
+/// request or in the last epoch.
 const ABORT_BY_INIT_PERCENT: u32 = 40;
+/// The highest epoch that a producer gets. A run reaches it once for each ID, so its transactions end in an
+/// unusual way more often than others.
+const LAST_EPOCH: i16 = i16::MAX - 1;
+const LAST_EPOCH_STALL_PERCENT: u32 = 40;
 /// Percentage of writes of the new protocol whose second batch arrives first.
 const OVERTAKE_PERCENT: u32 = 30;
 /// Percentage of writes of the new protocol after which the previous marker arrives again.
@@ -201,7 +206,9 @@ impl Producer {
         }
         let mut transaction = self.begin(client);
         input.iter().for_each(|input| client.report(Observed::Processed(transaction.name, input.clone())));
-        let stalls_at = client.percent(self.spec.stall_percent).then(|| client.stream.below(3));
+        let is_last_epoch = transaction.identity.producer.epoch == LAST_EPOCH;
+        let stall_percent = if is_last_epoch { LAST_EPOCH_STALL_PERCENT } else { self.spec.stall_percent };
+        let stalls_at = client.percent(stall_percent).then(|| client.stream.below(3));
         let (ignores_fencing, mut result) = (client.percent(50), Ok(()));
         let first = client.stream.between(0, records as u64) as usize;
         // Two groups of writes and the offsets, each followed by a chance to stall.
@@ -221,7 +228,7 @@ impl Producer {
                 return Ok(false);
             }
         }
-        if result == Err(Failure::Unanswered) && client.percent(ABORT_BY_INIT_PERCENT) {
+        if (result == Err(Failure::Unanswered) || is_last_epoch) && client.percent(ABORT_BY_INIT_PERCENT) {
             return Ok(false);
         }
         let commit = match result {
