@@ -1,1 +1,23 @@
 //! Avro, Protobuf and JSON Schema: parsing, compatibility, validation and conversion.
+//!
+//! [`Schema`] is the one type for all three formats. The crate is pure, and [`limits`] bounds the time,
+//! memory and stack that any schema or payload can take.
+
+mod avro;
+mod budget;
+mod error;
+mod field;
+mod format;
+mod incompatibility;
+mod json;
+pub mod limits;
+mod protobuf;
+mod schema;
+mod tree;
+pub mod wire;
+
+pub use error::{DataError, ParseError};
+pub use field::{Field, FieldType};
+pub use format::{Format, JsonForm, UnknownFormat};
+pub use incompatibility::Incompatibility;
+pub use schema::{Dependency, Schema, incompatibilities};

@@ -149,6 +149,8 @@ const CORE_LIBRARIES: &[&str] = &[
     "lz4",
     "lz4_flex",
     "md-5",
+    "num-bigint",
+    "percent-encoding",
     "prost",
     "prost-reflect",
     "protox",
@@ -159,6 +161,7 @@ const CORE_LIBRARIES: &[&str] = &[
     "snap",
     "subtle",
     "thiserror",
+    "time",
     "twox-hash",
     "zstd",
 ];

@@ -1,0 +1,131 @@
+//! JSON Schema, drafts 4 to 2020-12.
+//!
+//! A schema and its dependencies are loaded into one graph of subschemas. The `jsonschema` library compiles
+//! that graph and validates values, and the compatibility check and the limits work on the same graph.
+
+mod compatibility;
+mod compile;
+mod cost;
+mod fields;
+mod graph;
+mod load;
+mod uri;
+
+use jsonschema::{ValidationError, Validator};
+use serde_json::Value;
+
+use crate::error::shorten;
+use crate::limits::MAX_CONVERTED_BYTES;
+use crate::tree::{Style, Tree};
+use crate::{DataError, Dependency, Field, Incompatibility, JsonForm, ParseError};
+use graph::Graph;
+
+/// A parsed JSON Schema.
+pub(crate) struct JsonSchema {
+    graph: Graph,
+    validator: Validator,
+    /// Whether a pattern needs the backtracking engine.
+    backtracks: bool,
+    title: Option<String>,
+    canonical: String,
+    normalized: String,
+}
+
+impl JsonSchema {
+    pub(crate) fn parse(text: &str, dependencies: &[Dependency<'_>]) -> Result<JsonSchema, ParseError> {
+        let tree = Tree::parse(text, false)?;
+        let mut documents = Vec::new();
+        for (name, text) in dependencies {
+            documents.push((*name, Tree::parse(text, false).map_err(|error| error.in_dependency(name))?));
+        }
+        let graph = load::load(&tree, &documents)?;
+        cost::check_expansion(&graph)?;
+        let (validator, backtracks) = compile::compile(&graph)?;
+        let [canonical, normalized] = [false, true].map(|sort_keys| {
+            let mut text = String::new();
+            tree.write(Style { sort_keys, java_doubles: false }, &mut text);
+            text
+        });
+        let title = tree.text_at("title").map(str::to_owned);
+        Ok(JsonSchema { graph, validator, backtracks, title, canonical, normalized })
+    }
+
+    pub(crate) fn canonical(&self) -> &str {
+        &self.canonical
+    }
+
+    pub(crate) fn normalized(&self) -> &str {
+        &self.normalized
+    }
+
+    pub(crate) fn record_name(&self) -> Option<&str> {
+        self.title.as_deref()
+    }
+
+    pub(crate) fn fields(&self) -> Option<Vec<Field>> {
+        fields::fields(&self.graph)
+    }
+
+    pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
+        self.check(&parse_payload(payload)?, payload.len())
+    }
+
+    pub(crate) fn encode(&self, value: &Value, _: JsonForm) -> Result<Vec<u8>, DataError> {
+        let payload = value.to_string().into_bytes();
+        if payload.len() > MAX_CONVERTED_BYTES {
+            return Err(DataError::new(format!(
+                "the payload exceeds the limit of {MAX_CONVERTED_BYTES} bytes"
+            )));
+        }
+        self.check(value, payload.len()).map(|()| payload)
+    }
+
+    /// Does not validate, because Confluent's serializers do not either by default, and their records must
+    /// stay readable.
+    pub(crate) fn decode(&self, payload: &[u8], _: JsonForm) -> Result<String, DataError> {
+        parse_payload(payload)?;
+        // Valid JSON has line breaks only between tokens, so the keys keep their order and the numbers their
+        // digits.
+        Ok(String::from_utf8_lossy(payload).split(['\n', '\r']).map(str::trim_ascii).collect())
+    }
+
+    pub(crate) fn incompatibilities(&self, writer: &JsonSchema) -> Vec<Incompatibility> {
+        compatibility::check(&self.graph, &writer.graph)
+    }
+
+    fn check(&self, value: &Value, bytes: usize) -> Result<(), DataError> {
+        let can_explain = cost::check_value(&self.graph, self.backtracks, value, bytes)?;
+        if self.validator.is_valid(value) {
+            return Ok(());
+        }
+        let error = can_explain.then(|| self.validator.validate(value).err()).flatten();
+        Err(error.map_or_else(
+            || DataError::new("the value does not match the schema"),
+            |error| explain(&error, value),
+        ))
+    }
+}
+
+fn parse_payload(payload: &[u8]) -> Result<Value, DataError> {
+    serde_json::from_slice(payload)
+        .map_err(|error| DataError::new(format!("the payload is not JSON: {error}")))
+}
+
+fn explain(error: &ValidationError<'_>, root: &Value) -> DataError {
+    let message = match error.instance().as_ref() {
+        Value::Array(_) => error.masked_with("the array").to_string(),
+        Value::Object(_) => error.masked_with("the object").to_string(),
+        scalar => error.masked_with(shorten(&scalar.to_string())).to_string(),
+    };
+    let mut value = root;
+    let mut steps = Vec::new();
+    for key in error.instance_path().as_str().split('/').skip(1).map(uri::unescape_token) {
+        let index = key.parse::<usize>().ok().filter(|_| value.is_array());
+        value = index.map_or(&value[&key], |index| &value[index]);
+        steps.push((key, index));
+    }
+    steps.iter().rev().fold(DataError::new(shorten(&message)), |error, (key, index)| match index {
+        Some(index) => error.in_item(*index),
+        None => error.in_field(key),
+    })
+}
