@@ -30,6 +30,7 @@ mod listener_security;
 mod notice;
 pub mod properties;
 mod requests;
+mod schema_validation;
 mod security;
 mod security_checks;
 mod security_names;
@@ -53,6 +54,7 @@ pub use listener::{Endpoint, Listener, Voter};
 pub use listener_security::{ListenerSecurity, OAuthBearerSettings};
 pub use notice::Notice;
 pub use requests::RequestSettings;
+pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
 pub use subsystems::{

@@ -208,6 +208,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.journal.bytes", Kind::Long, "1073741824").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.recovery.point.bytes", Kind::Long, "67108864").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.response.memory.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("tidemark.schema.registry.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("tidemark.shards", Kind::Int, "0").check(Check::Between(0, 1024)).obeyed(),
     Entry::broker("tidemark.tail.cache.bytes", Kind::Long, "33554432").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.transaction.metadata.max.bytes", Kind::Long, "536870912").check(Check::AtLeast(1)).obeyed(),

@@ -54,6 +54,10 @@ const TOPIC: &[(&str, &str)] = &[
     ("compression.lz4.level", "The compression level if compression.type is lz4."),
     ("compression.type", "The compression codec of stored batches; producer keeps the codec that the producer used."),
     ("compression.zstd.level", "The compression level if compression.type is zstd."),
+    ("confluent.key.schema.validation", "Whether the leader rejects a record whose key lacks the id of a schema in the key's subject."),
+    ("confluent.key.subject.name.strategy", "How schema validation derives the subject of a key."),
+    ("confluent.value.schema.validation", "Whether the leader rejects a record whose value lacks the id of a schema in the value's subject."),
+    ("confluent.value.subject.name.strategy", "How schema validation derives the subject of a value."),
     ("delete.retention.ms", "How long a tombstone stays in a compacted topic, in milliseconds."),
     ("file.delete.delay.ms", "The delay before an unused file is deleted from disk, in milliseconds."),
     ("flush.messages", "With 1, a record is acknowledged after it is fsynced. With a larger value, it is acknowledged \
@@ -86,6 +90,10 @@ const TOPIC: &[(&str, &str)] = &[
     ("segment.jitter.ms", "The maximum random jitter subtracted from segment.ms, in milliseconds, so that segments do not \
      all roll at once."),
     ("segment.ms", "The age at which a new segment is rolled, in milliseconds."),
+    ("tidemark.key.schema.validation", "With id, the same as confluent.key.schema.validation. With payload, the leader also decodes each \
+     key with its schema."),
+    ("tidemark.value.schema.validation", "With id, the same as confluent.value.schema.validation. With payload, the leader also decodes \
+     each value with its schema."),
     ("unclean.leader.election.enable", "Whether a replica outside the ISR may become leader as a last resort, which can lose records."),
 ];
 
@@ -311,6 +319,8 @@ const BROKER: &[(&str, &str)] = &[
     ),
     ("tidemark.response.memory.bytes", "Memory for responses that clients have not read yet. Followers have a separate budget of the same \
      size."),
+    ("tidemark.schema.registry.enable", "Whether this broker serves the schema registry. With false, it never reads or writes _schemas \
+     on its own behalf."),
     ("tidemark.shards", "The number of tasks that own partitions; 0 means one per core."),
     ("tidemark.tail.cache.bytes", "How many bytes of the newest records are kept in memory for consumers."),
     ("tidemark.transaction.metadata.max.bytes", "Memory for transactional ids and the partitions of their transactions on a broker, in \

@@ -1,7 +1,8 @@
 //! The table of Kafka 4.3's topic configs (KIP-226), sorted by name. Names, types, defaults and validation
-//! follow Kafka's `LogConfig`.
+//! follow Kafka's `LogConfig`. The configs of schema validation are not Kafka's, so listings omit them unless set.
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
+use super::schema_validation::{MODES, STRATEGIES};
 
 const fn same(name: &'static str) -> Synonym {
     Synonym { name, unit: Unit::Same }
@@ -33,6 +34,10 @@ pub(super) static TOPIC: &[Entry] = &[
         .from(&[same("compression.type")]),
     Entry::topic("compression.zstd.level", Kind::Int, "3").check(Check::Between(-131072, 22)).obeyed()
         .from(&[same("compression.zstd.level")]),
+    Entry::topic("confluent.key.schema.validation", Kind::Bool, "false").obeyed().internal(),
+    Entry::topic("confluent.key.subject.name.strategy", Kind::Text, STRATEGIES[0]).check(Check::OneOf(STRATEGIES)).obeyed().internal(),
+    Entry::topic("confluent.value.schema.validation", Kind::Bool, "false").obeyed().internal(),
+    Entry::topic("confluent.value.subject.name.strategy", Kind::Text, STRATEGIES[0]).check(Check::OneOf(STRATEGIES)).obeyed().internal(),
     Entry::topic("delete.retention.ms", Kind::Long, "86400000").check(Check::AtLeast(0)).obeyed().from(&[same("log.cleaner.delete.retention.ms")]),
     Entry::topic("file.delete.delay.ms", Kind::Long, "60000").check(Check::AtLeast(0)).obeyed().from(&[same("log.segment.delete.delay.ms")]),
     Entry::topic("flush.messages", Kind::Long, "1").check(Check::AtLeast(1)).obeyed().from(&[same("log.flush.interval.messages")]),
@@ -70,5 +75,7 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("segment.jitter.ms", Kind::Long, "0").check(Check::AtLeast(0)).obeyed()
         .from(&[same("log.roll.jitter.ms"), hours("log.roll.jitter.hours")]),
     Entry::topic("segment.ms", Kind::Long, WEEK_MS).check(Check::AtLeast(1)).obeyed().from(&[same("log.roll.ms"), hours("log.roll.hours")]),
+    Entry::topic("tidemark.key.schema.validation", Kind::Text, "none").check(Check::OneOf(MODES)).obeyed().internal(),
+    Entry::topic("tidemark.value.schema.validation", Kind::Text, "none").check(Check::OneOf(MODES)).obeyed().internal(),
     Entry::topic("unclean.leader.election.enable", Kind::Bool, "false").obeyed().from(&[same("unclean.leader.election.enable")]),
 ];
