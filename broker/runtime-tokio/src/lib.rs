@@ -143,6 +143,10 @@ impl Runtime for TokioRuntime {
         drop(self.shared.handle.spawn(future));
     }
 
+    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        threads::join_blocking(self.shared.handle.spawn_blocking(work)).await
+    }
+
     fn draw(&self) -> u64 {
         RANDOM.with_borrow_mut(RandomBuffer::next)
     }

@@ -61,6 +61,15 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     where
         F: Future<Output = ()> + Send + 'static;
 
+    /// Runs CPU-bound `work` that cannot yield, on a thread that runs no tasks if the runtime has one. The
+    /// work may go on after the future is dropped. The caller must limit how many such calls are in progress.
+    fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = T> + Send {
+        async move { work() }
+    }
+
     /// 64 random bits. The only source of randomness above this trait.
     fn draw(&self) -> u64;
 
