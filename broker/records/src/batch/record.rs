@@ -114,7 +114,7 @@ impl Iterator for Records {
 
 impl std::iter::FusedIterator for Records {}
 
-fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes, Framing), BatchError> {
+pub(super) fn open(batch: &Bytes, cap_bytes: usize) -> Result<(BatchHeader, Bytes, Framing), BatchError> {
     let header = BatchHeader::parse(batch)?;
     let (needed, have) = (header.total_len(), batch.len());
     if have < needed {
@@ -259,13 +259,15 @@ impl<'a> RawRecord<'a> {
 }
 
 /// Any negative length means null, as in the Java client. For reading stored records.
-const LENIENT: i32 = i32::MIN;
+pub(super) const LENIENT: i32 = i32::MIN;
 /// Only the length -1 means null: librdkafka cannot read past a lower one. For validation.
 pub(super) const STRICT: i32 = -1;
 
 /// A varint length and that many bytes. A length from `NULL_MIN` to -1 means null.
 #[inline]
-fn bytes_field<'a, const NULL_MIN: i32>(input: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RecordProblem> {
+pub(super) fn bytes_field<'a, const NULL_MIN: i32>(
+    input: &mut &'a [u8],
+) -> Result<Option<&'a [u8]>, RecordProblem> {
     let length = varint::read_i32(input).map_err(varint_problem)?;
     let Ok(length) = usize::try_from(length) else {
         return if length < NULL_MIN { Err(RecordProblem::Length) } else { Ok(None) };
