@@ -19,6 +19,8 @@ pub(super) fn standard(name: &str) -> Option<FileDescriptorProto> {
 
 /// The text of one of Google's common types or of Confluent's files.
 pub(super) fn text(name: &str) -> Option<String> {
+    // Confluent's Python and JavaScript clients compile this file under a second name.
+    let name = if name == "confluent/types/decimal.proto" { "confluent/type/decimal.proto" } else { name };
     let (_, body) = FILES.iter().find(|(file, _)| *file == name)?;
     let package = name.rsplit_once('/')?.0.replace('/', ".");
     Some(format!("syntax = \"proto3\"; package {package}; {body}"))

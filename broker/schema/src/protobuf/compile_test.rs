@@ -19,6 +19,7 @@ fn every_built_in_file_can_be_imported() {
     let schema =
         proto3(&format!("{imports} message M {{ google.type.Money a = 1; confluent.type.Decimal b = 2; }}"));
     assert_eq!(schema.fields().unwrap().len(), 2);
+    proto3("import 'confluent/types/decimal.proto'; message M { confluent.type.Decimal d = 1; }");
 }
 
 #[test]
