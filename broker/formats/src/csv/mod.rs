@@ -1,0 +1,27 @@
+//! CSV.
+
+mod cells;
+mod header;
+mod number;
+pub(crate) mod reader;
+mod rows;
+mod text_mark;
+pub(crate) mod writer;
+
+/// The most cells in a row. It is also Excel's limit.
+const COLUMNS_MAX: usize = 16_384;
+
+/// The columns that hold something other than a field. No Avro or Protobuf field has a dot in its name.
+mod reserved {
+    pub(super) const PARTITION: &str = "kafka.partition";
+    pub(super) const OFFSET: &str = "kafka.offset";
+    pub(super) const TIMESTAMP: &str = "kafka.timestamp";
+    pub(super) const HEADERS: &str = "kafka.headers";
+    pub(super) const KEY: &str = "kafka.key";
+    pub(super) const KEY_BASE64: &str = "kafka.key.base64";
+    /// A value that has no fields.
+    pub(super) const VALUE: &str = "kafka.value";
+    pub(super) const VALUE_BASE64: &str = "kafka.value.base64";
+    pub(super) const ALL: [&str; 8] =
+        [PARTITION, OFFSET, TIMESTAMP, HEADERS, KEY, KEY_BASE64, VALUE, VALUE_BASE64];
+}

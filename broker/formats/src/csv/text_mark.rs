@@ -1,0 +1,73 @@
+//! The apostrophe that keeps a cell as text in a spreadsheet.
+//!
+//! Quotes do not do that: a spreadsheet evaluates `"=1+1"` and reads `"007"` as 7. The writer puts an
+//! apostrophe before such text. The reader removes an apostrophe only where the writer would have put one, so
+//! `'tis` stays as it is.
+
+use super::number;
+use std::borrow::Cow;
+
+/// The characters that start a formula, with their full-width forms.
+const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+/// The characters besides digits in numbers, amounts, dates and times.
+const NUMERIC: &str = ".,:/-+%()$€£¥'’\u{2212}";
+const MONTHS: [&str; 12] = [
+    "january",
+    "february",
+    "march",
+    "april",
+    "may",
+    "june",
+    "july",
+    "august",
+    "september",
+    "october",
+    "november",
+    "december",
+];
+
+/// The cell for `text`.
+pub(super) fn mark(text: &str) -> Cow<'_, str> {
+    if needs_mark(text) { Cow::Owned(format!("'{text}")) } else { Cow::Borrowed(text) }
+}
+
+/// The text of a marked cell, or `None` if `cell` is not marked.
+pub(super) fn unmark(cell: &str) -> Option<&str> {
+    cell.strip_prefix('\'').filter(|text| needs_mark(text))
+}
+
+/// Whether a spreadsheet or the reader could take `text` for anything but this text.
+fn needs_mark(text: &str) -> bool {
+    let text = text.trim_start_matches('\'');
+    let is_padding = |c: char| c.is_whitespace() || c.is_control() || c == '\u{feff}';
+    text.is_empty()
+        || text.starts_with(FORMULA_STARTS)
+        || text.starts_with(is_padding)
+        || text.ends_with(char::is_whitespace)
+        || text.starts_with(['{', '['])
+        || ["true", "false", "null", "#n/a"].iter().any(|word| text.eq_ignore_ascii_case(word))
+        || (text.starts_with('#') && text.ends_with(['!', '?']))
+        || text.get(..4).is_some_and(|start| start.eq_ignore_ascii_case("sep="))
+        || number::looks_numeric(text)
+        || (looks_like_number_or_date(text) && !is_iso_date(text))
+}
+
+/// Matches `1e5`, `50%`, `1/2`, `9 am` and `SEPT2`.
+fn looks_like_number_or_date(text: &str) -> bool {
+    let is_known = |word: &str| {
+        let word = word.to_ascii_lowercase();
+        ["", "e", "am", "pm"].contains(&word.as_str())
+            || (word.len() >= 3 && MONTHS.iter().any(|month| month.starts_with(&word)))
+    };
+    text.contains(char::is_numeric)
+        && text.split(|c: char| c.is_numeric() || c.is_whitespace() || NUMERIC.contains(c)).all(is_known)
+}
+
+/// Matches `2024-01-31`, which means the same in every spreadsheet and is how a schema's dates are written.
+fn is_iso_date(text: &str) -> bool {
+    text.len() == 10
+        && text
+            .bytes()
+            .enumerate()
+            .all(|(at, byte)| if at == 4 || at == 7 { byte == b'-' } else { byte.is_ascii_digit() })
+}

@@ -1,0 +1,216 @@
+//! Writes records as CSV that the reader turns back into the same records.
+
+use super::header::{CellType, Empty};
+use super::rows::DELIMITERS;
+use super::text_mark::mark;
+use super::{COLUMNS_MAX, reserved};
+use crate::content::Content;
+use crate::error::{WriteError, shorten};
+use crate::json::{self, syntax};
+use crate::options::{Metadata, WriteOptions};
+use crate::writer::Exported;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use schema::{FieldType, Schema};
+use std::collections::BTreeMap;
+
+/// The names of columns with their cells, which are not quoted yet.
+type NamedCells = Vec<(String, String)>;
+
+pub(crate) struct CsvWriter {
+    metadata: Metadata,
+    /// Each column's index.
+    columns: BTreeMap<String, usize>,
+    /// Whether the caller chose the columns, so that other fields are left out.
+    is_selection: bool,
+    has_header: bool,
+    bom: bool,
+    /// The schema of the last value that had one, and the types of its fields.
+    types: Option<(Schema, BTreeMap<String, CellType>)>,
+}
+
+impl CsvWriter {
+    pub(crate) fn new(WriteOptions { metadata, columns, latest_schema, bom }: WriteOptions) -> CsvWriter {
+        let is_selection = columns.is_some();
+        let mut writer = CsvWriter {
+            metadata,
+            columns: BTreeMap::new(),
+            is_selection,
+            has_header: false,
+            bom,
+            types: None,
+        };
+        for (is_wanted, name) in [
+            (metadata.partition, reserved::PARTITION),
+            (metadata.offset, reserved::OFFSET),
+            (metadata.timestamp, reserved::TIMESTAMP),
+            (metadata.key, reserved::KEY),
+            (metadata.headers, reserved::HEADERS),
+        ] {
+            if is_wanted {
+                writer.add_column(name.to_owned());
+            }
+        }
+        let fields = || {
+            latest_schema
+                .and_then(|schema| schema.fields())
+                .into_iter()
+                .flatten()
+                .map(|field| field.name)
+                .collect()
+        };
+        columns.unwrap_or_else(fields).into_iter().for_each(|name| writer.add_column(name));
+        writer
+    }
+
+    pub(crate) fn preview(&mut self, record: &Exported<'_>) {
+        if self.has_header {
+            return;
+        }
+        // `write` reports the error.
+        for (name, _) in self.cells(record).unwrap_or_default() {
+            if !self.is_left_out(&name) {
+                self.add_column(name);
+            }
+        }
+    }
+
+    /// The record's row, after the header if it is the first.
+    pub(crate) fn write(&mut self, record: &Exported<'_>) -> Result<String, WriteError> {
+        self.preview(record);
+        let mut row = vec![String::new(); self.columns.len()];
+        for (name, cell) in self.cells(record)? {
+            match self.columns.get(&name) {
+                Some(index) => row[*index] = cell,
+                None if self.is_left_out(&name) => {}
+                None if row.len() == COLUMNS_MAX => return Err(WriteError::TooManyColumns(COLUMNS_MAX)),
+                None => return Err(WriteError::MissingColumn(shorten(&name))),
+            }
+        }
+        // The reader rejects a row that repeats the header, unless all of its cells are quoted.
+        let repeats_header = self.columns.iter().all(|(name, index)| row[*index] == mark(name));
+        Ok(self.take_header() + &line(&row, repeats_header))
+    }
+
+    /// The header, unless it has been written or has no columns yet.
+    pub(crate) fn take_header(&mut self) -> String {
+        if self.columns.is_empty() || std::mem::replace(&mut self.has_header, true) {
+            return String::new();
+        }
+        let mut names = vec![String::new(); self.columns.len()];
+        for (name, index) in &self.columns {
+            names[*index] = mark(name).into_owned();
+        }
+        [if self.bom { "\u{feff}" } else { "" }, &line(&names, false)].concat()
+    }
+
+    fn add_column(&mut self, name: String) {
+        let index = self.columns.len();
+        if index < COLUMNS_MAX {
+            self.columns.entry(name).or_insert(index);
+        }
+    }
+
+    fn is_left_out(&self, name: &str) -> bool {
+        self.is_selection && !reserved::ALL.contains(&name)
+    }
+
+    fn cells(&mut self, record: &Exported<'_>) -> Result<NamedCells, WriteError> {
+        let metadata = self.metadata;
+        let mut cells: Vec<(&str, Option<String>)> = vec![
+            (reserved::PARTITION, metadata.partition.then(|| record.partition.to_string())),
+            (reserved::OFFSET, metadata.offset.then(|| record.offset.to_string())),
+            (reserved::TIMESTAMP, metadata.timestamp.then(|| record.timestamp.to_string())),
+            (
+                reserved::HEADERS,
+                (metadata.headers && !record.headers.is_empty()).then(|| json::writer::headers(record)),
+            ),
+        ];
+        if metadata.key {
+            cells.push(whole(Content::key(record)?, reserved::KEY, reserved::KEY_BASE64));
+        }
+        let mut fields = Vec::new();
+        match (Content::value(record)?, record.value.schema) {
+            (Content::Json(json), schema) if json.starts_with("{\"") => {
+                fields = self.fields(&json, schema)?
+            }
+            // Without a schema the reader takes the cell as it is, so a JSON string keeps its quotes.
+            (Content::Json(json), None) => cells.push((reserved::VALUE, Some(json))),
+            (value, _) => cells.push(whole(value, reserved::VALUE, reserved::VALUE_BASE64)),
+        }
+        Ok(cells
+            .into_iter()
+            .filter_map(|(name, cell)| Some((name.to_owned(), cell?)))
+            .chain(fields)
+            .collect())
+    }
+
+    fn fields(&mut self, object: &str, schema: Option<&Schema>) -> Result<NamedCells, WriteError> {
+        let members = syntax::members(object).unwrap_or_default();
+        if let Some(member) = members.iter().find(|member| reserved::ALL.contains(&member.name.as_str())) {
+            return Err(WriteError::ReservedName(member.name.clone()));
+        }
+        let types = schema.map(|schema| self.types(schema));
+        let cell_type =
+            |name: &str| types.and_then(|types| types.get(name)).copied().unwrap_or(CellType::ANY);
+        let is_implied = |member: &syntax::Member<'_>| {
+            matches!(
+                (member.json, cell_type(&member.name).empty),
+                ("null", Empty::Null) | ("\"\"", Empty::Text)
+            )
+        };
+        // A row of empty cells would be skipped, or read as a tombstone.
+        let may_be_empty = !members.iter().all(is_implied);
+        let named_cell = |member: syntax::Member<'_>| {
+            let is_empty = may_be_empty && is_implied(&member);
+            let cell = if is_empty { String::new() } else { cell(member.json, cell_type(&member.name).kind) };
+            (member.name, cell)
+        };
+        Ok(members.into_iter().map(named_cell).collect())
+    }
+
+    fn types(&mut self, schema: &Schema) -> &BTreeMap<String, CellType> {
+        // Clones of a schema share its text.
+        self.types.take_if(|(last, _)| !std::ptr::eq(last.canonical(), schema.canonical()));
+        let typed = |field: schema::Field| (field.name.clone(), CellType::of(&field, schema.format()));
+        &self
+            .types
+            .get_or_insert_with(|| {
+                (schema.clone(), schema.fields().into_iter().flatten().map(typed).collect())
+            })
+            .1
+    }
+}
+
+/// The column and the cell of a key, or of a value without fields.
+fn whole(
+    content: Content<'_>,
+    column: &'static str,
+    base64_column: &'static str,
+) -> (&'static str, Option<String>) {
+    match content {
+        Content::Null => (column, None),
+        Content::Json(json) => (column, Some(cell(&json, FieldType::Any))),
+        Content::Text(text) => (column, Some(mark(text).into_owned())),
+        Content::Binary(bytes) => (base64_column, Some(mark(&STANDARD.encode(bytes)).into_owned())),
+    }
+}
+
+fn cell(json: &str, kind: FieldType) -> String {
+    let is_numeric = matches!(kind, FieldType::Integer | FieldType::Number | FieldType::Decimal);
+    match syntax::string(json) {
+        None => json.to_owned(),
+        Some(text) if is_numeric && syntax::is_number(&text) => text,
+        Some(text) => mark(&text).into_owned(),
+    }
+}
+
+/// Cells with any of the usual delimiters are quoted, because the user's locale selects a spreadsheet's.
+fn line(cells: &[String], quote_all: bool) -> String {
+    let is_special = |c: char| c == '"' || c.is_control() || DELIMITERS.contains(&c);
+    let quoted = |cell: &String| match quote_all || cell.contains(is_special) || cell.ends_with(' ') {
+        true => format!("\"{}\"", cell.replace('"', "\"\"")),
+        false => cell.clone(),
+    };
+    cells.iter().map(quoted).collect::<Vec<_>>().join(",") + "\n"
+}

@@ -1,0 +1,175 @@
+//! Why a file cannot be read, or a record cannot be written.
+
+use std::fmt;
+
+/// The most characters of a cell or a name that a message repeats.
+const QUOTED_CHARS_MAX: usize = 60;
+
+/// A place in a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The line, from 1. LF, CRLF and CR each end a line.
+    pub line: u64,
+    /// The column, from 1. It counts cells in CSV and characters in JSON.
+    pub column: u64,
+}
+
+/// Why a reader stopped. It has returned all records before this position.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub struct ReadError {
+    /// Where the problem is.
+    pub position: Position,
+    /// The name of the column or field, if the problem is in one.
+    pub field: Option<String>,
+    /// The problem.
+    pub cause: Cause,
+}
+
+impl fmt::Display for ReadError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}, column {}", self.position.line, self.position.column)?;
+        if let Some(field) = &self.field {
+            write!(f, " ({:?})", shorten(field))?;
+        }
+        write!(f, ": {}", self.cause)
+    }
+}
+
+/// What is wrong with a file. Texts from the file are shortened.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "each variant's message documents it")]
+pub enum Cause {
+    #[error("the text is not valid {0}: save the file as UTF-8")]
+    Encoding(&'static str),
+    #[error("the file is {0}, not text: save it as UTF-8 CSV or JSON")]
+    NotText(&'static str),
+    #[error(
+        "found a NUL character, as in binary data or UTF-16 without a byte order mark: save the file as UTF-8"
+    )]
+    Nul,
+    #[error("the record is longer than {bytes_max} bytes")]
+    TooLarge { bytes_max: usize },
+    #[error("the row has more than {0} cells")]
+    TooManyColumns(usize),
+    #[error("the value has more than {0} levels of nesting")]
+    TooDeep(usize),
+
+    #[error("the quote that opens this cell is never closed")]
+    UnclosedQuote,
+    #[error("text follows the closing quote: write a quote inside a quoted cell twice")]
+    TextAfterQuote,
+    #[error("the delimiter is ambiguous: the header contains both {0:?} and {1:?}")]
+    AmbiguousDelimiter(char, char),
+    #[error("{0:?} cannot be the delimiter")]
+    InvalidDelimiter(char),
+    #[error("the row contains {found:?}, but the header on line {header_line} has only one column")]
+    DelimiterNotInHeader { found: char, header_line: u64 },
+    #[error("the first row must name the columns, but it contains the number {0:?}")]
+    NumberInHeader(String),
+    #[error("the file is JSON, not CSV")]
+    JsonAsCsv,
+    #[error("the file ends before line {0}, where the header was expected")]
+    NoHeader(u64),
+    #[error("column {0} has the same name")]
+    DuplicateColumn(u64),
+    #[error("the row repeats the header, as if two files were concatenated")]
+    RepeatedHeader,
+    #[error("the cell has a value, but the header on line {header_line} has no name for its column")]
+    UnnamedColumn { header_line: u64 },
+    #[error(
+        "the row ends after {cells} of the {columns} columns that the header on line {header_line} names"
+    )]
+    ShortRow { cells: usize, columns: usize, header_line: u64 },
+    #[error("the schema has no such field; its fields are {0}")]
+    UnknownColumn(String),
+    #[error("the header has no column {0:?}")]
+    MissingColumn(String),
+    #[error("the row has both fields and a whole value, or two keys")]
+    ConflictingCells,
+    #[error("the cell is empty, but the schema requires a value")]
+    EmptyCell,
+    #[error("{text:?} is not {expected}")]
+    WrongType { text: String, expected: &'static str },
+    #[error("{0:?} is ambiguous: its separator may be a decimal separator or a thousands separator")]
+    AmbiguousNumber(String),
+    #[error("{0:?} is ambiguous: it may be a number with a decimal comma, or text")]
+    CommaInNumber(String),
+    #[error("{0:?} has a different decimal separator than the numbers before it")]
+    MixedDecimals(String),
+    #[error("{0:?} has leading zeros, which the schema's number would lose")]
+    LeadingZeros(String),
+    #[error("{0:?} has leading zeros and so is text, but earlier cells of this column were read as numbers")]
+    LeadingZerosAfterNumbers(String),
+    #[error("{0:?} may have lost digits in a spreadsheet: write the integer in full")]
+    RoundedInteger(String),
+    #[error("the integer {0} would lose digits as a floating-point number")]
+    InexactInteger(String),
+
+    #[error("invalid JSON: {0}")]
+    Json(String),
+    #[error("the object has the key {0} twice")]
+    DuplicateKey(String),
+    #[error("{0}")]
+    Envelope(&'static str),
+    #[error("the key field is missing or null")]
+    MissingKey,
+    #[error("the {part} does not fit schema {id}: {message}")]
+    Schema { part: &'static str, id: i32, message: String },
+}
+
+impl Cause {
+    /// The name of the option that may resolve the error: `delimiter`, `decimal`, `header-line` or
+    /// `text-column`.
+    pub fn option(&self) -> Option<&'static str> {
+        match self {
+            Cause::AmbiguousDelimiter(..) => Some("delimiter"),
+            Cause::AmbiguousNumber(_) | Cause::CommaInNumber(_) | Cause::MixedDecimals(_) => Some("decimal"),
+            Cause::DelimiterNotInHeader { .. } | Cause::NumberInHeader(_) | Cause::UnnamedColumn { .. } => {
+                Some("header-line")
+            }
+            Cause::LeadingZerosAfterNumbers(_) => Some("text-column"),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn at(self, position: Position) -> ReadError {
+        ReadError { position, field: None, cause: self }
+    }
+
+    pub(crate) fn in_field(self, position: Position, field: &str) -> ReadError {
+        ReadError { position, field: Some(field.to_owned()), cause: self }
+    }
+
+    pub(crate) fn wrong_type(text: &str, expected: &'static str) -> Cause {
+        Cause::WrongType { text: shorten(text), expected }
+    }
+}
+
+/// Why a record cannot be written. The writer can continue with the next record.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "each variant's message documents it")]
+pub enum WriteError {
+    #[error("the {part} does not fit its schema: {message}")]
+    Schema { part: &'static str, message: String },
+    #[error("the record needs the column {0:?}, which the CSV header does not have")]
+    MissingColumn(String),
+    #[error("the value has a field {0:?}, and CSV uses that name for record metadata")]
+    ReservedName(String),
+    #[error("the records have more than {0} fields, which is the limit for CSV")]
+    TooManyColumns(usize),
+}
+
+impl WriteError {
+    /// Whether [`WriteOptions::columns`](crate::WriteOptions::columns) resolves the error.
+    pub fn needs_columns(&self) -> bool {
+        matches!(self, WriteError::MissingColumn(_) | WriteError::TooManyColumns(_))
+    }
+}
+
+/// The start of `text`, short enough for a message.
+pub(crate) fn shorten(text: &str) -> String {
+    match text.char_indices().nth(QUOTED_CHARS_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}

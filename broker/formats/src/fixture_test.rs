@@ -1,0 +1,106 @@
+//! Schemas and shorthands for the tests.
+
+use crate::{
+    Exported, Field, Format, Metadata, ReadError, ReadOptions, Reader, Record, Registered, WriteOptions,
+    Writer,
+};
+use schema::{JsonForm, Schema};
+
+pub(crate) const ORDER: &str = r#"{"type":"record","name":"Order","fields":[
+    {"name":"id","type":"long"},
+    {"name":"item","type":"string"},
+    {"name":"unit_price","type":"double"},
+    {"name":"paid","type":"boolean"},
+    {"name":"note","type":["null","string"],"default":null}]}"#;
+
+pub(crate) fn registered(format: schema::Format, text: &str) -> Registered {
+    Registered { id: 7, schema: Schema::parse(format, text, &[]).unwrap() }
+}
+
+pub(crate) fn avro(text: &str) -> ReadOptions {
+    ReadOptions { value_schema: Some(registered(schema::Format::Avro, text)), ..ReadOptions::default() }
+}
+
+/// An Avro record with the one field `a`.
+pub(crate) fn avro_field(field_type: &str) -> ReadOptions {
+    avro(&format!(r#"{{"type":"record","name":"R","fields":[{{"name":"a","type":{field_type}}}]}}"#))
+}
+
+/// The values of a file as JSON.
+pub(crate) fn values(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>) -> Vec<String> {
+    let json = |record: Record| match (record.value, &options.value_schema) {
+        (None, _) => "null".to_owned(),
+        (Some(value), None) => String::from_utf8(value.to_vec()).unwrap(),
+        (Some(value), Some(registered)) => {
+            assert_eq!(value[..5], [0, 0, 0, 0, 7]);
+            registered.schema.decode(&value[5..], JsonForm::Plain).unwrap()
+        }
+    };
+    Reader::read_all(format, options.clone(), file.as_ref()).unwrap().into_iter().map(json).collect()
+}
+
+#[track_caller]
+pub(crate) fn assert_rejected(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>, start: &str) {
+    let message = Reader::read_all(format, options.clone(), file.as_ref()).expect_err(start).to_string();
+    assert!(message.starts_with(start), "{message}\ndoes not start with\n{start}");
+}
+
+/// Reads a file in pieces of `size` bytes.
+pub(crate) fn read_pieces(
+    format: Format,
+    options: &ReadOptions,
+    file: &[u8],
+    size: usize,
+) -> (Vec<Record>, Option<ReadError>) {
+    let (mut reader, mut records) = (Reader::new(format, options.clone()), Vec::new());
+    for piece in file.chunks(size).map(Some).chain([None]) {
+        match piece {
+            Some(piece) => reader.push(piece),
+            None => reader.finish(),
+        }
+        while let Some(next) = reader.next_record().transpose() {
+            match next {
+                Ok(record) => records.push(record),
+                Err(error) => return (records, Some(error)),
+            }
+        }
+    }
+    (records, None)
+}
+
+/// Writes records that were read with `options`.
+pub(crate) fn export(
+    format: Format,
+    options: &ReadOptions,
+    metadata: Metadata,
+    records: &[Record],
+) -> String {
+    let (key_schema, value_schema) = (options.key_schema.as_ref(), options.value_schema.as_ref());
+    let (key_schema, value_schema) =
+        (key_schema.map(|key| &key.schema), value_schema.map(|value| &value.schema));
+    let options = WriteOptions { metadata, latest_schema: value_schema.cloned(), ..WriteOptions::default() };
+    let (mut writer, mut out) = (Writer::new(format, options), Vec::new());
+    for is_preview in [true, false] {
+        for record in records {
+            let headers: Vec<_> =
+                record.headers.iter().map(|(key, value)| (key.as_str(), value.as_deref())).collect();
+            let key = Field { bytes: record.key.as_deref(), schema: key_schema };
+            let value = Field { bytes: record.value.as_deref(), schema: value_schema };
+            let exported = Exported { partition: 1, offset: 2, timestamp: 3, key, value, headers: &headers };
+            match is_preview {
+                true => writer.preview(&exported),
+                false => writer.write(&exported, &mut out).unwrap(),
+            }
+        }
+    }
+    writer.finish(&mut out);
+    String::from_utf8(out).unwrap()
+}
+
+pub(crate) fn without_lines(records: Vec<Record>) -> Vec<Record> {
+    records.into_iter().map(|record| Record { line: 0, ..record }).collect()
+}
+
+pub(crate) fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    [0xfeff].into_iter().chain(text.encode_utf16()).flat_map(unit).collect()
+}

@@ -1,0 +1,94 @@
+//! No input makes a reader panic, and neither the encoding nor the size of the pieces changes the records.
+
+use crate::fixture::{avro_field, read_pieces, utf16};
+use crate::{Format, ReadOptions, Reader};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
+
+fn text() -> impl Strategy<Value = String> {
+    let pieces = vec![
+        "\"",
+        ",",
+        ";",
+        "\t",
+        "\n",
+        "\r\n",
+        "\r",
+        " ",
+        "'",
+        ".",
+        "0",
+        "1",
+        "234",
+        "e",
+        "-",
+        "a",
+        "é",
+        "😀",
+        "[",
+        "]",
+        "{",
+        "}",
+        ":",
+        "\\",
+        "{\"a\":1}",
+        "sep=",
+        "kafka.key",
+        "\0",
+    ];
+    let start = select(vec!["", "a\n", "a;\n", "a,b\n", "[", "{\"a\":"]);
+    (start, vec(select(pieces), 0..12)).prop_map(|(start, pieces)| [start, &pieces.concat()].concat())
+}
+
+fn format() -> impl Strategy<Value = Format> {
+    select(vec![Format::Csv, Format::Json, Format::JsonLines])
+}
+
+fn options() -> impl Strategy<Value = ReadOptions> {
+    let plain = ReadOptions::default;
+    select(vec![
+        plain(),
+        ReadOptions { record_bytes_max: 5, ..plain() },
+        ReadOptions { envelope: true, header_line: Some(2), ..plain() },
+        ReadOptions { key_field: Some("a".to_owned()), ..avro_field("\"long\"") },
+        avro_field(r#"{"type":"bytes","logicalType":"decimal","precision":9,"scale":3}"#),
+    ])
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases * 8))]
+
+    #[test]
+    fn pieces_and_encodings_give_the_same_records(text in text(), format in format(), options in options(), size in 1..8_usize) {
+        prop_assume!(!text.starts_with('\0'), "in UTF-16 this is the byte order mark of UTF-32");
+        let whole = Reader::read_all(format, options.clone(), text.as_bytes());
+        for file in [text.clone().into_bytes(), utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes)] {
+            prop_assert_eq!(&Reader::read_all(format, options.clone(), &file), &whole);
+            match read_pieces(format, &options, &file, size) {
+                (records, None) => prop_assert_eq!(&Ok(records), &whole),
+                // Only later rows can resolve an error, and then an option can too.
+                (_, Some(error)) => prop_assert!(whole.is_err() || error.cause.option().is_some(), "{}", error),
+            }
+        }
+    }
+
+    #[test]
+    fn errors_in_any_bytes_are_inside_the_file(text in text(), at: prop::sample::Index, byte: u8, format in format(), options in options()) {
+        let mut file = text.into_bytes();
+        file.insert(at.index(file.len() + 1), byte);
+        let lines = 1 + file.iter().filter(|byte| matches!(byte, b'\n' | b'\r')).count() as u64;
+        if let (_, Some(error)) = read_pieces(format, &options, &file, 3) {
+            prop_assert!((1..=lines).contains(&error.position.line) && error.position.column >= 1, "{}", error);
+        }
+    }
+
+    #[test]
+    fn json_lines_accept_only_what_serde_json_reads_as_the_same_value(text in text()) {
+        let line = text.replace(['\r', '\n'], " ");
+        for record in Reader::read_all(Format::JsonLines, ReadOptions::default(), line.as_bytes()).unwrap_or_default() {
+            let parse = |bytes: &[u8]| serde_json::from_slice::<serde_json::Value>(bytes).ok();
+            prop_assert_eq!(parse(&record.value.unwrap()), parse(line.as_bytes()));
+        }
+    }
+}
