@@ -1,3 +1,5 @@
+//! Tests of the compatibility rules.
+
 use crate::protobuf::fixture_test::*;
 
 fn rules(reader: &ProtobufSchema, writer: &ProtobufSchema) -> String {

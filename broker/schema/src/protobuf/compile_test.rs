@@ -1,3 +1,5 @@
+//! Tests of imports and of the position in an error.
+
 use crate::protobuf::built_in::FILES;
 use crate::protobuf::fixture_test::*;
 

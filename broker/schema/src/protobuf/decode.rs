@@ -23,7 +23,8 @@ const MAX_ABSENT_FIELDS: usize = 16 << 20;
 type Fields<'a> = BTreeMap<u32, Vec<Item<'a>>>;
 
 pub(super) fn json(message: &MessageDescriptor, bytes: &[u8], form: JsonForm) -> Result<String, DataError> {
-    let mut decoder = Decoder { out: String::new(), plain: form == JsonForm::Plain, absent_fields: 0 };
+    let mut decoder =
+        Decoder { out: String::new(), plain: form == JsonForm::Plain, absent_fields: 0, merged_bytes: 0 };
     decoder.message(message, bytes, 0)?;
     decoder.check_size()?;
     Ok(decoder.out)
@@ -66,11 +67,14 @@ struct Decoder {
     out: String,
     plain: bool,
     absent_fields: usize,
+    /// The bytes that were copied to merge messages. Each level of nesting can copy the whole payload.
+    merged_bytes: usize,
 }
 
 impl Decoder {
     fn check_size(&self) -> Result<(), DataError> {
-        if self.out.len() > MAX_CONVERTED_BYTES || self.absent_fields > MAX_ABSENT_FIELDS {
+        if self.out.len() + self.merged_bytes > MAX_CONVERTED_BYTES || self.absent_fields > MAX_ABSENT_FIELDS
+        {
             return Err(DataError::new(format!(
                 "the value exceeds the limit of {MAX_CONVERTED_BYTES} bytes of JSON or {MAX_ABSENT_FIELDS} \
                  absent fields"
@@ -157,8 +161,10 @@ impl Decoder {
         match &field.kind {
             // Several occurrences of a message are merged, which is the same as reading them as one.
             Kind::Message(message) if items.len() > 1 => {
-                let merged: Vec<u8> = items.iter().flat_map(|item| item.bytes()).copied().collect();
-                self.message(message, &merged, depth + 1)
+                let parts: Vec<&[u8]> = items.iter().map(|item| item.bytes()).collect();
+                self.merged_bytes += parts.iter().map(|part| part.len()).sum::<usize>();
+                self.check_size()?;
+                self.message(message, &parts.concat(), depth + 1)
             }
             kind => self.value(kind, value, depth),
         }

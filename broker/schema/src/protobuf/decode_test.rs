@@ -1,3 +1,5 @@
+//! Tests of the conversion to JSON and of its limits.
+
 use crate::JsonForm;
 use crate::protobuf::fixture_test::*;
 use crate::protobuf::wire::{Item, write_field};
@@ -39,4 +41,18 @@ fn small_payload_cannot_become_unlimited_text() {
     let schema = proto3(&format!("message M {{ repeated M m = 1 [json_name = '{name}']; }}"));
     let payload = [&[0][..], &b"\x0a\0".repeat(600)].concat();
     assert!(schema.decode(&payload, JsonForm::Standard).unwrap_err().message.contains("bytes of JSON"));
+}
+
+#[test]
+fn merging_at_every_level_cannot_copy_the_payload_without_limit() {
+    let schema = proto3("message M { M next = 1; }");
+    let mut bytes = Vec::new();
+    write_field(&mut bytes, 2, Item::Bytes(&vec![0; 1 << 20]));
+    for _ in 0..70 {
+        let inner = std::mem::take(&mut bytes);
+        write_field(&mut bytes, 1, Item::Bytes(&[]));
+        write_field(&mut bytes, 1, Item::Bytes(&inner));
+    }
+    bytes.insert(0, 0);
+    assert!(schema.decode(&bytes, JsonForm::Plain).unwrap_err().message.contains("exceeds the limit"));
 }

@@ -45,10 +45,8 @@ pub(super) fn check_names(part: &DynamicMessage, depth: usize) -> Result<(), Par
             (
                 "name" | "package" | "type_name" | "extendee" | "input_type" | "output_type",
                 Value::String(name),
-            ) => {
-                if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.')) {
-                    return Err(ParseError::Invalid(format!("{:?} is not a valid name", shorten(name))));
-                }
+            ) if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.')) => {
+                return Err(ParseError::Invalid(format!("{:?} is not a valid name", shorten(name))));
             }
             (_, Value::List(items)) => {
                 items

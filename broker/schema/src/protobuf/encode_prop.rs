@@ -1,3 +1,5 @@
+//! Compares validation and both conversions with prost-reflect's.
+
 use proptest::prelude::*;
 use prost_reflect::DynamicMessage;
 use serde_json::{Value, json};

@@ -1,3 +1,5 @@
+//! Tests of the conversion from JSON.
+
 use serde_json::{Value, json};
 
 use crate::protobuf::fixture_test::*;

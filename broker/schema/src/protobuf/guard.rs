@@ -186,7 +186,7 @@ impl Declarations {
 
 fn check_message(name: &str, message: &DescriptorProto) -> Result<(), ParseError> {
     if name.starts_with("google.protobuf.") && name.ends_with("Options") {
-        return invalid(name, "is built in: import google/protobuf/descriptor.proto without a reference");
+        return invalid(name, "is built in: do not register descriptor.proto (set skip.known.types=true)");
     }
     let mut options = message.options.iter().flat_map(|options| &options.uninterpreted_option);
     let declares_entry = options.any(|option| {
@@ -232,3 +232,7 @@ fn invalid(name: &str, problem: &str) -> Result<(), ParseError> {
 #[cfg(test)]
 #[path = "guard_test.rs"]
 mod tests;
+
+#[cfg(test)]
+#[path = "guard_prop.rs"]
+mod props;

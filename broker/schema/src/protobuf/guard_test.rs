@@ -1,3 +1,5 @@
+//! Schemas that would make protox or prost-reflect panic, overflow the stack or take too long.
+
 use base64::Engine;
 
 use super::*;

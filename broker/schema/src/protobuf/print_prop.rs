@@ -1,3 +1,5 @@
+//! A schema keeps its meaning as canonical text, as normalized text and as a descriptor.
+
 use proptest::prelude::*;
 use prost_reflect::MessageDescriptor;
 

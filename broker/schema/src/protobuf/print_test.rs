@@ -1,3 +1,5 @@
+//! Tests of the canonical and normalized texts.
+
 use crate::protobuf::fixture_test::*;
 
 const ORDER: &str = r#"syntax = "proto3";

@@ -1,3 +1,5 @@
+//! Tests of payload validation and message indexes.
+
 use crate::JsonForm;
 use crate::limits::MAX_VALUE_DEPTH;
 use crate::protobuf::fixture_test::*;
