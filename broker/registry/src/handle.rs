@@ -1,0 +1,206 @@
+//! Authorizes each request and passes it to the code that decides on it.
+
+use crate::access::{may_read, require};
+use crate::check::Task;
+use crate::lists::Filter;
+use crate::subject::{self, normalize};
+use crate::{
+    Action, Authorize, Check, Error, Record, Registry, Request, Resource, Response, SchemaInfo, SchemaInput,
+};
+
+/// What the caller does next for a request.
+pub enum Step {
+    /// It appends the records, and responds when they and all earlier ones are committed.
+    Done(Outcome),
+    /// It runs the check, and passes the result to [`Registry::finish`].
+    Check(Check),
+}
+
+/// The end of a request.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The records to append, in order. The registry has replayed them. If only the first few reach the
+    /// log, the state that a load builds from it is valid too.
+    pub records: Vec<Record>,
+    /// The response. A request that fails has no records.
+    pub response: Result<Response, Error>,
+}
+
+/// A step whose records the registry has not replayed yet.
+pub(crate) enum Decision {
+    Done(Vec<Record>, Response),
+    Check(Box<Task>),
+}
+
+impl From<Response> for Decision {
+    fn from(response: Response) -> Decision {
+        Decision::Done(Vec::new(), response)
+    }
+}
+
+impl From<Task> for Decision {
+    fn from(task: Task) -> Decision {
+        Decision::Check(Box::new(task))
+    }
+}
+
+impl Registry {
+    /// Starts a request. It parses no schema.
+    pub fn handle(&mut self, request: Request, authorize: Authorize, now_ms: i64) -> Step {
+        let decision = self.decide(request, authorize);
+        self.step(decision, now_ms)
+    }
+
+    pub(crate) fn step(&mut self, decision: Result<Decision, Error>, now_ms: i64) -> Step {
+        let (mut records, response) = match decision {
+            Ok(Decision::Check(task)) => return Step::Check(Check::new(self, task)),
+            Ok(Decision::Done(records, response)) => (records, Ok(response)),
+            Err(error) => (Vec::new(), Err(error)),
+        };
+        if !records.is_empty() {
+            let unreserved =
+                self.ids.iter().flat_map(|(context, ids)| ids.unreserved().map(move |id| (context, id)));
+            let reservations: Vec<Record> =
+                unreserved.filter_map(|(context, id)| self.reservation(context, id)).collect();
+            records.splice(..0, reservations);
+        }
+        for (key, value) in &records {
+            // Only Redpanda's values depend on the offset. The soft delete of an adopted version with a
+            // duplicate id is applied too, although the replay reports it.
+            let _ = self.replay(0, now_ms, Some(key), value.as_deref());
+        }
+        Step::Done(Outcome { records, response })
+    }
+
+    fn decide(&self, request: Request, authorize: Authorize) -> Result<Decision, Error> {
+        let open = |subject: &str, action| {
+            let subject = self.follow_alias(subject);
+            require(authorize, Resource::Subject(&subject), action).map(|()| subject)
+        };
+        let scope = |subject: Option<String>, action| {
+            let scope = normalize(&subject.unwrap_or_default());
+            let resource =
+                if subject::is_context(&scope) { Resource::Registry } else { Resource::Subject(&scope) };
+            require(authorize, resource, action).map(|()| scope)
+        };
+        Ok(match request {
+            Request::Resolve(selector) => {
+                Response::Resolved(Box::new(self.resolve(selector, authorize)?)).into()
+            }
+            Request::SchemaById { id, subject, view, fetch_max_id } => {
+                self.schema_by_id(id, subject.as_deref(), &view, fetch_max_id, authorize)?
+            }
+            Request::SchemaByGuid { guid, view } => {
+                let found = self.by_guid(&guid, authorize)?;
+                view.present(found, SchemaInfo { subject: None, version: None, ..found.info() })?
+            }
+            Request::IdsOfGuid { guid } => Response::ContextIds(self.ids_of_guid(&guid, authorize)).into(),
+            Request::SubjectsOfId { id, subject, deleted, page } => {
+                let versions = self.versions_of_id(id, subject.as_deref(), deleted, authorize)?;
+                Response::Names(page.of(versions).map(|version| version.subject).collect()).into()
+            }
+            Request::VersionsOfId { id, subject, deleted, page } => {
+                let versions = self.versions_of_id(id, subject.as_deref(), deleted, authorize)?;
+                Response::SubjectVersions(page.of(versions).collect()).into()
+            }
+            Request::Schemas { prefix, deleted, latest_only, aliases, rule_type, page } => {
+                let filter = Filter { prefix, deleted, latest_only, aliases, rule_type };
+                Response::Schemas(self.list_schemas(&filter, page, authorize)?).into()
+            }
+            Request::Subjects { prefix, deleted, page } => {
+                Response::Names(self.list_subjects(&prefix, deleted, page, authorize)).into()
+            }
+            Request::Versions { subject, deleted, deleted_as_negative, page } => {
+                let versions =
+                    self.list_versions(&open(&subject, Action::Read)?, deleted, deleted_as_negative)?;
+                Response::Numbers(page.of(versions).collect()).into()
+            }
+            Request::SchemaByVersion { subject, version, deleted, view } => {
+                let found = self.by_version(&open(&subject, Action::Read)?, version, deleted, authorize)?;
+                view.present(found, found.info())?
+            }
+            Request::SchemaByMetadata { subject, properties, deleted, view } => {
+                let found = self.by_metadata(&open(&subject, Action::Read)?, &properties, deleted)?;
+                view.present(found, found.info())?
+            }
+            Request::ReferencedBy { subject, version, deleted, page } => {
+                let found = self.by_version(&open(&subject, Action::Read)?, version, true, authorize)?;
+                Response::Numbers(page.of(self.referring_ids(found, deleted, authorize)).collect()).into()
+            }
+            Request::Lookup { subject, schema, normalize, deleted, view } => {
+                let subject = open(&subject, Action::Read)?;
+                require_references(&subject, &schema, authorize)?;
+                let mut others = self.in_other_contexts(&subject);
+                others.retain(|other| {
+                    may_read(authorize, other) && require_references(other, &schema, authorize).is_ok()
+                });
+                Task::Lookup { subject, others, input: *schema, normalize, deleted, view }.into()
+            }
+            Request::Register { subject, schema, normalize, view } => {
+                let subject = open(&subject, Action::Write)?;
+                if schema.imported_id().is_some() {
+                    require(authorize, Resource::Registry, Action::Write)?;
+                }
+                require_references(&subject, &schema, authorize)?;
+                schema.rule_set.iter().try_for_each(|rules| rules.validate())?;
+                subject::validate(&subject)?;
+                Task::Register { subject, input: *schema, normalize, view }.into()
+            }
+            Request::Compatibility { subject, version, schema, normalize, verbose } => {
+                let subject = open(&subject, Action::Read)?;
+                require_references(&subject, &schema, authorize)?;
+                Task::Compatibility { subject, version, input: *schema, normalize, verbose }.into()
+            }
+            Request::DeleteVersion { subject, version, permanent } => {
+                self.delete_version(&open(&subject, Action::Delete)?, version, permanent)?
+            }
+            Request::DeleteSubject { subject, permanent } => {
+                self.delete_subject(&open(&subject, Action::Delete)?, permanent)?
+            }
+            Request::GetConfig { subject, default_to_global } => {
+                let scope = scope(subject, Action::Read)?;
+                let config =
+                    if default_to_global { Some(self.config_in_scope(&scope)) } else { self.config(&scope) };
+                Response::Config(Box::new(config.ok_or(Error::ConfigNotFound(scope))?)).into()
+            }
+            Request::SetConfig { subject, update } => {
+                self.set_config(&scope(subject, Action::Configure)?, &update)?
+            }
+            Request::DeleteConfig { subject } => self.delete_config(&scope(subject, Action::Configure)?)?,
+            Request::GetMode { subject, default_to_global } => {
+                let scope = scope(subject, Action::Read)?;
+                let mode =
+                    if default_to_global { Some(self.mode_in_scope(&scope)) } else { self.mode(&scope) };
+                Response::Mode(Some(mode.ok_or(Error::ModeNotFound(scope))?)).into()
+            }
+            Request::SetMode { subject, mode, force } => {
+                self.set_mode(&scope(subject, Action::Configure)?, mode, force, authorize)?
+            }
+            Request::DeleteMode { subject, recursive } => {
+                self.delete_mode(&scope(subject, Action::Configure)?, recursive)?
+            }
+            Request::Contexts { prefix, page } => {
+                Response::Names(page.of(self.list_contexts(&prefix, authorize)).collect()).into()
+            }
+            Request::DeleteContext { context } => {
+                require(authorize, Resource::Registry, Action::Delete)?;
+                self.delete_context(&normalize(&context))?
+            }
+        })
+    }
+}
+
+/// A client may reference only what it may read, because a check reveals the referenced schema.
+fn require_references(subject: &str, input: &SchemaInput, authorize: Authorize) -> Result<(), Error> {
+    let limit = schema::limits::MAX_DEPENDENCIES;
+    if input.references.len() > limit {
+        return Err(Error::InvalidSchema(format!("Invalid schema, details: it has over {limit} references")));
+    }
+    input.references.iter().try_for_each(|reference| {
+        require(
+            authorize,
+            Resource::Subject(&subject::relative_to(subject, &reference.subject)),
+            Action::Read,
+        )
+    })
+}

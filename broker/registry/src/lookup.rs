@@ -1,0 +1,245 @@
+//! Finds one schema: by id, by GUID, by version or by metadata.
+
+use crate::access::{may_read, require};
+use crate::check::Task;
+use crate::content::Content;
+use crate::handle::Decision;
+use crate::record::AVRO;
+use crate::state::Found;
+use crate::subject::{self, DEFAULT_CONTEXT, context_of};
+use crate::{
+    Action, Authorize, ContextId, Error, Guid, Registry, Resolved, Resource, Response, SchemaInfo, Selector,
+    SubjectVersion, Version, View,
+};
+
+impl View {
+    /// Whether the response has the schema as a Protobuf descriptor. Confluent's registry ignores a format
+    /// that it does not know for the schema type.
+    pub(crate) fn serializes(&self, content: &Content) -> Result<bool, Error> {
+        let is = |name: &str| self.format.as_ref().is_some_and(|format| format.eq_ignore_ascii_case(name));
+        if is("resolved") && content.schema_type == AVRO && !content.references.is_empty() {
+            return Err(Error::InvalidSchema("The format 'resolved' is not supported".to_owned()));
+        }
+        Ok(is("serialized") && content.schema_type == "PROTOBUF")
+    }
+
+    /// Responds with `info`, which shows `found`.
+    pub(crate) fn present(&self, found: Found, mut info: SchemaInfo) -> Result<Decision, Error> {
+        if self.qualified_references {
+            for reference in &mut info.references {
+                reference.subject = subject::relative_to(found.subject, &reference.subject);
+            }
+        }
+        let info = Box::new(info);
+        if self.serializes(&found.entry.content)? {
+            let at = SubjectVersion { subject: found.subject.to_owned(), version: found.version };
+            return Ok(Task::Serialize { at, info }.into());
+        }
+        Ok(Response::Schema(info).into())
+    }
+}
+
+impl Registry {
+    /// Normalizes a subject, and replaces an alias with its target. An alias of an alias is not followed.
+    pub(crate) fn follow_alias(&self, subject: &str) -> String {
+        let subject = subject::normalize(subject);
+        match self.configs.get(&subject).and_then(|stored| stored.config.alias.as_deref()) {
+            Some(alias) if !alias.is_empty() && !subject::is_context(&subject) => {
+                subject::relative_to(&subject, alias)
+            }
+            _ => subject,
+        }
+    }
+
+    /// The subjects that a read tries after one of the default context: those of its name in the others.
+    pub(crate) fn in_other_contexts(&self, subject: &str) -> Vec<String> {
+        if context_of(subject) != DEFAULT_CONTEXT {
+            return Vec::new();
+        }
+        let contexts = self.ids.keys().filter(|context| *context != DEFAULT_CONTEXT);
+        let subjects = contexts.map(|context| subject::join(context, subject));
+        subjects.filter(|other| self.subjects.contains_key(other.as_str())).collect()
+    }
+
+    /// A version with the id that the client may read. It is in `subject` if that has the id.
+    fn by_id(&self, id: i32, subject: Option<&str>, authorize: Authorize) -> Result<Found<'_>, Error> {
+        let subject = self.follow_alias(subject.unwrap_or_default());
+        let in_subject = |subject: &str| {
+            let found = self.newest_first(subject, true).find(|found| found.entry.id == id);
+            found.filter(|found| may_read(authorize, found.subject))
+        };
+        if !subject::is_context(&subject) {
+            let in_others = || self.in_other_contexts(&subject).iter().find_map(|other| in_subject(other));
+            if let Some(found) = in_subject(&subject).or_else(in_others) {
+                return Ok(found);
+            }
+        }
+        let versions = self.with_id(context_of(&subject), id).filter(|found| self.defines_id(*found));
+        first_readable(versions, &id.to_string(), authorize)
+    }
+
+    pub(crate) fn schema_by_id(
+        &self,
+        id: i32,
+        subject: Option<&str>,
+        view: &View,
+        fetch_max_id: bool,
+        authorize: Authorize,
+    ) -> Result<Decision, Error> {
+        let found = self.by_id(id, subject, authorize)?;
+        let mut info = found.info();
+        match subject.map(|subject| self.follow_alias(subject)) {
+            None => (info.subject, info.version) = (None, None),
+            // Confluent's registry tries the other subjects only in the default context.
+            Some(named)
+                if context_of(&named) != DEFAULT_CONTEXT && !subject::covers(&named, found.subject) =>
+            {
+                return Err(Error::SchemaNotFound(Some(id.to_string())));
+            }
+            Some(_) => {}
+        }
+        if fetch_max_id {
+            info.max_id = self.ids.get(context_of(found.subject)).map(|ids| ids.highest());
+        }
+        view.present(found, info)
+    }
+
+    /// The versions with a GUID, by context and id.
+    fn with_guid<'a>(&'a self, guid: &str) -> impl Iterator<Item = Found<'a>> + use<'a> {
+        Guid::parse(guid).into_iter().flat_map(move |guid| {
+            let ids = self
+                .ids
+                .iter()
+                .flat_map(move |(context, ids)| ids.with_guid(guid).map(move |id| (context, id)));
+            ids.flat_map(|(context, id)| self.with_id(context, id))
+                .filter(move |found| found.entry.guid == guid)
+        })
+    }
+
+    pub(crate) fn by_guid(&self, guid: &str, authorize: Authorize) -> Result<Found<'_>, Error> {
+        first_readable(self.with_guid(guid), guid, authorize)
+    }
+
+    pub(crate) fn ids_of_guid(&self, guid: &str, authorize: Authorize) -> Vec<ContextId> {
+        let readable = self.with_guid(guid).filter(|found| may_read(authorize, found.subject));
+        let mut ids: Vec<_> = readable.map(|found| (context_of(found.subject), found.entry.id)).collect();
+        ids.dedup_by_key(|(context, _)| *context);
+        ids.into_iter().map(|(context, id)| ContextId { context: context.to_owned(), id }).collect()
+    }
+
+    /// The highest version with the id in each subject that the client may read.
+    pub(crate) fn versions_of_id(
+        &self,
+        id: i32,
+        subject: Option<&str>,
+        deleted: bool,
+        authorize: Authorize,
+    ) -> Result<Vec<SubjectVersion>, Error> {
+        let found = self.by_id(id, subject, authorize).map_err(|error| match error {
+            Error::SchemaNotFound(_) => Error::SchemaNotFound(None),
+            other => other,
+        })?;
+        Ok(self.holders(found, deleted, authorize))
+    }
+
+    fn holders(&self, of: Found, deleted: bool, authorize: Authorize) -> Vec<SubjectVersion> {
+        let mut versions: Vec<SubjectVersion> = Vec::new();
+        for Found { subject, version, entry } in self.with_id(context_of(of.subject), of.entry.id) {
+            match versions.last_mut() {
+                _ if entry.deleted && !deleted => {}
+                Some(last) if last.subject == subject => last.version = version,
+                _ if may_read(authorize, subject) => {
+                    versions.push(SubjectVersion { subject: subject.to_owned(), version })
+                }
+                _ => {}
+            }
+        }
+        versions
+    }
+
+    pub(crate) fn by_version(
+        &self,
+        subject: &str,
+        version: Version,
+        deleted: bool,
+        authorize: Authorize,
+    ) -> Result<Found<'_>, Error> {
+        let in_others = || {
+            let mut others =
+                self.in_other_contexts(subject).into_iter().filter(|other| may_read(authorize, other));
+            others.find_map(|other| self.version(&other, version, deleted))
+        };
+        let found = self.version(subject, version, deleted).or_else(in_others);
+        found.ok_or_else(|| self.version_not_found(subject, version, deleted))
+    }
+
+    pub(crate) fn version_not_found(&self, subject: &str, version: Version, deleted: bool) -> Error {
+        if self.has_subject(subject, deleted) {
+            Error::VersionNotFound(version.number())
+        } else {
+            Error::SubjectNotFound(subject.to_owned())
+        }
+    }
+
+    pub(crate) fn by_metadata(
+        &self,
+        subject: &str,
+        properties: &[(String, String)],
+        deleted: bool,
+    ) -> Result<Found<'_>, Error> {
+        if !self.has_subject(subject, deleted) {
+            return Err(Error::SubjectNotFound(subject.to_owned()));
+        }
+        let found = self.newest_first(subject, deleted).find(|found| {
+            let content = &found.entry.content;
+            content.metadata.is_some()
+                && properties.iter().all(|(name, value)| content.property(name) == Some(value))
+        });
+        found.ok_or(Error::SchemaNotFound(None))
+    }
+
+    pub(crate) fn resolve(&self, selector: Selector, authorize: Authorize) -> Result<Resolved, Error> {
+        let found = match &selector {
+            Selector::Id { id, subject } => self.by_id(*id, subject.as_deref(), authorize)?,
+            Selector::Guid(guid) => self.by_guid(guid, authorize)?,
+            Selector::Version { subject, version } => {
+                let subject = self.follow_alias(subject);
+                require(authorize, Resource::Subject(&subject), Action::Read)?;
+                self.by_version(&subject, *version, false, authorize)?
+            }
+        };
+        let content = &found.entry.content;
+        let dependencies = self.dependencies(found.subject, &content.references)?;
+        let subjects =
+            |deleted| self.holders(found, deleted, authorize).into_iter().map(|at| at.subject).collect();
+        Ok(Resolved {
+            id: found.entry.id,
+            guid: found.entry.guid.to_string(),
+            version: matches!(selector, Selector::Version { .. }).then_some(found.version),
+            schema_type: content.schema_type.clone(),
+            text: content.text.clone(),
+            dependencies: dependencies
+                .texts()
+                .into_iter()
+                .map(|(name, text)| (name.into(), text.into()))
+                .collect(),
+            subjects: subjects(true),
+            live_subjects: subjects(false),
+        })
+    }
+}
+
+/// The first version that the client may read. The error does not name a subject.
+fn first_readable<'a>(
+    versions: impl Iterator<Item = Found<'a>>,
+    name: &str,
+    authorize: Authorize,
+) -> Result<Found<'a>, Error> {
+    let mut versions = versions.peekable();
+    if versions.peek().is_none() {
+        return Err(Error::SchemaNotFound(Some(name.to_owned())));
+    }
+    let denied =
+        || Error::Forbidden(format!("User is denied operation Read on the subjects of schema {name}"));
+    versions.find(|found| may_read(authorize, found.subject)).ok_or_else(denied)
+}
