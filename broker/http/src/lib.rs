@@ -1,1 +1,43 @@
 //! HTTP on the ports of the broker: the schema registry, REST and monitoring.
+//!
+//! The crate has no type parameters. It reaches the broker through the object-safe traits [`Node`] and
+//! [`RegistryService`], which `server` implements.
+//!
+//! A request passes these steps:
+//!
+//! 1. `connection` reads it, and `transport` limits the time and memory that a slow client can take.
+//! 2. `monitoring` responds to `/health`, `/ready` and `/metrics`.
+//! 3. For any other path, `origin` checks `Host` and `Origin`, and the node logs the [`Client`] in.
+//! 4. A route of `registry` or `rest` handles the request with a [`Session`] of the client's principal.
+
+mod body;
+mod connection;
+mod error;
+mod extract;
+#[cfg(test)]
+#[path = "fixture_test.rs"]
+mod fixture;
+mod monitoring;
+mod node;
+mod openapi;
+mod origin;
+mod registry;
+mod registry_service;
+mod response;
+mod rest;
+mod routes;
+mod service;
+mod session;
+mod session_runtime;
+mod stats;
+mod transport;
+
+pub use connection::is_request;
+pub use monitoring::Readiness;
+pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
+pub use origin::AllowedHosts;
+pub use registry_service::{RegistryService, SubjectSchema};
+pub use service::{Config, Service};
+pub use session::Session;
+pub use session_runtime::SessionRuntime;
+pub use stats::Stats;

@@ -1,9 +1,9 @@
-//! State that the read half and the write half of one connection share, such as a TLS session.
+//! State that the parts of one connection share, such as a TLS session, or a count of connections.
 
 use std::sync::Mutex;
 
 /// A value that one task at a time may use. Access is through a closure, so the lock is never held across an
-/// await. State with any other pair of users needs one owner and a channel instead.
+/// await. Any other shared state needs one owner and a channel instead.
 #[derive(Debug)]
 pub struct Locked<T>(Mutex<T>);
 

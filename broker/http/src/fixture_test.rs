@@ -1,0 +1,266 @@
+//! A test fixture: the service on a mock node, with tokio's clock and tasks.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
+use crate::monitoring::Readiness;
+use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node};
+use crate::origin::AllowedHosts;
+use crate::registry_service::{RegistryService, SubjectSchema};
+use crate::routes::RouteSet;
+use crate::service::{Config, Service};
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use http_body_util::BodyExt;
+use model::security::KafkaPrincipal;
+use model::time::{Duration, Instant};
+use schema::Schema;
+use std::io;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use sync::Counter;
+use tokio::io::DuplexStream;
+use tokio::sync::Semaphore;
+
+/// The fixture's limit on a request body.
+pub(crate) const BODY_BYTES_MAX: usize = 1 << 20;
+
+/// Receives the broker's end of each connection that a session opens, with the broker's ID.
+type Brokers = Box<dyn Fn(&Identity, i32, DuplexStream) + Send + Sync>;
+
+/// Node 1 of a cluster in which broker N advertises port 9090 + N of any host.
+pub(crate) struct MockNode {
+    pub registry: Arc<dyn RegistryService>,
+    pub brokers: Brokers,
+    /// Closing it begins the shutdown.
+    pub running: Arc<Semaphore>,
+    pub is_open: bool,
+    started: tokio::time::Instant,
+    draws: Counter,
+}
+
+impl Default for MockNode {
+    /// A node whose registry has no schema and whose brokers close each connection.
+    fn default() -> MockNode {
+        MockNode {
+            registry: Arc::new(UnusedRegistry),
+            brokers: Box::new(|_, _, _| {}),
+            running: Arc::new(Semaphore::new(0)),
+            is_open: true,
+            started: tokio::time::Instant::now(),
+            draws: Counter::default(),
+        }
+    }
+}
+
+impl MockNode {
+    pub fn with_registry(self, registry: Arc<dyn RegistryService>) -> MockNode {
+        MockNode { registry, ..self }
+    }
+
+    pub fn with_brokers(self, serve: impl Fn(&Identity, i32, DuplexStream) + Send + Sync + 'static) -> Self {
+        MockNode { brokers: Box::new(serve), ..self }
+    }
+}
+
+impl Node for MockNode {
+    fn id(&self) -> i32 {
+        1
+    }
+
+    fn cluster_id(&self) -> String {
+        "test-cluster".to_owned()
+    }
+
+    fn now(&self) -> Instant {
+        Instant::default() + self.started.elapsed()
+    }
+
+    fn wall_ms(&self) -> i64 {
+        1_700_000_000_000 + self.started.elapsed().as_millis() as i64
+    }
+
+    fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
+        Box::pin(tokio::time::sleep_until(self.started + (deadline - Instant::default())))
+    }
+
+    fn spawn(&self, _: &'static str, future: BoxFuture<'static, ()>) {
+        tokio::spawn(future);
+    }
+
+    fn draw(&self) -> u64 {
+        self.draws.add(1);
+        self.draws.get().wrapping_mul(0x9e37_79b9_7f4a_7c15)
+    }
+
+    fn stopping(&self) -> BoxFuture<'static, ()> {
+        let running = self.running.clone();
+        Box::pin(async move { drop(running.acquire().await) })
+    }
+
+    fn readiness(&self) -> Readiness {
+        Readiness { is_broker: true, has_controller: true, is_open: self.is_open, is_active: true }
+    }
+
+    fn observe_response(&self, _: Duration) {}
+
+    fn broker_at(&self, _: &str, _: &str, port: u16) -> Option<i32> {
+        port.checked_sub(9090).map(i32::from)
+    }
+
+    fn connect(&self, identity: &Identity, broker: i32) -> BoxFuture<'static, io::Result<Duplex>> {
+        let (client, server) = tokio::io::duplex(64 << 10);
+        (self.brokers)(identity, broker, server);
+        Box::pin(std::future::ready(Ok(duplex(client))))
+    }
+
+    fn registry(&self) -> &dyn RegistryService {
+        &*self.registry
+    }
+}
+
+pub(crate) fn duplex(stream: DuplexStream) -> Duplex {
+    let (reader, writer) = tokio::io::split(stream);
+    Duplex { reader: Box::new(reader), writer: Box::new(writer) }
+}
+
+/// A registry in which no subject has a version. A test that needs more supplies its own.
+struct UnusedRegistry;
+
+impl RegistryService for UnusedRegistry {
+    fn request<'a>(
+        &'a self,
+        _: &'a Identity,
+        _: ::registry::Request,
+    ) -> BoxFuture<'a, Result<::registry::Response, ::registry::Error>> {
+        panic!("the test has no registry")
+    }
+
+    fn schema_by_id<'a>(
+        &'a self,
+        _: &'a Identity,
+        _: i32,
+    ) -> BoxFuture<'a, Result<Schema, ::registry::Error>> {
+        panic!("the test has no registry")
+    }
+
+    fn latest_schema<'a>(
+        &'a self,
+        _: &'a Identity,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Option<SubjectSchema>, ::registry::Error>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+}
+
+/// A complete response.
+#[derive(Debug)]
+pub(crate) struct Reply {
+    pub status: u16,
+    pub headers: HeaderMap,
+    pub text: String,
+}
+
+impl Reply {
+    pub fn json(&self) -> serde_json::Value {
+        serde_json::from_str(&self.text).unwrap_or_else(|_| panic!("not JSON: {self:?}"))
+    }
+}
+
+/// The service with all routes. Create it inside a `#[tokio::test]`.
+pub(crate) struct Fixture {
+    pub node: Arc<MockNode>,
+    pub service: Arc<Service>,
+    /// The user of the next requests.
+    pub user: &'static str,
+}
+
+impl Fixture {
+    pub fn new(node: MockNode) -> Fixture {
+        Fixture::with_config(node, config())
+    }
+
+    pub fn with_config(node: MockNode, config: Config) -> Fixture {
+        let node = Arc::new(node);
+        Fixture { service: Arc::new(Service::new(node.clone(), config)), node, user: "alice" }
+    }
+
+    /// The service with only these routes.
+    pub fn with_routes(routes: RouteSet) -> Fixture {
+        let fixture = Fixture::new(MockNode::default());
+        assert!(fixture.service.routes.set(routes.finish()).is_ok());
+        fixture
+    }
+
+    /// Opens a connection on which `Authorization: USER` logs in.
+    pub fn connect(&self) -> DuplexStream {
+        let (client, server) = tokio::io::duplex(64 << 10);
+        let service = self.service.clone();
+        tokio::spawn(async move { service.serve(duplex(server), Vec::new(), Arc::new(MockClient)).await });
+        client
+    }
+
+    /// Sends a request to its route, and reads the whole response.
+    pub async fn request(&self, method: &str, target: &str, headers: &[(&str, &str)], body: &str) -> Reply {
+        let (parts, body) = self.respond(method, target, headers, body).await.into_parts();
+        let body = body.collect().await.expect("the body is complete").to_bytes();
+        let text = String::from_utf8_lossy(&body).into_owned();
+        Reply { status: parts.status.as_u16(), headers: parts.headers, text }
+    }
+
+    /// Like [`Fixture::request`], but leaves the response's body unread.
+    pub async fn respond(
+        &self,
+        method: &str,
+        target: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Response {
+        let mut request = Request::builder().method(method).uri(target);
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        let request = request.body(Body::from(body.to_owned())).unwrap();
+        self.service.route(identity(self.user), false, request).await
+    }
+}
+
+pub(crate) fn config() -> Config {
+    Config {
+        serves_api: true,
+        hosts: AllowedHosts::new([], []),
+        body_bytes_max: BODY_BYTES_MAX,
+        memory_bytes: 4 * BODY_BYTES_MAX,
+        idle_max: Duration::from_secs(600),
+    }
+}
+
+pub(crate) fn identity(user: &str) -> Arc<Identity> {
+    let (address, listener) = (Ipv4Addr::LOCALHOST.into(), "PLAINTEXT".into());
+    Arc::new(Identity { principal: KafkaPrincipal::user(user), address, listener })
+}
+
+/// Takes the `Authorization` header as the user's name. Only `admin` may read the metrics.
+struct MockClient;
+
+impl Client for MockClient {
+    fn uses_tls(&self) -> bool {
+        false
+    }
+
+    fn is_on_broker_listener(&self) -> bool {
+        true
+    }
+
+    fn log_in<'a>(&'a self, header: Option<&'a [u8]>) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>> {
+        let user = header.map(|name| identity(&String::from_utf8_lossy(name)));
+        Box::pin(std::future::ready(user.ok_or(vec!["Basic"])))
+    }
+
+    fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>> {
+        Box::pin(async move {
+            runtime::yield_now().await;
+            (identity.principal.name() == "admin").then(|| "up 1\n".to_owned())
+        })
+    }
+}

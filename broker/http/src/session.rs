@@ -1,0 +1,94 @@
+//! The access of one request to the cluster, as the principal that logged in.
+
+use crate::error::ApiError;
+use crate::node::{BoxFuture, Identity, Node};
+use crate::registry_service::SubjectSchema;
+use crate::session_runtime::SessionRuntime;
+use axum::extract::FromRequestParts;
+use axum::http::HeaderValue;
+use axum::http::request::Parts;
+use client::ClusterConfig;
+use schema::Schema;
+use std::sync::Arc;
+
+/// A client's access to the cluster. A handler takes it as an argument. It is cheap to clone, holds no
+/// connection, and may outlive its request.
+#[derive(Clone)]
+pub struct Session {
+    node: Arc<dyn Node>,
+    identity: Arc<Identity>,
+    uses_tls: bool,
+    host: Option<HeaderValue>,
+}
+
+impl Session {
+    /// Creates the session of a client that has logged in.
+    pub(crate) fn new(
+        node: Arc<dyn Node>,
+        identity: Arc<Identity>,
+        uses_tls: bool,
+        host: Option<HeaderValue>,
+    ) -> Session {
+        Session { node, identity, uses_tls, host }
+    }
+
+    /// The scheme and the authority by which the client has addressed this node, without a final slash. It is
+    /// empty if the request has no `Host`.
+    pub fn base_url(&self) -> String {
+        let scheme = if self.uses_tls { "https" } else { "http" };
+        let host = self.host.as_ref().and_then(|host| host.to_str().ok());
+        host.map(|host| format!("{scheme}://{host}")).unwrap_or_default()
+    }
+
+    /// The client. It is the key under which a route may keep a producer or a connection for later requests.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
+    /// The node's ID, the cluster's ID, time and tasks.
+    pub fn node(&self) -> &Arc<dyn Node> {
+        &self.node
+    }
+
+    /// The runtime for the types of `client`, without a `Security`. Each of its connections runs as this
+    /// session's principal.
+    pub fn runtime(&self) -> SessionRuntime {
+        SessionRuntime::new(self.node.clone(), self.identity.clone())
+    }
+
+    /// The config for [`Session::runtime`]. Its one bootstrap server is this node.
+    pub fn cluster_config(&self, client_id: &str) -> ClusterConfig {
+        ClusterConfig::new(vec![SessionRuntime::local_endpoint()], client_id)
+    }
+
+    /// Completes when the node begins to shut down.
+    pub fn stopping(&self) -> BoxFuture<'static, ()> {
+        self.node.stopping()
+    }
+
+    /// Sends a request to the schema registry.
+    pub async fn registry(
+        &self,
+        request: ::registry::Request,
+    ) -> Result<::registry::Response, ::registry::Error> {
+        self.node.registry().request(&self.identity, request).await
+    }
+
+    /// The parsed schema with this ID.
+    pub async fn schema_by_id(&self, id: i32) -> Result<Schema, ::registry::Error> {
+        self.node.registry().schema_by_id(&self.identity, id).await
+    }
+
+    /// The latest version of a subject, or `None` if it has none.
+    pub async fn latest_schema(&self, subject: &str) -> Result<Option<SubjectSchema>, ::registry::Error> {
+        self.node.registry().latest_schema(&self.identity, subject).await
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Session {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Session, ApiError> {
+        Ok(parts.extensions.get::<Session>().expect("the service adds a session before routing").clone())
+    }
+}

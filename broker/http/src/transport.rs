@@ -1,0 +1,270 @@
+//! A connection's socket, and the limits on the time and memory that a slow client can take.
+//!
+//! [`Transport`] and the response bodies record what the connection waits for in a [`Watch`].
+//! [`Watch::run`] polls the connection, and then the one timer for that wait. All of it runs in one task, so
+//! no change needs a wake-up.
+
+use crate::body::{STEP_TIME_MAX, UNPOOLED_BYTES, pool_time, step_bytes};
+use crate::node::{BoxFuture, Duplex, Node};
+use bytes::Bytes;
+use hyper::rt::ReadBufCursor;
+use model::time::{Duration, Instant};
+use std::future::{Future, poll_fn};
+use std::io::{self, IoSlice};
+use std::mem::MaybeUninit;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use sync::{Holder, Lease, Locked, Pool};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// Maximum time from the first byte of a request to the end of its headers.
+pub(crate) const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Maximum time for a client to read one step of a response.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Maximum bytes of one read.
+pub(crate) const READ_BYTES_MAX: usize = 64 << 10;
+
+/// Why the node ended a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Timeout {
+    #[error("idle for too long")]
+    Idle,
+    #[error("the head of a request did not arrive in time")]
+    Head,
+    #[error("the client does not read its response")]
+    Write,
+    #[error("the client reads too slowly, and other clients need the memory of its response")]
+    Evicted,
+}
+
+#[derive(Clone, Copy)]
+enum Phase {
+    /// Between two requests, since this time.
+    Idle(Instant),
+    /// A request began to arrive at this time.
+    Head(Instant),
+    /// A request has no complete response yet. Its handler and its body have their own timeouts.
+    Serving,
+}
+
+struct State {
+    phase: Phase,
+    /// Whether to ignore that the client has closed its side.
+    ignores_end: bool,
+    /// The start of the current step and its remaining bytes, if a write has blocked since the last flush.
+    step: Option<(Instant, usize)>,
+    /// The memory of the response that is not flushed yet.
+    unsent: Option<Lease>,
+}
+
+/// What one connection waits for.
+pub(crate) struct Watch {
+    node: Arc<dyn Node>,
+    memory: Pool,
+    holder: Holder,
+    idle_max: Duration,
+    state: Locked<State>,
+}
+
+impl Watch {
+    /// For a connection whose first request has begun to arrive.
+    pub fn new(node: Arc<dyn Node>, memory: Pool, idle_max: Duration) -> Watch {
+        let state = State { phase: Phase::Head(node.now()), ignores_end: false, step: None, unsent: None };
+        Watch { node, memory, holder: Holder::default(), idle_max, state: Locked::new(state) }
+    }
+
+    /// The head of a request has arrived. Without `ignores_end`, a client that closes its side cancels it.
+    pub fn begin_response(&self, ignores_end: bool) {
+        self.state.with(|state| (state.phase, state.ignores_end) = (Phase::Serving, ignores_end));
+    }
+
+    /// The connection has taken `bytes` of a response, and holds them until the next flush.
+    pub fn hold(&self, bytes: usize) {
+        self.state.with(|state| match &mut state.unsent {
+            Some(lease) => lease.resize(lease.bytes() + bytes),
+            None => state.unsent = (bytes > UNPOOLED_BYTES).then(|| self.memory.charge(bytes)),
+        });
+    }
+
+    /// The connection has taken all of a response.
+    pub fn end_response(&self) {
+        self.state.with(|state| state.phase = Phase::Idle(self.node.now()));
+    }
+
+    /// Runs `connection` until it completes or the client is too slow.
+    pub async fn run<F: Future>(&self, connection: F) -> Result<F::Output, Timeout> {
+        let (mut connection, mut evicted) = (pin!(connection), pin!(self.holder.evicted()));
+        // The timer stays registered until it fires, because most deadlines are replaced by later ones.
+        let mut timer: Option<(Instant, BoxFuture<'static, ()>)> = None;
+        poll_fn(|cx| {
+            if let Poll::Ready(output) = connection.as_mut().poll(cx) {
+                return Poll::Ready(Ok(output));
+            }
+            if evicted.as_mut().poll(cx).is_ready() {
+                return Poll::Ready(Err(Timeout::Evicted));
+            }
+            loop {
+                let Some(due) = self.check()? else { return Poll::Pending };
+                timer.take_if(|(fires_at, _)| *fires_at > due);
+                let (_, sleep) = timer.get_or_insert_with(|| (due, self.node.sleep_until(due)));
+                ready!(sleep.as_mut().poll(cx));
+                timer = None;
+            }
+        })
+        .await
+    }
+
+    /// Reports a stall to the pool if one is due. Returns the time of the next check.
+    fn check(&self) -> Result<Option<Instant>, Timeout> {
+        let now = self.node.now();
+        let next = self.state.with(|state| {
+            let Some((began, _)) = state.step else {
+                return match state.phase {
+                    Phase::Idle(since) => Some((since + self.idle_max, Timeout::Idle)),
+                    Phase::Head(since) => Some((since + HEAD_TIMEOUT, Timeout::Head)),
+                    Phase::Serving => None,
+                };
+            };
+            match &mut state.unsent {
+                Some(_) if now < began + STEP_TIME_MAX => {
+                    return Some((began + STEP_TIME_MAX, Timeout::Write));
+                }
+                Some(lease) => lease.stall(&self.holder, pool_time(began)),
+                None => {}
+            }
+            Some((began + WRITE_TIMEOUT, Timeout::Write))
+        });
+        next.map(|(deadline, timeout)| if now < deadline { Ok(deadline) } else { Err(timeout) }).transpose()
+    }
+
+    /// Records the result of a write.
+    fn wrote(&self, result: &Poll<io::Result<usize>>) {
+        self.state.with(|state| {
+            let step = step_bytes(state.unsent.as_ref().map_or(0, Lease::bytes));
+            match (result, &mut state.step) {
+                (Poll::Pending, None) => state.step = Some((self.node.now(), step)),
+                (Poll::Ready(Ok(bytes)), Some((_, left))) if *bytes < *left => *left -= *bytes,
+                (Poll::Ready(Ok(_)), Some(_)) => {
+                    state.step = Some((self.node.now(), step));
+                    state.unsent.iter_mut().for_each(Lease::resume);
+                }
+                (Poll::Pending, Some(_)) | (Poll::Ready(_), _) => {}
+            }
+        });
+    }
+
+    /// The socket has taken everything. The time for that does not count against the next request.
+    fn flushed(&self) {
+        self.state.with(|state| {
+            state.unsent = None;
+            if let (Some(_), Phase::Idle(since) | Phase::Head(since)) = (state.step.take(), &mut state.phase)
+            {
+                *since = self.node.now();
+            }
+        });
+    }
+}
+
+/// A connection's socket, with hyper's traits.
+pub(crate) struct Transport {
+    pub stream: Duplex,
+    /// Bytes that were read from the socket before hyper took over.
+    pub ahead: Bytes,
+    pub watch: Arc<Watch>,
+}
+
+impl Transport {
+    /// Writes and flushes `parts`, without hyper.
+    pub async fn send(&mut self, parts: &[Bytes]) -> io::Result<()> {
+        self.watch.hold(parts.iter().map(Bytes::len).sum());
+        let mut slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
+        let mut rest = &mut slices[..];
+        while !rest.is_empty() {
+            match poll_fn(|cx| hyper::rt::Write::poll_write_vectored(Pin::new(&mut *self), cx, rest)).await? {
+                0 => return Err(io::ErrorKind::WriteZero.into()),
+                written => IoSlice::advance_slices(&mut rest, written),
+            }
+        }
+        poll_fn(|cx| hyper::rt::Write::poll_flush(Pin::new(&mut *self), cx)).await
+    }
+
+    /// Passes the next bytes of the socket, at most `max`, to `take`. They are empty at the end.
+    pub fn poll_bytes<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        max: usize,
+        take: impl FnOnce(&[u8]) -> T,
+    ) -> Poll<io::Result<T>> {
+        let mut scratch = [MaybeUninit::uninit(); READ_BYTES_MAX];
+        let mut received = ReadBuf::uninit(&mut scratch[..max.min(READ_BYTES_MAX)]);
+        ready!(Pin::new(&mut self.stream).poll_read(cx, &mut received))?;
+        Poll::Ready(Ok(take(received.filled())))
+    }
+}
+
+impl hyper::rt::Read for Transport {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        mut buffer: ReadBufCursor<'_>,
+    ) -> Poll<io::Result<()>> {
+        if !self.ahead.is_empty() {
+            let length = self.ahead.len().min(buffer.remaining());
+            buffer.put_slice(&self.ahead[..length]);
+            // An empty slice does not keep the buffer allocated.
+            self.ahead = self.ahead.slice(length..);
+            return Poll::Ready(Ok(()));
+        }
+        let has_ended = ready!(self.poll_bytes(cx, buffer.remaining(), |bytes| {
+            buffer.put_slice(bytes);
+            bytes.is_empty()
+        }))?;
+        self.watch.state.with(|state| {
+            if let Phase::Idle(_) = state.phase {
+                state.phase = Phase::Head(self.watch.node.now());
+            }
+            if has_ended && state.ignores_end { Poll::Pending } else { Poll::Ready(Ok(())) }
+        })
+    }
+}
+
+impl hyper::rt::Write for Transport {
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let result = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
+        self.watch.wrote(&result);
+        result
+    }
+
+    /// Otherwise hyper would copy each response into a buffer that never shrinks.
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let result = Pin::new(&mut self.stream).poll_flush(cx);
+        match result {
+            Poll::Ready(_) => self.watch.flushed(),
+            Poll::Pending => self.watch.wrote(&Poll::Pending),
+        }
+        result
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let result = Pin::new(&mut self.stream).poll_shutdown(cx);
+        if result.is_pending() {
+            self.watch.wrote(&Poll::Pending);
+        }
+        result
+    }
+}
