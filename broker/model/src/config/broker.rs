@@ -2,6 +2,7 @@
 
 use super::connections::ConnectionLimits;
 use super::entry::{Effect, Entry, Lookup, Scope, lookup};
+use super::http::HttpSettings;
 use super::layers::{Layers, Overrides};
 use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
@@ -217,6 +218,7 @@ impl BrokerSettings {
             return Err(errors);
         }
         let settings = BrokerSettings::read(&given).map_err(|error| vec![error])?;
+        HttpSettings::read(&given).map_err(|error| vec![error])?;
         let features = Features::of(&settings);
         security_errors.extend(features.errors());
         if features.any() && !security_errors.is_empty() {

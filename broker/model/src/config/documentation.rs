@@ -305,6 +305,12 @@ const BROKER: &[(&str, &str)] = &[
     ("super.users", "The principals that no ACL restricts, separated by semicolons."),
     ("tidemark.cluster.id", "The cluster id with which a new log directory is formatted. A random id is generated if unset."),
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
+    ("tidemark.http.allowed.hosts", "More names by which HTTP clients may address this node: host names, *.domain or *."),
+    ("tidemark.http.enable", "Whether broker listeners serve HTTP besides /health, /ready and /metrics."),
+    ("tidemark.http.listeners", "More ports for HTTP, as NAME://host:port. Each has the security of the Kafka listener NAME."),
+    ("tidemark.http.max.request.bytes", "The maximum size of the body of an HTTP request, in bytes."),
+    ("tidemark.http.memory.bytes", "Memory for the bodies of HTTP requests. Responses that clients have not read yet have a separate \
+     budget of the same size."),
     ("tidemark.jaas.file", "A JAAS file with a KafkaServer section, for listeners without sasl.jaas.config. Defaults to \
      java.security.auth.login.config in KAFKA_OPTS."),
     (
