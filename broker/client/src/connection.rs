@@ -4,7 +4,10 @@
 //! to its caller. Kafka responds in request order, so an out-of-order response closes the connection, as in
 //! Kafka's own clients. A queued request is sent even if its caller no longer waits for the response.
 
+mod raw;
 mod secured;
+
+pub use raw::RawConnection;
 
 use crate::error::{CallError, ConnectError, Ending};
 use bytes::{Buf, BufMut, Bytes};

@@ -50,7 +50,7 @@ pub mod status;
 pub use backoff::Backoff;
 pub use broker_rotation::BrokerRotation;
 pub use cluster::{Cluster, ClusterConfig, Event, Peer};
-pub use connection::{Connection, Pending, attempt_deadline};
+pub use connection::{Connection, Pending, RawConnection, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError, SecuredLinkError};

@@ -62,7 +62,7 @@ impl<R: Runtime> Connection<R> {
 }
 
 /// Returns the stream, and the time at which to log in again if the session expires.
-async fn set_up<R: Runtime>(
+pub(super) async fn set_up<R: Runtime>(
     runtime: &R,
     addr: SocketAddr,
     host: &str,
@@ -97,7 +97,7 @@ fn lost(error: io::Error) -> OpenError {
 }
 
 /// A stream that no task serves yet.
-struct Unsplit<S>(S);
+pub(super) struct Unsplit<S>(pub(super) S);
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Transport for Unsplit<S> {
     async fn round_trip(&mut self, _: i32, frame: Vec<Bytes>) -> Result<Bytes, OpenError> {
