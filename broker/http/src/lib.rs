@@ -8,7 +8,7 @@
 //! 1. `connection` reads it, and `transport` limits the time and memory that a slow client can take.
 //! 2. `monitoring` responds to `/health`, `/ready` and `/metrics`.
 //! 3. For any other path, `origin` checks `Host` and `Origin`, and the node logs the [`Client`] in.
-//! 4. A route of `registry` or `rest` handles the request with a [`Session`] of the client's principal.
+//! 4. A route of `registry` or `rest` handles the request with a `Session` of the client's principal.
 
 mod body;
 mod connection;
@@ -38,6 +38,4 @@ pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Wr
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};
 pub use service::{Config, Service};
-pub use session::Session;
-pub use session_runtime::SessionRuntime;
 pub use stats::Stats;

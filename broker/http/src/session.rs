@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// A client's access to the cluster. A handler takes it as an argument. It is cheap to clone, holds no
 /// connection, and may outlive its request.
 #[derive(Clone)]
-pub struct Session {
+pub(crate) struct Session {
     node: Arc<dyn Node>,
     identity: Arc<Identity>,
     uses_tls: bool,

@@ -14,7 +14,9 @@ use crate::error::StartError;
 use crate::handlers::ListenerType;
 use crate::handlers::write_markers;
 use crate::kraft::committed_image;
-use crate::network::acceptor::Acceptors;
+use crate::network::acceptor::{Acceptors, ConnectionPermits};
+use crate::network::connection::Port;
+use crate::network::http::HttpServer;
 use crate::network::listeners;
 use crate::quotas::{Quotas, Windows};
 use crate::replication::fetcher::Cluster;
@@ -47,7 +49,7 @@ use runtime::{Event, Listener, OfflineReason, Runtime};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::{Budget, Snapshot};
-use tokio::sync::{Notify, Semaphore, SetOnce, mpsc, oneshot};
+use tokio::sync::{Notify, SetOnce, mpsc, oneshot};
 use tracing::{info, warn};
 
 /// Maximum wait, after a log directory failure, for the replicas to be marked as possibly incomplete.
@@ -68,6 +70,7 @@ pub struct Broker<R: Runtime> {
     leaving: Option<mpsc::Sender<Leave>>,
     context: Arc<Context>,
     acceptors: Vec<Acceptors<R>>,
+    http: Arc<HttpServer>,
     /// Set to close all connections at once.
     force_close: Arc<SetOnce<()>>,
     /// Stops the transaction coordinators.
@@ -108,7 +111,7 @@ impl<R: Runtime> Broker<R> {
             false => Listeners::none(),
         };
         let inspection = crate::startup_checks::check(&rt, &settings, &node_security, rejected).await?;
-        let Listeners { clients, controllers } = listeners;
+        let Listeners { clients, http_only, controllers } = listeners;
         let (mut logins, login_tasks) = logins.expect("the check fails if a listener was rejected");
         logins.stored_credentials = inspection.credentials.clone();
         let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
@@ -204,7 +207,10 @@ impl<R: Runtime> Broker<R> {
         if let Some(membership) = membership {
             rt.spawn_detached("membership", membership.run());
         }
-        let connections_max = descriptors.connections_max.min(Semaphore::MAX_PERMITS as u32);
+        let (permits, force_close) =
+            (ConnectionPermits::new(descriptors.connections_max), Arc::new(SetOnce::new()));
+        let http =
+            HttpServer::new(&rt, &context, node_security.clone(), permits.clone(), force_close.clone());
         let mut broker = Broker {
             rt,
             addr: clients.iter().chain(&controllers).next().expect("every node has at least one listener").1,
@@ -212,7 +218,8 @@ impl<R: Runtime> Broker<R> {
             leaving: None,
             context,
             acceptors: Vec::new(),
-            force_close: Arc::new(SetOnce::new()),
+            http: Arc::new(http),
+            force_close,
             stop_transactions,
             checkpoints,
             journal,
@@ -220,8 +227,8 @@ impl<R: Runtime> Broker<R> {
         };
         if !controllers.is_empty() {
             info!(addr = %controllers[0].1, "listening for controllers and brokers");
-            let limit = descriptors.controllers_max.min(Semaphore::MAX_PERMITS as u32);
-            broker.start_acceptors(controllers, ListenerType::Controller, limit);
+            let permits = ConnectionPermits::new(descriptors.controllers_max);
+            broker.start_acceptors(with_ports(controllers, ListenerType::Controller).collect(), permits);
         }
         if !clients.is_empty() {
             let bound: Vec<SocketAddr> = clients.iter().map(|(_, addr)| *addr).collect();
@@ -281,7 +288,10 @@ impl<R: Runtime> Broker<R> {
             let others = replicas.voters.len() > 1 || !settings.roles.controller;
             // Health requests are served from here on; clients are served once the broker has joined the
             // cluster.
-            broker.start_acceptors(clients, ListenerType::Broker, connections_max);
+            broker.start_acceptors(
+                with_ports(clients, ListenerType::Broker).chain(http_only).collect(),
+                permits,
+            );
             broker.join(lifecycle, others).await?;
             broker.context.open();
         }
@@ -312,22 +322,10 @@ impl<R: Runtime> Broker<R> {
         Ok(())
     }
 
-    /// Starts accepting connections on the listeners, at most `connections_max` in total.
-    fn start_acceptors(
-        &mut self,
-        bound: Vec<(R::Listener, SocketAddr)>,
-        listener_type: ListenerType,
-        connections_max: u32,
-    ) {
-        let listeners = bound.into_iter().map(|(listener, _)| listener);
-        self.acceptors.push(Acceptors::open(
-            &self.rt,
-            listeners,
-            listener_type,
-            connections_max,
-            &self.context,
-            &self.force_close,
-        ));
+    /// Starts accepting connections on the listeners, which share `permits`.
+    fn start_acceptors(&mut self, listeners: Vec<(R::Listener, Port)>, permits: ConnectionPermits) {
+        let shared = (&self.context, &self.http);
+        self.acceptors.push(Acceptors::open(&self.rt, listeners, permits, shared, &self.force_close));
     }
 
     /// The address of the first listener.
@@ -356,6 +354,7 @@ impl<R: Runtime> Broker<R> {
     pub async fn stop(self) -> Stopped {
         self.controlled_shutdown().await;
         self.acceptors.iter().for_each(Acceptors::close);
+        self.http.stop().await;
         self.context.close();
         let acceptors = &self.acceptors;
         let drained = async {
@@ -418,13 +417,15 @@ impl<R: Runtime> Broker<R> {
 struct Listeners<L> {
     /// In the order of `listeners`.
     clients: Vec<(L, SocketAddr)>,
+    /// The ports of `tidemark.http.listeners`.
+    http_only: Vec<(L, Port)>,
     /// One at most.
     controllers: Vec<(L, SocketAddr)>,
 }
 
 impl<L: Listener> Listeners<L> {
     fn none() -> Listeners<L> {
-        Listeners { clients: Vec::new(), controllers: Vec::new() }
+        Listeners { clients: Vec::new(), http_only: Vec::new(), controllers: Vec::new() }
     }
 
     async fn bind<R: Runtime<Listener = L>>(
@@ -442,11 +443,29 @@ impl<L: Listener> Listeners<L> {
         for listener in settings.listeners.iter().filter(|_| settings.roles.broker) {
             bound.clients.push(bind(rt, &listener.endpoint).await?);
         }
+        for extra in settings.http().listeners {
+            let listener = settings.listeners.iter().position(|listener| listener.name == extra.name);
+            let listener = listener.expect("the settings name a broker listener");
+            let (socket, addr) = bind(rt, &extra.endpoint).await?;
+            info!(%addr, listener = extra.name, "listening for HTTP");
+            bound
+                .http_only
+                .push((socket, Port { listener_type: ListenerType::Broker, listener, is_http_only: true }));
+        }
         for listener in settings.controller_listeners.iter().take(1).filter(|_| settings.roles.controller) {
             bound.controllers.push(bind(rt, &listener.endpoint).await?);
         }
         Ok(bound)
     }
+}
+
+/// The Kafka listeners of one type, in the order of their settings.
+fn with_ports<L>(
+    bound: Vec<(L, SocketAddr)>,
+    listener_type: ListenerType,
+) -> impl Iterator<Item = (L, Port)> {
+    let port = move |listener| Port { listener_type, listener, is_http_only: false };
+    bound.into_iter().enumerate().map(move |(at, (socket, _))| (socket, port(at)))
 }
 
 async fn bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<(R::Listener, SocketAddr), StartError> {

@@ -8,7 +8,7 @@ use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
-use super::{admin, controller, data, envelope, group, security, transaction};
+use super::{admin, bind_session, controller, data, envelope, group, security, transaction};
 use model::security::AclOperation::*;
 use protocol::ApiKey;
 use protocol::messages::*;
@@ -191,6 +191,11 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::DescribeDelegationToken, Resources("Describe on each token of others, or DescribeTokens on its owner"))
         .on_broker(Local(handler!(sync security::describe_delegation_token::apply))),
 ];
+
+/// A request of Tidemark's brokers inside an Envelope, which broker listeners serve but do not advertise.
+pub(super) static BIND_SESSION: ApiSpec =
+    api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
+        .on_broker(Stateful(stateful!(bind_session::handle)));
 
 /// One more than the highest API key in Kafka, rounded up.
 const KEYS: usize = 128;

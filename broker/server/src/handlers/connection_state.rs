@@ -19,6 +19,8 @@ pub struct ConnectionState {
     pub(super) produces: produce::ProduceState,
     /// The client and the listener that accepted it.
     pub(super) origin: Origin,
+    /// Whether another broker has replaced `origin` with one of its HTTP clients.
+    is_bound: bool,
     /// The broker that sends heartbeats on this connection, if any. It has ClusterAction.
     pub heartbeat_sender: Option<BrokerId>,
     /// The time until which the connection is muted because its client exceeded a quota.
@@ -41,6 +43,7 @@ impl ConnectionState {
             fetches,
             produces: produce::ProduceState::default(),
             origin: Origin { principal: Principal::Anonymous, peer, listener_type, listener },
+            is_bound: false,
             heartbeat_sender: None,
             muted_until: None,
             meter: None,
@@ -50,9 +53,21 @@ impl ConnectionState {
         }
     }
 
-    /// Sets the principal of the following requests, after a login.
+    /// Sets the principal of the following requests, after a login. A bound connection keeps its principal.
     pub fn set_principal(&mut self, principal: Principal) {
-        self.origin.principal = principal;
+        if !self.is_bound {
+            self.origin.principal = principal;
+        }
+    }
+
+    /// Makes `origin` the sender of all following requests. Returns false if the connection is already bound,
+    /// or has a follower's exemptions.
+    pub(super) fn bind(&mut self, origin: Origin) -> bool {
+        let is_free = !self.is_bound && !self.is_follower;
+        if is_free {
+            (self.origin, self.is_bound) = (origin, true);
+        }
+        is_free
     }
 
     /// Whether the client is another node, and so may use the memory pools that are reserved for nodes.

@@ -11,6 +11,7 @@ mod admin;
 mod api_spec;
 mod api_table;
 mod authorization;
+pub(crate) mod bind_session;
 mod common;
 mod connection_state;
 mod controller;
@@ -60,6 +61,11 @@ fn dispatch<'a>(
     parsed: ParsedRequest,
     arrived: Instant,
 ) -> Result<HandlerFuture<'a>, RequestError> {
+    if let Some(api) = parsed.unadvertised_api(connection.origin.listener_type) {
+        let access = connection.origin.access(context, api.key);
+        let request = parsed.into_request(connection.origin.clone(), access, arrived);
+        return Ok(serve_on_broker(context, connection, api, request));
+    }
     let (key, version, listener_type) = (parsed.api, parsed.version, connection.origin.listener_type);
     let Some(versions) = listener_type.supported_apis().iter().find(|versions| versions.key as i16 == key)
     else {

@@ -1,8 +1,8 @@
 //! A request whose header has been parsed, and the memory that it needs.
 
-use super::api_spec::PendingMemory;
-use super::api_table;
+use super::api_spec::{ApiSpec, PendingMemory};
 use super::common::{ListenerType, RequestContext, RequestError};
+use super::{api_table, bind_session};
 use crate::context::Context;
 use crate::handlers::controller::broker_heartbeat;
 use crate::security::Access;
@@ -70,6 +70,12 @@ impl ParsedRequest {
             throttle: Duration::ZERO,
         };
         Request { context, body: self.body, frame: self.frame }
+    }
+
+    /// The row of a request that only Tidemark's brokers send, if this is one.
+    pub(super) fn unadvertised_api(&self, listener_type: ListenerType) -> Option<&'static ApiSpec> {
+        let is_envelope = self.api == ApiKey::Envelope as i16 && listener_type == ListenerType::Broker;
+        (is_envelope && bind_session::is_in(self.version, &self.body)).then_some(&api_table::BIND_SESSION)
     }
 
     /// The memory pool of the request on this type of listener.

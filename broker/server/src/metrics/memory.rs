@@ -4,8 +4,8 @@ use super::prometheus::{MetricType, MetricsWriter};
 use crate::context::Context;
 use sync::Usage;
 
-pub(super) fn write(text: &mut MetricsWriter, context: &Context) {
-    let pools = context.pools.usage();
+pub(super) fn write(text: &mut MetricsWriter, context: &Context, http_pools: &[Usage]) {
+    let pools = [&context.pools.usage()[..], http_pools].concat();
     let mut family = |name: &str, kind: MetricType, help: &str, value: fn(&Usage) -> u64| {
         text.family(name, kind, help);
         pools.iter().for_each(|pool| text.sample(name, &[("pool", pool.name)], value(pool)));

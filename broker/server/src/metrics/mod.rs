@@ -7,6 +7,7 @@
 
 mod certificates;
 mod groups;
+mod http;
 mod memory;
 mod node;
 mod partitions;
@@ -44,7 +45,11 @@ struct MetricsInputs<'a> {
 }
 
 /// Renders the metrics page.
-pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> String {
+pub async fn page(
+    context: &Context,
+    metrics_snapshot: &RuntimeMetrics,
+    http_stats: &::http::Stats,
+) -> String {
     let logs = context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
     let mut groups = Vec::new();
     for pending in context.coordinators.broadcast(&GroupRequest::Survey).await {
@@ -60,7 +65,8 @@ pub async fn page(context: &Context, metrics_snapshot: &RuntimeMetrics) -> Strin
         context.remote_offsets.lookup(groups::remote_partitions(&image, &logs, &groups)).await;
     let given = &context.settings.given;
     let mut memory = MetricsWriter::default();
-    memory::write(&mut memory, context);
+    memory::write(&mut memory, context, &http_stats.pools());
+    http::write(&mut memory, http_stats);
     certificates::write(&mut memory, context);
     transactions::write(&mut memory, context).await;
     write(&MetricsInputs {

@@ -8,7 +8,9 @@
 //! broker-wide ones. Every listener is also limited by its share of the file descriptors (`fd_budget`).
 //! On a secured listener, connections that have not logged in get at most half of them (`login::pending`).
 
+use super::connection::Port;
 use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
+use super::http::HttpServer;
 use super::login::LoginClient;
 use super::login::pending::{Admission, PendingLogin, PendingLogins};
 use super::{connection, connection_quota};
@@ -30,45 +32,56 @@ const LOGIN_BACKOFF: Duration = Duration::from_millis(5);
 /// Timeout for resolving all hosts in `max.connections.per.ip.overrides`.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// One permit for each descriptor that the connections of one listener type may use.
+#[derive(Clone)]
+pub struct ConnectionPermits {
+    pub(super) free: Arc<Semaphore>,
+    pub(super) max: u32,
+}
+
+impl ConnectionPermits {
+    /// Permits for `max` connections.
+    pub fn new(max: u32) -> ConnectionPermits {
+        let max = max.min(Semaphore::MAX_PERMITS as u32);
+        ConnectionPermits { free: Arc::new(Semaphore::new(max as usize)), max }
+    }
+}
+
 /// The accept tasks of one listener type, and the permits of their connections.
 pub struct Acceptors<R: Runtime> {
     accepting: Vec<R::Task<()>>,
-    /// One permit for each descriptor budgeted at startup. A listener takes a permit before it accepts.
-    permits: Arc<Semaphore>,
-    permits_max: u32,
+    /// A listener takes a permit before it accepts.
+    permits: ConnectionPermits,
 }
 
 impl<R: Runtime> Acceptors<R> {
-    /// Starts accepting on `listeners`, with at most `permits_max` connections in total. Setting
-    /// `force_close` closes all connections immediately.
+    /// Starts accepting on `listeners`, which are of one type. Setting `force_close` closes all connections
+    /// immediately.
     pub fn open(
         rt: &R,
-        listeners: impl Iterator<Item = R::Listener>,
-        listener_type: ListenerType,
-        permits_max: u32,
-        context: &Arc<Context>,
+        listeners: Vec<(R::Listener, Port)>,
+        permits: ConnectionPermits,
+        (context, http): (&Arc<Context>, &Arc<HttpServer>),
         force_close: &Arc<SetOnce<()>>,
     ) -> Acceptors<R> {
-        let (permits, connection_refs) = (Arc::new(Semaphore::new(permits_max as usize)), Arc::new(()));
-        let listeners: Vec<R::Listener> = listeners.collect();
-        let acceptor_count = listeners.len();
-        let open = |(number, listener)| {
+        let (connection_refs, acceptor_count) = (Arc::new(()), listeners.len());
+        let open = |(listener, port)| {
             let acceptor = Acceptor {
                 rt: rt.clone(),
-                name: (listener_type, number),
+                port,
                 context: context.clone(),
+                http: http.clone(),
                 force_close: force_close.clone(),
                 permits: permits.clone(),
                 connection_refs: connection_refs.clone(),
                 acceptor_count,
-                permits_max,
                 pending_logins: PendingLogins::default(),
                 per_ip: ConnectionsPerIp::default(),
                 overrides: PerIpOverrides::default(),
             };
             rt.spawn("accept", acceptor.accept(listener))
         };
-        Acceptors { accepting: listeners.into_iter().enumerate().map(open).collect(), permits, permits_max }
+        Acceptors { accepting: listeners.into_iter().map(open).collect(), permits }
     }
 
     /// Stops accepting connections.
@@ -78,23 +91,22 @@ impl<R: Runtime> Acceptors<R> {
 
     /// Waits until all connections have ended. Call `close` first.
     pub async fn wait_until_drained(&self) {
-        let _ = self.permits.acquire_many(self.permits_max).await;
+        let _ = self.permits.free.acquire_many(self.permits.max).await;
     }
 }
 
 /// The task of one listener.
 struct Acceptor<R: Runtime> {
     rt: R,
-    /// The listener's type, and its index among the listeners of that type.
-    name: (ListenerType, usize),
+    port: Port,
     context: Arc<Context>,
+    http: Arc<HttpServer>,
     force_close: Arc<SetOnce<()>>,
-    permits: Arc<Semaphore>,
+    permits: ConnectionPermits,
     /// Counts connections: each connection of this listener type holds one reference, and so does each
     /// acceptor.
     connection_refs: Arc<()>,
     acceptor_count: usize,
-    permits_max: u32,
     pending_logins: PendingLogins,
     per_ip: ConnectionsPerIp,
     overrides: PerIpOverrides,
@@ -114,7 +126,8 @@ impl<R: Runtime> Acceptor<R> {
     /// Accepts connections until the task is aborted.
     async fn accept(mut self, mut listener: R::Listener) {
         loop {
-            let permit = self.permits.clone().acquire_owned().await.expect("the semaphore is never closed");
+            let permit =
+                self.permits.free.clone().acquire_owned().await.expect("the semaphore is never closed");
             let (stream, peer) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
@@ -128,8 +141,8 @@ impl<R: Runtime> Acceptor<R> {
                 continue;
             };
             let held = (permit, ip_permit, self.connection_refs.clone());
-            let (rt, context, force_close, name) =
-                (self.rt.clone(), self.context.clone(), self.force_close.clone(), self.name);
+            let (rt, context, force_close, port) =
+                (self.rt.clone(), self.context.clone(), self.force_close.clone(), self.port);
             if !throttle.is_zero() {
                 debug!(%peer, "closing connection after a delay: connection_creation_rate is exceeded");
                 self.rt.spawn_detached("throttled", async move {
@@ -146,9 +159,10 @@ impl<R: Runtime> Acceptor<R> {
                 debug!(%peer, "closing connection: too many connections from its address are logging in");
                 continue;
             };
+            let http = self.http.clone();
             self.rt.spawn_detached("connection", async move {
                 tokio::select! { biased;
-                    () = connection::serve(rt.clone(), stream, peer, context, name, login) => {}
+                    () = connection::serve(rt.clone(), stream, peer, (context, http), port, login) => {}
                     // Pending responses continue in their own task, which ends with the process.
                     () = force_close.wait() => rt.observe(Event::Disconnected),
                 }
@@ -161,7 +175,7 @@ impl<R: Runtime> Acceptor<R> {
     /// throttle time for `connection_creation_rate`, or `None` if its address is at the limit.
     async fn admit(&mut self, peer: SocketAddr) -> Option<(IpPermit, Duration)> {
         let ip = peer.ip().to_canonical();
-        if let (ListenerType::Controller, _) = self.name {
+        if self.port.listener_type == ListenerType::Controller {
             return Some((self.per_ip.admit(ip, usize::MAX)?, Duration::ZERO));
         }
         if !self.is_inter_broker_listener() {
@@ -181,14 +195,14 @@ impl<R: Runtime> Acceptor<R> {
         &mut self,
         peer: SocketAddr,
     ) -> Result<Option<Box<(LoginClient, PendingLogin)>>, TooManyLogins> {
-        let listener = match self.name {
-            (ListenerType::Broker, at) => &self.context.logins.broker_listeners[at],
-            (ListenerType::Controller, _) => &self.context.logins.controller_listener,
+        let listener = match self.port.listener_type {
+            ListenerType::Broker => &self.context.logins.broker_listeners[self.port.listener],
+            ListenerType::Controller => &self.context.logins.controller_listener,
         };
         let Some(listener) = listener.clone() else { return Ok(None) };
         let connections_max =
-            if self.name.0 == ListenerType::Broker { self.limits().max } else { usize::MAX };
-        let slots = connections_max.min(self.permits_max as usize) / self.acceptor_count;
+            if self.port.listener_type == ListenerType::Broker { self.limits().max } else { usize::MAX };
+        let slots = connections_max.min(self.permits.max as usize) / self.acceptor_count;
         loop {
             match self.pending_logins.admit(peer.ip(), self.rt.now(), slots) {
                 Admission::Admitted(pending) => {
@@ -202,8 +216,10 @@ impl<R: Runtime> Acceptor<R> {
 
     /// Whether this is a dedicated inter-broker listener, separate from the clients' listener.
     fn is_inter_broker_listener(&self) -> bool {
-        let (settings, (_, number)) = (&self.context.settings, self.name);
-        settings.listeners.len() > 1 && settings.listeners[number].name == settings.inter_broker_listener
+        let (settings, Port { listener, is_http_only, .. }) = (&self.context.settings, self.port);
+        !is_http_only
+            && settings.listeners.len() > 1
+            && settings.listeners[listener].name == settings.inter_broker_listener
     }
 
     async fn wait_for_connection_slot(&self) {

@@ -7,23 +7,24 @@
 //!
 //! A request starts when the previous one has been applied, and responses are sent in request order. A
 //! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
-//! serves HTTP requests, even before the broker has joined the cluster; Kafka requests from clients wait
-//! until then. Memory that the client can hold is leased from `client_pools`, and `progress.rs` reports when
+//! takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka requests
+//! from clients wait until then. Memory that the client can hold is leased from `client_pools`, and `progress.rs` reports when
 //! the client stalls. On a secured listener, `login` runs first.
 
 pub use super::frame_reader::{FrameError, FrameReader};
 
-use super::http;
+use super::http::{HttpConnection, HttpServer, duplex};
 use super::login::pending::PendingLogin;
-use super::login::{self, LoginClient, Reply, Session};
+use super::login::{self, LoginClient, Protocol, Reply, Session};
 use super::progress::{Peer, Progress};
-use super::response_queue::{AppliedRequest, InFlight, Responder};
+use super::response_queue::{AppliedRequest, Ended, InFlight, Responder};
 use crate::context::Context;
 use crate::handlers;
 use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, RequestError};
 use crate::support::client_pools::{Class, UNPOOLED_BYTES, pool_time};
 use crate::support::deadline_timer::DeadlineTimer;
 use bytes::Bytes;
+use http::Duplex;
 use model::Instant;
 use model::time::Duration;
 use runtime::{Event, Runtime, Stream, Task};
@@ -48,9 +49,6 @@ const PENDING_KIB_MAX: u32 = 1024;
 /// connection has at most four of them pending.
 const PREPARED_KIB_MIN: u32 = PENDING_KIB_MAX / 4;
 
-/// Timeout for reading an HTTP request and building its response.
-const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
-
 /// The range of the random delay, in milliseconds, for which an evicted connection stays open without any
 /// memory. Clients that reconnect at once and stall again would otherwise keep the broker's threads busy, and
 /// they would return in bursts.
@@ -69,37 +67,71 @@ const INVALID_REQUEST_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// The idle timeout when none is configured.
 const FOREVER: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
-/// Serves one connection until it ends. `listener` is the index of the accepting listener among those of its
-/// type. `login` is set if that listener is secured.
+/// The socket that accepted a connection.
+#[derive(Clone, Copy)]
+pub struct Port {
+    /// The type of its listener.
+    pub listener_type: ListenerType,
+    /// The index of its listener among those of that type.
+    pub listener: usize,
+    /// Whether it is one of `tidemark.http.listeners`, which have the security of `listener` but serve no Kafka
+    /// requests.
+    pub is_http_only: bool,
+}
+
+/// `connections.max.idle.ms`.
+pub(super) fn idle_max(context: &Context) -> Duration {
+    context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis)
+}
+
+/// Serves one connection until it ends. `login` is set if its listener is secured.
 pub async fn serve<R: Runtime>(
     rt: R,
     stream: R::Stream,
     peer: SocketAddr,
-    context: Arc<Context>,
-    (listener_type, listener): (ListenerType, usize),
+    (context, http): (Arc<Context>, Arc<HttpServer>),
+    port: Port,
     login: Option<Box<(LoginClient, PendingLogin)>>,
 ) {
     rt.observe(Event::Connected);
-    let mut connection = ConnectionState::new(rt.draw(), peer.ip().to_canonical(), listener_type, listener);
-    let (stream, session) = match login {
-        None => (MaybeTls::Plain(stream), None),
+    let (address, Port { listener_type, listener, is_http_only }) = (peer.ip().to_canonical(), port);
+    let mut connection = ConnectionState::new(rt.draw(), address, listener_type, listener);
+    let protocol = match login {
+        None if is_http_only => Some(Protocol::Http(HttpConnection::new(duplex(stream), Vec::new()))),
+        None => Some(Protocol::Kafka(MaybeTls::Plain(stream), None)),
         // Boxed, so that the login's state does not enlarge every connection's task.
-        Some(login) => {
-            match Box::pin(login::log_in(&rt, stream, &context, listener_type, &mut connection, *login)).await
-            {
-                Some((stream, session)) => (stream, Some(session)),
-                None => return rt.observe(Event::Disconnected),
-            }
-        }
+        Some(login) => Box::pin(login::log_in(&rt, stream, &context, port, &mut connection, *login)).await,
     };
+    let handed_over = match protocol {
+        Some(Protocol::Kafka(stream, session)) => {
+            serve_requests(&rt, stream, peer, &context, (listener_type, session), connection).await
+        }
+        Some(Protocol::Http(handed_over)) => Some(handed_over),
+        None => None,
+    };
+    if let Some(handed_over) = handed_over {
+        Box::pin(http.serve(&rt, handed_over, address, (listener_type, listener))).await;
+    }
+    rt.observe(Event::Disconnected);
+}
+
+/// Serves Kafka requests until the connection ends. Returns the connection if it continues with HTTP.
+pub(super) async fn serve_requests<R: Runtime, S: Stream>(
+    rt: &R,
+    stream: S,
+    peer: SocketAddr,
+    context: &Arc<Context>,
+    (listener_type, mut session): (ListenerType, Option<Box<Session>>),
+    mut connection: ConnectionState,
+) -> Option<Box<HttpConnection>> {
     let (reader, writer) = stream.into_split();
     let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
-    let reader =
+    let mut reader =
         FrameReader::new(reader, context.settings.request_bytes_max as usize, context.frames.clone());
-    let idle_max = context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis);
+    let idle_max = idle_max(context);
     let client = Peer { addr: peer, holder: Holder::default() };
     let history = connection.fetches.history();
-    let responder = Responder {
+    let responder = Responder::<R, S> {
         rt: rt.clone(),
         writer,
         context: context.clone(),
@@ -108,11 +140,15 @@ pub async fn serve<R: Runtime>(
         idle_max,
     };
     let mut responder_task = rt.spawn("answers", responder.run(responses));
-    let origin = (listener_type, &client, session);
-    let end = read_requests(&rt, reader, &context, origin, queue, idle_max, &mut connection).await;
-    debug!(%peer, %end, "connection closed");
+    let origin = (listener_type, &client, &mut session);
+    let end = read_requests(rt, &mut reader, context, origin, queue, idle_max, &mut connection).await;
+    // Any other connection frees its buffers now.
+    let http_reader = matches!(end, CloseReason::Http).then_some(reader).map(FrameReader::into_parts);
+    if http_reader.is_none() {
+        debug!(%peer, %end, "connection closed");
+    }
     if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = &end {
-        log_invalid_request(&rt, &context, peer, &end);
+        log_invalid_request(rt, context, peer, &end);
     }
     if let (Some(broker), CloseReason::Frame(_)) = (connection.heartbeat_sender, &end) {
         context.metadata.heartbeat_connection_closed(broker);
@@ -126,18 +162,24 @@ pub async fn serve<R: Runtime>(
         | CloseReason::Http => {
             let timeout = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT));
             tokio::select! { biased;
-                _ = &mut responder_task => {}
+                ended = &mut responder_task => {
+                    if let (Some((reader, ahead)), Ok(Some(Ended::Drained(writer)))) = (http_reader, ended) {
+                        let stream = Duplex { reader: Box::new(reader), writer: Box::new(writer) };
+                        let mut handed_over = HttpConnection::new(stream, ahead);
+                        handed_over.login = session.map(|session| session.client);
+                        return Some(handed_over);
+                    }
+                }
                 () = timeout => responder_task.abort(),
             }
         }
-        CloseReason::Frame(FrameError::Broken(_))
-        | CloseReason::Stalled
-        | CloseReason::Idle
-        | CloseReason::NotReady => responder_task.abort(),
+        CloseReason::Frame(FrameError::Broken(_)) | CloseReason::Idle | CloseReason::NotReady => {
+            responder_task.abort()
+        }
         CloseReason::Unwritable => {
             drop(connection);
             // The responder has closed the queue, so it has ended.
-            if let Ok(Some(_socket)) = responder_task.await {
+            if let Ok(Some(Ended::Evicted(_socket))) = responder_task.await {
                 let ms = CLOSE_DELAY_MS.start + rt.draw() % (CLOSE_DELAY_MS.end - CLOSE_DELAY_MS.start);
                 tokio::select! { biased;
                     () = context.closing() => {}
@@ -146,7 +188,7 @@ pub async fn serve<R: Runtime>(
             }
         }
     }
-    rt.observe(Event::Disconnected);
+    None
 }
 
 /// Logs, with a rate limit, that a client sent an invalid request. The usual cause is TLS, and the client
@@ -168,8 +210,6 @@ enum CloseReason {
     Frame(FrameError),
     /// A frame is not a valid request.
     Malformed(RequestError),
-    /// An HTTP request did not arrive in time.
-    Stalled,
     /// No request arrived within `connections.max.idle.ms`.
     Idle,
     /// The broker has not joined the cluster yet.
@@ -178,7 +218,7 @@ enum CloseReason {
     Closing,
     /// The session has expired, or a re-authentication has failed.
     Login,
-    /// The client sent an HTTP request, and its response is queued.
+    /// The client has begun an HTTP request.
     Http,
     /// A response could not be written, or a pool evicted the connection.
     Unwritable,
@@ -189,23 +229,22 @@ impl std::fmt::Display for CloseReason {
         match self {
             CloseReason::Frame(error) => write!(f, "{error}"),
             CloseReason::Malformed(why) => write!(f, "malformed request: {why}"),
-            CloseReason::Stalled => f.write_str("the HTTP request timed out"),
             CloseReason::Idle => f.write_str("idle for too long"),
             CloseReason::NotReady => f.write_str("the broker has not joined the cluster yet"),
             CloseReason::Closing => f.write_str("the broker is shutting down"),
             CloseReason::Login => f.write_str("the client is no longer logged in"),
-            CloseReason::Http => f.write_str("the HTTP request was served"),
+            CloseReason::Http => f.write_str("the client continues with HTTP"),
             CloseReason::Unwritable => f.write_str("the client stalled or does not read responses"),
         }
     }
 }
 
 /// Reads and applies requests until the connection must end.
-async fn read_requests<R: Runtime>(
+async fn read_requests<R: Runtime, S: AsyncRead + Unpin>(
     rt: &R,
-    mut reader: FrameReader<<MaybeTls<R::Stream> as Stream>::Reader>,
+    reader: &mut FrameReader<S>,
     context: &Arc<Context>,
-    (listener_type, peer, mut session): (ListenerType, &Peer, Option<Box<Session>>),
+    (listener_type, peer, session): (ListenerType, &Peer, &mut Option<Box<Session>>),
     queue: mpsc::Sender<InFlight>,
     idle_max: Duration,
     connection: &mut ConnectionState,
@@ -227,11 +266,10 @@ async fn read_requests<R: Runtime>(
         let idle_until = rt.now() + idle_max;
         let (frame, mut lease) = tokio::select! { biased;
             () = &mut closing => return CloseReason::Closing,
-            frame = next_frame(rt, &mut reader, context, peer, &mut class) => match frame {
+            frame = next_frame(rt, reader, context, peer, &mut class) => match frame {
                 Ok(frame) => frame,
-                Err(CloseReason::Frame(FrameError::Length(error))) if http::is_request(&error) => {
-                    let client = session.as_ref().map(|session| &session.client);
-                    return Box::pin(serve_http(rt, reader, context, client, queue)).await;
+                Err(CloseReason::Frame(FrameError::Length(error))) if http::is_request(error.claimed.to_be_bytes()) => {
+                    return CloseReason::Http;
                 }
                 Err(end) => return end,
             },
@@ -349,29 +387,6 @@ async fn wait_until_open<R: Runtime>(
         () = context.closing() => Some(CloseReason::Closing),
         () = queue.closed() => Some(CloseReason::Unwritable),
         () = timeout => Some(CloseReason::NotReady),
-    }
-}
-
-/// Serves an HTTP request.
-async fn serve_http<R: Runtime>(
-    rt: &R,
-    mut reader: FrameReader<<MaybeTls<R::Stream> as Stream>::Reader>,
-    context: &Context,
-    client: Option<&LoginClient>,
-    queue: mpsc::Sender<InFlight>,
-) -> CloseReason {
-    let arrived = rt.now();
-    let parts = tokio::select! { biased;
-        () = context.closing() => return CloseReason::Closing,
-        parts = http::handle(&mut reader, context, client, || rt.figures()) => match parts {
-            Ok(parts) => parts,
-            Err(error) => return CloseReason::Frame(error),
-        },
-        () = rt.sleep_until(arrived + HTTP_TIMEOUT) => return CloseReason::Stalled,
-    };
-    match enqueue(&queue, (http::NO_API, 0), arrived, parts).await {
-        Ok(()) => CloseReason::Http,
-        Err(end) => end,
     }
 }
 

@@ -89,23 +89,9 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         .await
     }
 
-    /// Returns the bytes after the last frame up to and including `end`, if `end` occurs within `max` bytes.
-    /// Used for HTTP requests.
-    pub async fn until(&mut self, end: &[u8], max: usize) -> Result<Option<Bytes>, FrameError> {
-        loop {
-            if let Some(at) = self.ahead.windows(end.len()).position(|bytes| bytes == end) {
-                return Ok(Some(self.ahead.split_to(at + end.len()).freeze()));
-            }
-            if self.ahead.len() >= max {
-                return Ok(None);
-            }
-            self.ahead.reserve(max - self.ahead.len());
-            match self.stream.read_buf(&mut self.ahead).await {
-                Ok(0) => return Err(FrameError::Broken(io::ErrorKind::UnexpectedEof.into())),
-                Ok(_) => {}
-                Err(error) => return Err(FrameError::Broken(error)),
-            }
-        }
+    /// The stream, and the bytes that were read after the last frame. Used for HTTP.
+    pub fn into_parts(self) -> (S, Vec<u8>) {
+        (self.stream, self.ahead.into())
     }
 
     /// The body of the frame whose length `length()` gave, if it came with the frame before.

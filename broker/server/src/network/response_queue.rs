@@ -14,7 +14,6 @@ use runtime::{Event, Runtime, Stream};
 use std::pin::pin;
 use std::sync::Arc;
 use sync::{Lease, Snapshot};
-use tls::MaybeTls;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tracing::warn;
 
@@ -41,10 +40,18 @@ pub(crate) struct AppliedRequest {
     pub is_node: bool,
 }
 
+/// How a responder ended without an error, with its half of the socket.
+pub(crate) enum Ended<W> {
+    /// All responses are written.
+    Drained(W),
+    /// A pool needs the connection's memory.
+    Evicted(W),
+}
+
 /// The state of the task that writes a connection's responses.
-pub(crate) struct Responder<R: Runtime> {
+pub(crate) struct Responder<R: Runtime, S: Stream> {
     pub rt: R,
-    pub writer: <MaybeTls<R::Stream> as Stream>::Writer,
+    pub writer: S::Writer,
     pub context: Arc<Context>,
     pub peer: Peer,
     /// Published for the connection's fetches.
@@ -53,26 +60,24 @@ pub(crate) struct Responder<R: Runtime> {
     pub idle_max: Duration,
 }
 
-impl<R: Runtime> Responder<R> {
-    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. In the last
-    /// case it returns the socket, which is still open.
-    pub(crate) async fn run(
-        mut self,
-        queue: mpsc::Receiver<InFlight>,
-    ) -> Option<<MaybeTls<R::Stream> as Stream>::Writer> {
+impl<R: Runtime, S: Stream> Responder<R, S> {
+    /// Runs until the queue is closed and empty, a write fails, or the connection is evicted. Except after a
+    /// failure it returns the socket, which is still open.
+    pub(crate) async fn run(mut self, queue: mpsc::Receiver<InFlight>) -> Option<Ended<S::Writer>> {
         let holder = self.peer.holder.clone();
         let pool = tokio::select! { biased;
             pool = holder.evicted() => pool,
-            () = self.respond(queue) => return None,
+            is_complete = self.respond(queue) => return is_complete.then_some(Ended::Drained(self.writer)),
         };
         if let Some(total) = self.context.incidents.evicted.count(self.rt.now()) {
             let peer = self.peer.addr;
             warn!(%peer, pool, total, "closing a stalled connection: other clients need its memory");
         }
-        Some(self.writer)
+        Some(Ended::Evicted(self.writer))
     }
 
-    async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) {
+    /// Returns whether it has written all responses.
+    async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) -> bool {
         let rt = self.rt.clone();
         while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
             let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node } = applied;
@@ -90,7 +95,7 @@ impl<R: Runtime> Responder<R> {
                     Ok(response) => response,
                     Err(why) => {
                         warn!(api, version, %why, "closing connection: cannot build a response");
-                        return;
+                        return false;
                     }
                 };
                 for event in events {
@@ -99,7 +104,7 @@ impl<R: Runtime> Responder<R> {
                 let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
                 let written = self.write(Unwritten::new(parts, files), lease, is_node);
                 if !measured(pin!(written), thread_time, || rt.now()).await {
-                    return;
+                    return false;
                 }
                 if let Some(charge) = charge {
                     // Boxed: few connections have a request quota, and the future would enlarge every
@@ -110,6 +115,7 @@ impl<R: Runtime> Responder<R> {
             let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
             rt.observe(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
         }
+        true
     }
 
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
@@ -131,7 +137,7 @@ impl<R: Runtime> Responder<R> {
         let mut deadline = timeout_at.min(began + DETACH_AFTER);
         while !rest.is_sent() {
             tokio::select! { biased;
-                written = rest.write::<MaybeTls<R::Stream>>(writer) => match written {
+                written = rest.write::<S>(writer) => match written {
                     Ok(written) => progress.moved(written, lease.as_mut()),
                     Err(_) => return false,
                 },

@@ -68,7 +68,7 @@ impl Logins {
         let has_peers = settings.quorum_voters.len() > 1 || !settings.roles.controller;
         let may_have_other_brokers = has_peers || controller.is_some();
         let (mut listeners, mut refreshers, mut stores) = (Vec::new(), Vec::new(), Vec::new());
-        let mut errors = Vec::new();
+        let (mut errors, http_listeners) = (Vec::new(), settings.http().listeners);
         for listener in brokers.iter().chain(controller) {
             let own = security.listener(&listener.name);
             let is_between_nodes = own.name == security.inter_broker_listener && may_have_other_brokers
@@ -88,7 +88,8 @@ impl Logins {
             };
             match load.await {
                 Ok(secured) => {
-                    warn_if_open(listener, secured.as_deref());
+                    let for_http = http_listeners.iter().filter(|it| it.name == listener.name);
+                    for_http.chain([listener]).for_each(|it| warn_if_open(it, secured.as_deref()));
                     listeners.push(secured);
                 }
                 Err(error) => errors.push(format!("listener {}: {error}", listener.name)),

@@ -5,7 +5,7 @@
 //! running.
 
 use super::node_security::NodeSecurity;
-use client::{CallError, ConnectError, Connection, Ending, OpenError, Pending, Security};
+use client::{CallError, ConnectError, Connection, Ending, OpenError, Pending, RawConnection, Security};
 use controller::{NodeEndpoint, features};
 use model::Instant;
 use model::time::Duration;
@@ -45,6 +45,20 @@ enum ConnectFailure {
     Interrupted(String),
     /// One side rejected the other's protocol, certificate or credentials.
     Rejected(String),
+}
+
+impl From<OpenError> for ConnectFailure {
+    fn from(error: OpenError) -> ConnectFailure {
+        match error {
+            OpenError::Connect(error) => ConnectFailure::Network(match error {
+                ConnectError::Failed(io::ErrorKind::ConnectionRefused) => Failure::Refused,
+                ConnectError::Failed(_) => Failure::Lost,
+                ConnectError::TimedOut => Failure::TimedOut,
+            }),
+            OpenError::Interrupted(cause) => ConnectFailure::Interrupted(cause),
+            OpenError::Rejected(cause) => ConnectFailure::Rejected(cause.to_string()),
+        }
+    }
 }
 
 struct OpenConnection<R: Runtime> {
@@ -138,6 +152,16 @@ impl<R: Runtime> NodeClient<R> {
         Ok((version, sent.map_err(|error| failure(&error))?))
     }
 
+    /// Connects and logs in, for a caller that relays frames.
+    pub async fn into_raw(self, deadline: Instant) -> Result<RawConnection<R>, Failure> {
+        let connector = self.connector;
+        let Connector { rt, to, client_id, security, .. } = &connector;
+        let open = |addr, by| async move {
+            Ok(RawConnection::open(rt, addr, &to.host, client_id, security, by).await?)
+        };
+        connector.connect_with(deadline, open).await
+    }
+
     /// Whether the link is connected to a Tidemark node. Any other node is treated as Apache Kafka.
     pub fn is_to_tidemark(&self) -> bool {
         self.open.as_ref().is_some_and(|open| is_tidemark(&open.api_versions))
@@ -191,13 +215,22 @@ impl<R: Runtime> Connector<R> {
     }
 
     async fn connect(&self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
+        self.connect_with(deadline, |addr, by| self.connect_to(addr, &self.security, by)).await
+    }
+
+    /// Opens a connection with `attempt`, unless a login has failed recently. Logs a failed login.
+    async fn connect_with<T, F: Future<Output = Result<T, ConnectFailure>>>(
+        &self,
+        deadline: Instant,
+        attempt: impl Fn(SocketAddr, Instant) -> F,
+    ) -> Result<T, Failure> {
         let failures = self.node_security.failures();
         if failures.is_backing_off(&self.to, self.rt.now()) {
             return Err(Failure::Lost);
         }
         let connected = match &self.missing_settings {
             Some(why) => Err(ConnectFailure::Rejected(why.clone())),
-            None => self.first_address(deadline, |addr, by| self.connect_to(addr, &self.security, by)).await,
+            None => self.first_address(deadline, attempt).await,
         };
         connected.map_err(|failure| match failure {
             ConnectFailure::Network(failure) => failure,
@@ -245,15 +278,7 @@ impl<R: Runtime> Connector<R> {
         let opened =
             Connection::open_secured(&self.rt, addr, &self.to.host, &self.client_id, security, deadline)
                 .await;
-        opened.map_err(|error| match error {
-            OpenError::Connect(error) => ConnectFailure::Network(match error {
-                ConnectError::Failed(io::ErrorKind::ConnectionRefused) => Failure::Refused,
-                ConnectError::Failed(_) => Failure::Lost,
-                ConnectError::TimedOut => Failure::TimedOut,
-            }),
-            OpenError::Interrupted(cause) => ConnectFailure::Interrupted(cause),
-            OpenError::Rejected(cause) => ConnectFailure::Rejected(cause.to_string()),
-        })
+        Ok(opened?)
     }
 
     async fn connect_to(

@@ -63,30 +63,6 @@ pub(super) async fn read_body<'a, S: AsyncRead + Unpin>(
     Ok((body.into(), charge))
 }
 
-/// Reads the request line and headers of an HTTP request that began with `prefix`. `None` if they are longer
-/// than `max`.
-pub(super) async fn read_http_head<S: AsyncRead + Unpin>(
-    stream: &mut S,
-    prefix: [u8; 4],
-    max: usize,
-) -> io::Result<Option<Bytes>> {
-    const END: &[u8] = b"\r\n\r\n";
-    let (mut head, mut searched) = (prefix.to_vec(), 0);
-    while head.len() < max {
-        let wanted = head.len().max(FIRST_BYTES).min(max - head.len());
-        head.reserve_exact(wanted);
-        if stream.read_buf(&mut (&mut head).limit(wanted)).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        if let Some(at) = head[searched..].windows(END.len()).position(|bytes| bytes == END) {
-            head.truncate(searched + at + END.len());
-            return Ok(Some(head.into()));
-        }
-        searched = head.len() - END.len();
-    }
-    Ok(None)
-}
-
 #[cfg(test)]
 #[path = "frames_test.rs"]
 mod tests;

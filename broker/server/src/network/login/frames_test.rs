@@ -51,14 +51,3 @@ fn exhausted_budget_rejects_only_long_requests() {
     };
     assert_eq!((is_read(OWN_BYTES_MAX), is_read(OWN_BYTES_MAX + 1)), (true, false));
 }
-
-#[test]
-fn http_head_ends_at_the_empty_line_or_the_limit() {
-    let read = |max| {
-        let mut stream = AsyncReadExt::chain(&b"/ HTTP/1.1\r\n\r"[..], &b"\nbody"[..]);
-        let Poll::Ready(head) = poll(pin!(read_http_head(&mut stream, *b"GET ", max))) else { panic!() };
-        head.unwrap()
-    };
-    assert_eq!(read(100).as_deref(), Some(&b"GET / HTTP/1.1\r\n\r\n"[..]));
-    assert_eq!(read(10), None);
-}

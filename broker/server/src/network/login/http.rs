@@ -6,6 +6,9 @@
 //! | PLAIN or SCRAM | `Authorization: Basic` |
 //! | OAUTHBEARER | `Authorization: Bearer` |
 //!
+//! A password check with SCRAM takes milliseconds. So a connection remembers its last valid header, until the
+//! user's credential changes, the token expires or [`REMEMBER_FOR`] has passed.
+//!
 //! This file knows nothing about routes or about how requests are read.
 
 use super::LoginClient;
@@ -15,8 +18,15 @@ use crate::security::listener::{EnabledMechanism, SecuredListener};
 use crate::support::principal::Principal;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use model::Instant;
 use model::security::{KafkaPrincipal, SaslMechanism, Secret};
+use model::time::Duration;
 use sasl::{Cause, Credentials};
+use sync::Snapshot;
+
+/// Maximum time for which a connection accepts the same header without a new check. It bounds the use of a
+/// token whose key has been removed from the JWKS.
+const REMEMBER_FOR: Duration = Duration::from_secs(60);
 
 /// The value of an `Authorization` header.
 #[derive(Debug, PartialEq, Eq)]
@@ -77,42 +87,107 @@ impl Authorization {
     }
 }
 
-/// The principal of a request with this `Authorization` header. If the login fails, returns the values of the
-/// `WWW-Authenticate` headers for the 401 response, after `connection.failed.authentication.delay.ms`.
-pub(crate) async fn log_in(
-    context: &Context,
-    client: &LoginClient,
-    header: Option<&[u8]>,
-) -> Result<Principal, Vec<&'static str>> {
-    let listener = &*client.listener;
-    if !listener.protocol.uses_sasl() {
-        return Ok(client.certificate_principal.clone());
+/// A header that was valid, and what that depended on.
+struct Remembered {
+    header: Secret,
+    principal: Principal,
+    lookups: Lookups,
+    until: Instant,
+}
+
+impl Remembered {
+    /// Whether a request with `header` would log in as the same principal now.
+    fn applies(
+        &self,
+        header: &str,
+        enabled: &[EnabledMechanism],
+        users: &dyn Credentials,
+        (now, now_ms): (Instant, i64),
+    ) -> bool {
+        let is_current = |credential| {
+            enabled.iter().any(|it| match it.mechanism {
+                SaslMechanism::Scram(hash) => {
+                    users.scram_credential(hash, self.principal.name()).as_ref() == Some(credential)
+                }
+                SaslMechanism::Plain | SaslMechanism::OAuthBearer => false,
+            })
+        };
+        now < self.until
+            && !self.lookups.before_loading
+            && self.lookups.token_expires_ms.is_none_or(|expires_ms| now_ms < expires_ms)
+            // This comparison takes constant time.
+            && sasl::plain::verify_password(Some(&self.header), header).is_ok()
+            && self.lookups.credential.as_ref().is_none_or(is_current)
     }
-    // Many clients send credentials only after a first 401, so this is not a failed login.
-    let Some(header) = header else { return Err(challenges(listener)) };
-    let authorization = Authorization::parse(header);
-    let verified = match &authorization {
-        Some(authorization) => verify(context, client, authorization).await,
-        None => Err("the Authorization header is not valid Basic or Bearer".to_owned()),
-    };
-    let cause = match verified {
-        Ok(principal) => return Ok(principal),
-        Err(cause) => cause,
-    };
-    let user = match &authorization {
-        Some(Authorization::Basic { user, .. }) => Some(user.as_str()),
-        Some(Authorization::Bearer(_)) | None => None,
-    };
-    client.log_failure(context, "HTTP", user, &cause);
-    context.sleep_until(context.now() + context.logins.failure_delay).await;
-    Err(challenges(listener))
+}
+
+/// The logins of the requests of one connection.
+pub(crate) struct RequestLogins {
+    client: LoginClient,
+    last: Snapshot<Option<Remembered>>,
+}
+
+impl RequestLogins {
+    pub(crate) fn new(client: LoginClient) -> RequestLogins {
+        RequestLogins { client, last: Snapshot::new(None) }
+    }
+
+    pub(crate) fn uses_tls(&self) -> bool {
+        self.client.listener.tls.is_some()
+    }
+
+    /// The principal of a request with this `Authorization` header. If the login fails, returns the values of
+    /// the `WWW-Authenticate` headers for the 401 response, after `connection.failed.authentication.delay.ms`.
+    pub(crate) async fn log_in(
+        &self,
+        context: &Context,
+        header: Option<&[u8]>,
+    ) -> Result<Principal, Vec<&'static str>> {
+        let (client, listener) = (&self.client, &*self.client.listener);
+        if !listener.protocol.uses_sasl() {
+            return Ok(client.certificate_principal.clone());
+        }
+        // Many clients send credentials only after a first 401, so this is not a failed login.
+        let Some(header) = header else { return Err(challenges(listener)) };
+        let (text, now) = (str::from_utf8(header).unwrap_or_default(), context.now());
+        if let Some(last) = &*self.last.load()
+            && last.applies(
+                text,
+                &listener.mechanisms,
+                &Users::of(context, listener),
+                (now, context.wall().0),
+            )
+        {
+            return Ok(last.principal.clone());
+        }
+        let authorization = Authorization::parse(header);
+        let verified = match &authorization {
+            Some(authorization) => verify(context, client, authorization).await,
+            None => Err("the Authorization header is not valid Basic or Bearer".to_owned()),
+        };
+        let cause = match verified {
+            Ok((principal, lookups)) => {
+                let (header, until) = (Secret::new(text.to_owned()), now + REMEMBER_FOR);
+                self.last.publish(Some(Remembered { header, principal: principal.clone(), lookups, until }));
+                return Ok(principal);
+            }
+            Err(cause) => cause,
+        };
+        let user = match &authorization {
+            Some(Authorization::Basic { user, .. }) => Some(user.as_str()),
+            Some(Authorization::Bearer(_)) | None => None,
+        };
+        client.log_failure(context, "HTTP", user, &cause);
+        context.sleep_until(context.now() + context.logins.failure_delay).await;
+        Err(challenges(listener))
+    }
 }
 
 async fn verify(
     context: &Context,
     client: &LoginClient,
     authorization: &Authorization,
-) -> Result<Principal, String> {
+) -> Result<(Principal, Lookups), String> {
     let listener = &*client.listener;
     let attempt = || {
         context.logins.limits.compute(&client.queue, async {
@@ -130,7 +205,7 @@ async fn verify(
     if lookups.before_loading && !users::may_log_in_before_loading(context, &principal) {
         return Err("only super users may log in before this node has loaded the metadata".to_owned());
     }
-    Ok(principal)
+    Ok((principal, lookups))
 }
 
 fn challenges(listener: &SecuredListener) -> Vec<&'static str> {

@@ -56,3 +56,25 @@ fn malformed_header_is_rejected() {
         assert_eq!(Authorization::parse(header.as_bytes()), None, "{header}");
     }
 }
+
+#[test]
+fn remembered_header_applies_until_its_credential_changes_or_it_expires() {
+    let hash = ScramMechanism::Sha256;
+    let enabled = [EnabledMechanism { mechanism: SaslMechanism::Scram(hash), reauth_ms: None }];
+    let applies = |lookups, header, now: (u64, i64)| {
+        let principal = Principal::new(KafkaPrincipal::user("a"), false).unwrap();
+        let last =
+            Remembered { header: Secret::new("valid".to_owned()), principal, lookups, until: Instant(10) };
+        last.applies(header, &enabled, &AllUsers, (Instant(now.0), now.1))
+    };
+    let scram = |credential| Lookups { credential, ..Lookups::default() };
+    let token = || Lookups { token_expires_ms: Some(5), ..Lookups::default() };
+    assert!(applies(scram(AllUsers.scram_credential(hash, "a")), "valid", (9, 0)));
+    let replaced = sasl::scram::credential_from_password(hash, "old", b"salt", 1);
+    assert!(!applies(scram(Some(replaced)), "valid", (9, 0)));
+    assert!(applies(token(), "valid", (9, 4)));
+    assert!(!applies(token(), "other", (9, 4)));
+    assert!(!applies(token(), "valid", (9, 5)));
+    assert!(!applies(token(), "valid", (10, 4)));
+    assert!(!applies(Lookups { before_loading: true, ..token() }, "valid", (9, 4)));
+}

@@ -13,6 +13,8 @@ mod users;
 
 pub(super) use authenticator::Reply;
 
+use super::connection::Port;
+use super::http::{HttpConnection, duplex};
 use crate::context::Context;
 use crate::handlers::{self, ConnectionState, ListenerType, Outcome};
 use crate::security::audit::FailedLogin;
@@ -26,8 +28,7 @@ use model::Instant;
 use model::security::KafkaPrincipal;
 use model::time::Duration;
 use pending::PendingLogin;
-use protocol::FrameLengthError;
-use runtime::Runtime;
+use runtime::{Runtime, Stream};
 use sasl::Random;
 use std::fmt::Display;
 use std::io;
@@ -61,10 +62,6 @@ impl LoginClient {
             queue: pending.queue.clone(),
             certificate_principal: Principal::Anonymous,
         }
-    }
-
-    pub(super) fn address(&self) -> IpAddr {
-        self.address
     }
 
     fn log_failure(&self, context: &Context, mechanism: &str, user: Option<&str>, cause: &dyn Display) {
@@ -128,31 +125,54 @@ impl Ended {
     }
 }
 
+/// How a connection continues.
+pub(super) enum Protocol<S: Stream> {
+    /// With Kafka requests. On a secured listener, its client has logged in.
+    Kafka(MaybeTls<S>, Option<Box<Session>>),
+    /// With HTTP requests, each of which logs in.
+    Http(Box<HttpConnection>),
+}
+
+/// The result of the steps before a connection serves requests.
+enum Start {
+    LoggedIn(Principal),
+    /// The client speaks HTTP, and these bytes of its request have been read.
+    Http(Vec<u8>),
+}
+
 /// Authenticates a new connection and sets its principal. Returns `None` if the connection has ended.
 pub(super) async fn log_in<R: Runtime>(
     rt: &R,
     stream: R::Stream,
     context: &Arc<Context>,
-    listener_type: ListenerType,
+    Port { listener_type, is_http_only, .. }: Port,
     connection: &mut ConnectionState,
     (client, pending): (LoginClient, PendingLogin),
-) -> Option<(MaybeTls<R::Stream>, Box<Session>)> {
+) -> Option<Protocol<R::Stream>> {
     let sasl = client.listener.protocol.uses_sasl().then(|| Authenticator::new(&client));
     let mut session = Box::new(Session { client, sasl });
     let deadline = rt.now() + LOGIN_TIMEOUT + context.logins.failure_delay;
     let steps = async {
         let mut stream = handshake(rt, stream, context, &mut session.client).await?;
-        let principal = match session.sasl.is_some() {
+        let start = match session.sasl.is_some() {
+            _ if is_http_only => Start::Http(Vec::new()),
             true => exchange(rt, &mut stream, context, listener_type, connection, &mut session).await?,
-            false => session.client.certificate_principal.clone(),
+            false => Start::LoggedIn(session.client.certificate_principal.clone()),
         };
-        connection.set_principal(principal);
-        Ok::<_, Ended>(stream)
+        Ok::<_, Ended>((stream, start))
     };
     let ended = tokio::select! { biased;
         () = context.closing() => Ended::Disconnected("the broker is shutting down".to_owned()),
         result = steps => match result {
-            Ok(stream) => return Some((stream, session)),
+            Ok((stream, Start::LoggedIn(principal))) => {
+                connection.set_principal(principal);
+                return Some(Protocol::Kafka(stream, Some(session)));
+            }
+            Ok((stream, Start::Http(ahead))) => {
+                let mut handed_over = HttpConnection::new(duplex(stream), ahead);
+                (handed_over.login, handed_over.pending) = (Some(session.client), Some(pending));
+                return Some(Protocol::Http(handed_over));
+            }
             Err(ended) => ended,
         },
         () = pending.evicted() => Ended::Failed("none", "too many connections are waiting to log in".to_owned()),
@@ -193,7 +213,7 @@ async fn handshake<R: Runtime>(
     Ok(stream)
 }
 
-/// Reads requests until the SASL login is complete.
+/// Reads requests until the SASL login is complete, or the client turns out to speak HTTP.
 async fn exchange<R: Runtime>(
     rt: &R,
     stream: &mut MaybeTls<R::Stream>,
@@ -201,17 +221,14 @@ async fn exchange<R: Runtime>(
     listener_type: ListenerType,
     connection: &mut ConnectionState,
     session: &mut Session,
-) -> Result<Principal, Ended> {
+) -> Result<Start, Ended> {
     let failed = |cause: &dyn Display| Ended::Failed("SASL", cause.to_string());
     loop {
         let mut prefix = [0; 4];
         stream.read_exact(&mut prefix).await?;
         let (claimed, max) = (i32::from_be_bytes(prefix), session.client.listener.login_bytes_max);
-        if super::http::is_request(&FrameLengthError { claimed, max }) {
-            let head = frames::read_http_head(stream, prefix, super::http::HEAD_MAX).await?;
-            let response = super::http::respond(head, context, Some(&session.client), || rt.figures()).await;
-            send(stream, response).await?;
-            return Err(Ended::Responded);
+        if ::http::is_request(prefix) {
+            return Ok(Start::Http(prefix.to_vec()));
         }
         let Some(length) = usize::try_from(claimed).ok().filter(|length| *length <= max) else {
             return Err(match tls::is_tls_record(&prefix) {
@@ -243,7 +260,7 @@ async fn exchange<R: Runtime>(
             Reply::Send(response) => send(stream, response).await?,
             Reply::LoggedIn(response, principal) => {
                 send(stream, response).await?;
-                return Ok(principal);
+                return Ok(Start::LoggedIn(principal));
             }
             Reply::Close(response) => {
                 send(stream, response).await?;

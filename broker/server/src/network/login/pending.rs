@@ -29,7 +29,7 @@ pub(crate) struct PendingLogin {
 
 impl PendingLogin {
     /// Completes when a new connection takes this place.
-    pub(super) async fn evicted(&self) {
+    pub(crate) async fn evicted(&self) {
         self.evict.wait().await;
     }
 }

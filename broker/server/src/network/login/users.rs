@@ -25,6 +25,8 @@ pub(super) struct Lookups {
     pub(super) credential: Option<ScramCredential>,
     /// Whether a bearer token named a key that is not in the JWKS.
     pub(super) unknown_key: bool,
+    /// When the bearer token that it accepted expires.
+    pub(super) token_expires_ms: Option<i64>,
     /// Whether it used the credentials on disk, because the metadata is not loaded.
     pub(super) before_loading: bool,
 }
@@ -72,7 +74,8 @@ impl Credentials for Users<'_> {
         let tokens = self.listener.bearer_tokens.as_ref().ok_or(JwtError::Signature)?;
         let result = tokens.validate(token, now_ms);
         let unknown_key = matches!(result, Err(JwtError::UnknownKey(_)));
-        self.lookups.set(Lookups { unknown_key, ..self.lookups.take() });
+        let token_expires_ms = result.as_ref().ok().map(|valid| valid.expires_ms);
+        self.lookups.set(Lookups { unknown_key, token_expires_ms, ..self.lookups.take() });
         result
     }
 

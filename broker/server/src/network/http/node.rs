@@ -1,0 +1,103 @@
+//! This node as the `http` crate sees it.
+
+use super::registry::HttpRegistry;
+use super::sessions::Sessions;
+use crate::context::Context;
+use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService};
+use model::time::Duration;
+use model::{BrokerId, Instant};
+use runtime::{CompletedRequest, Event, Runtime};
+use std::io;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// The API key that represents HTTP in events and metrics.
+const NO_API: i16 = -1;
+
+pub(super) struct HttpNode<R> {
+    rt: R,
+    context: Arc<Context>,
+    sessions: Arc<Sessions<R>>,
+    registry: HttpRegistry,
+    running: Arc<Semaphore>,
+}
+
+impl<R> HttpNode<R> {
+    /// `running` is closed when the node begins to shut down.
+    pub(super) fn new(rt: R, context: Arc<Context>, sessions: Sessions<R>, running: Arc<Semaphore>) -> Self {
+        HttpNode {
+            rt,
+            registry: HttpRegistry(context.clone()),
+            context,
+            sessions: Arc::new(sessions),
+            running,
+        }
+    }
+}
+
+impl<R: Runtime> http::Node for HttpNode<R> {
+    fn id(&self) -> i32 {
+        self.context.settings.node_id.0
+    }
+
+    fn cluster_id(&self) -> String {
+        self.context.image().cluster_id().0.to_string()
+    }
+
+    fn now(&self) -> Instant {
+        self.rt.now()
+    }
+
+    fn wall_ms(&self) -> i64 {
+        self.rt.wall_ms()
+    }
+
+    fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
+        let rt = self.rt.clone();
+        Box::pin(async move { rt.sleep_until(deadline).await })
+    }
+
+    fn spawn(&self, name: &'static str, future: BoxFuture<'static, ()>) {
+        self.rt.spawn_detached(name, future);
+    }
+
+    fn draw(&self) -> u64 {
+        self.rt.draw()
+    }
+
+    fn stopping(&self) -> BoxFuture<'static, ()> {
+        let running = self.running.clone();
+        Box::pin(async move { drop(running.acquire().await) })
+    }
+
+    fn readiness(&self) -> Readiness {
+        let context = &self.context;
+        Readiness {
+            is_broker: context.settings.roles.broker,
+            has_controller: context.metadata.leadership().active().is_some(),
+            is_open: context.is_open(),
+            is_active: context.image().broker(context.settings.node_id).is_some_and(|it| it.is_active()),
+        }
+    }
+
+    fn observe_response(&self, elapsed: Duration) {
+        let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
+        self.rt.observe(Event::Answered(CompletedRequest { api: NO_API, version: 0, nanos }));
+    }
+
+    fn broker_at(&self, listener: &str, host: &str, port: u16) -> Option<i32> {
+        let image = self.context.image();
+        let at_endpoint = (image.brokers())
+            .filter(|broker| broker.endpoint(listener).is_some_and(|at| at.host == host && at.port == port));
+        // The registration of a removed broker may have the same endpoint as its replacement.
+        at_endpoint.min_by_key(|broker| broker.fenced).map(|broker| broker.id.0)
+    }
+
+    fn connect(&self, identity: &Identity, broker: i32) -> BoxFuture<'static, io::Result<Duplex>> {
+        Box::pin(self.sessions.clone().connect(identity.clone(), BrokerId(broker)))
+    }
+
+    fn registry(&self) -> &dyn RegistryService {
+        &self.registry
+    }
+}
