@@ -11,8 +11,8 @@
 //!     -> Result<Response, ApiError>
 //! ```
 //!
-//! A parameter is one whole segment. Routes with a common prefix must give its parameters the same names, also
-//! across modules.
+//! A parameter is one whole segment. Routes with a common prefix must give its parameters the same names,
+//! also across modules.
 
 use crate::error::ApiError;
 use crate::openapi;

@@ -1,8 +1,8 @@
 //! BindSession: another broker makes its connection run as one of its HTTP clients.
 //!
 //! The request is Tidemark's own, and no listener advertises it. It is an Envelope (key 58) with the client's
-//! principal and address. Its data has a marker in the place of an API key, then the receiver's incarnation ID
-//! and the name of the client's listener.
+//! principal and address. Its data has a marker in the place of an API key, then the receiver's incarnation
+//! ID and the name of the client's listener.
 //!
 //! The sender needs ClusterAction, but every client has that if there is no authorizer. So the request must
 //! also arrive on the inter-broker listener, and name the incarnation ID of the receiver's registration. That

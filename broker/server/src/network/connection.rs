@@ -7,9 +7,9 @@
 //!
 //! A request starts when the previous one has been applied, and responses are sent in request order. A
 //! request that cannot be parsed closes the connection, because the bytes after it cannot be trusted. `http`
-//! takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka requests
-//! from clients wait until then. Memory that the client can hold is leased from `client_pools`, and `progress.rs` reports when
-//! the client stalls. On a secured listener, `login` runs first.
+//! takes over a connection with an HTTP request, even before the broker has joined the cluster; Kafka
+//! requests from clients wait until then. Memory that the client can hold is leased from `client_pools`, and
+//! `progress.rs` reports when the client stalls. On a secured listener, `login` runs first.
 
 pub use super::frame_reader::{FrameError, FrameReader};
 
@@ -74,8 +74,8 @@ pub struct Port {
     pub listener_type: ListenerType,
     /// The index of its listener among those of that type.
     pub listener: usize,
-    /// Whether it is one of `tidemark.http.listeners`, which have the security of `listener` but serve no Kafka
-    /// requests.
+    /// Whether it is one of `tidemark.http.listeners`, which have the security of `listener` but serve no
+    /// Kafka requests.
     pub is_http_only: bool,
 }
 

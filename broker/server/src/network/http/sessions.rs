@@ -173,7 +173,8 @@ impl<R: Runtime> Sessions<R> {
     }
 
     /// Whether other brokers treat this node as they would the client: both are anonymous on the same
-    /// listener, and no ACL depends on their addresses. Such a session also works with Apache Kafka's brokers.
+    /// listener, and no ACL depends on their addresses. Such a session also works with Apache Kafka's
+    /// brokers.
     fn is_same_as_this_node(&self, identity: &Identity) -> bool {
         let Context { settings, logins, .. } = &*self.context;
         let mut listeners = settings.listeners.iter().zip(&logins.broker_listeners);

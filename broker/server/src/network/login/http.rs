@@ -137,7 +137,8 @@ impl RequestLogins {
     }
 
     /// The principal of a request with this `Authorization` header. If the login fails, returns the values of
-    /// the `WWW-Authenticate` headers for the 401 response, after `connection.failed.authentication.delay.ms`.
+    /// the `WWW-Authenticate` headers for the 401 response, after
+    /// `connection.failed.authentication.delay.ms`.
     pub(crate) async fn log_in(
         &self,
         context: &Context,
