@@ -1,8 +1,11 @@
-//! A small HTTP/1.1 client for OAuth token and JWKS endpoints: one request per connection, with a deadline
-//! and a size limit. It follows no redirects and uses no proxy.
+//! A small HTTP/1.1 client for OAuth token endpoints, JWKS endpoints and schema registries: one request per
+//! connection, with a deadline and a size limit. It follows no redirects and uses no proxy.
 
 use crate::connection::attempt_deadline;
-use crate::security::Lookup;
+use crate::endpoint::Endpoint;
+use crate::security::{Lookup, Security};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST};
@@ -63,7 +66,63 @@ pub enum HttpError {
     TooLong(usize),
 }
 
+/// A request to a JSON API.
+#[derive(Clone, Copy, Debug)]
+pub struct JsonRequest<'a> {
+    /// The method, such as `GET`.
+    pub method: &'a str,
+    /// The percent-encoded path and query, which follow the path of the endpoint's URL.
+    pub path: &'a str,
+    /// The value of the `Authorization` header.
+    pub authorization: Option<&'a Secret>,
+    /// The JSON to send.
+    pub body: Option<&'a str>,
+}
+
+/// The value of an `Authorization` header for `USER:PASSWORD`.
+pub fn basic_authorization(user_info: &str) -> Secret {
+    Secret::new(format!("Basic {}", STANDARD.encode(user_info)))
+}
+
 impl HttpEndpoint {
+    /// The HTTP API on a broker's listener, with the TLS settings of `security`.
+    pub fn of_broker(broker: &Endpoint, security: &Security) -> HttpEndpoint {
+        let tls = security.connector().map(|connector| Connector::clone(&connector));
+        HttpEndpoint {
+            host: broker.host.clone(),
+            port: broker.port,
+            authority: broker.to_string(),
+            target: String::new(),
+            tls,
+        }
+    }
+
+    /// Whether others on the network can read a request: there is no TLS, and the host is not loopback.
+    pub fn is_exposed(&self) -> bool {
+        let is_loopback = self.host.parse().is_ok_and(|address: std::net::IpAddr| address.is_loopback());
+        self.tls.is_none() && !is_loopback && self.host != "localhost"
+    }
+
+    /// Sends a request, and returns the status and the body of the response, whatever the status is.
+    pub async fn call<R: Runtime>(
+        &self,
+        runtime: &R,
+        request: JsonRequest<'_>,
+        bytes_max: usize,
+        deadline: Instant,
+    ) -> Result<(u16, Bytes), HttpError> {
+        let base = self.target.split('?').next().unwrap_or_default().trim_end_matches('/');
+        let mut head = Request::builder().method(request.method).uri([base, request.path].concat());
+        if let Some(authorization) = request.authorization {
+            head = head.header(AUTHORIZATION, authorization.expose());
+        }
+        if request.body.is_some() {
+            head = head.header(CONTENT_TYPE, "application/json");
+        }
+        let body = Bytes::copy_from_slice(request.body.unwrap_or_default().as_bytes());
+        self.send(runtime, head, body, bytes_max, deadline).await
+    }
+
     /// Parses `url`. For `https`, it loads the `ssl.*` settings that `ssl` returns. Without a truststore, the
     /// system's certificate authorities are trusted.
     pub async fn load<R: Runtime>(
@@ -112,7 +171,9 @@ impl HttpEndpoint {
         bytes_max: usize,
         deadline: Instant,
     ) -> Result<Bytes, HttpError> {
-        self.send(runtime, Request::get(&self.target), Bytes::new(), bytes_max, deadline).await
+        self.send(runtime, Request::get(&self.target), Bytes::new(), bytes_max, deadline)
+            .await
+            .and_then(body_of_success)
     }
 
     /// Posts a URL-encoded form with this `Authorization` header, and returns the body of the response.
@@ -127,7 +188,9 @@ impl HttpEndpoint {
         let head = Request::post(&self.target)
             .header(AUTHORIZATION, authorization.expose())
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        self.send(runtime, head, Bytes::copy_from_slice(form.as_bytes()), bytes_max, deadline).await
+        self.send(runtime, head, Bytes::copy_from_slice(form.as_bytes()), bytes_max, deadline)
+            .await
+            .and_then(body_of_success)
     }
 
     async fn send<R: Runtime>(
@@ -137,7 +200,7 @@ impl HttpEndpoint {
         body: Bytes,
         bytes_max: usize,
         deadline: Instant,
-    ) -> Result<Bytes, HttpError> {
+    ) -> Result<(u16, Bytes), HttpError> {
         let head =
             head.header(HOST, &self.authority).header(ACCEPT, "application/json").header(CONNECTION, "close");
         let request = head.body(Full::new(body)).map_err(|error| HttpError::Config(error.to_string()))?;
@@ -193,11 +256,19 @@ impl fmt::Debug for HttpEndpoint {
     }
 }
 
+fn body_of_success((status, body): (u16, Bytes)) -> Result<Bytes, HttpError> {
+    if status == 200 {
+        return Ok(body);
+    }
+    let text = String::from_utf8_lossy(&body[..body.len().min(QUOTED_BYTES_MAX)]);
+    Err(HttpError::Status { status, text: escape(text.trim()).into_owned() })
+}
+
 async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin,
     request: Request<Full<Bytes>>,
     bytes_max: usize,
-) -> Result<Bytes, HttpError> {
+) -> Result<(u16, Bytes), HttpError> {
     let failed = |error: hyper::Error| HttpError::Failed(error.to_string());
     let handshake =
         hyper::client::conn::http1::Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(HyperIo(stream));
@@ -206,14 +277,10 @@ async fn exchange(
         let response = sender.send_request(request).await.map_err(failed)?;
         let status = response.status().as_u16();
         match (status, Limited::new(response.into_body(), bytes_max).collect().await) {
-            (200, Ok(body)) => Ok(body.to_bytes()),
+            (_, Ok(body)) => Ok((status, body.to_bytes())),
             (200, Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::TooLong(bytes_max)),
             (200, Err(error)) => Err(HttpError::Failed(error.to_string())),
-            (status, body) => {
-                let body = body.map(|body| body.to_bytes()).unwrap_or_default();
-                let text = String::from_utf8_lossy(&body[..body.len().min(QUOTED_BYTES_MAX)]);
-                Err(HttpError::Status { status, text: escape(text.trim()).into_owned() })
-            }
+            (_, Err(_)) => Ok((status, Bytes::new())),
         }
     };
     let mut receiving = std::pin::pin!(receiving);

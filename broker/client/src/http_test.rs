@@ -33,6 +33,25 @@ fn get_returns_only_a_complete_body_within_the_limit() {
 }
 
 #[test]
+fn call_appends_its_path_and_returns_the_body_of_an_error() {
+    mock_runtime::run(&[], Vec::new(), async |rt| {
+        let mut requests = serve(&rt, None, vec![response(409, "conflict")]);
+        let endpoint = HttpEndpoint::load(&rt, "http://10.0.0.1:8080/api/", &lookup(&[])).await.unwrap();
+        assert!(endpoint.is_exposed());
+        let login = basic_authorization("a:b");
+        let request =
+            JsonRequest { method: "PUT", path: "/config", authorization: Some(&login), body: Some("{}") };
+        let response = endpoint.call(&rt, request, 10, rt.now() + Duration::from_secs(1)).await;
+        assert_eq!(response, Ok((409, Bytes::from("conflict"))));
+        let request = requests.recv().await.unwrap();
+        assert!(
+            request.starts_with("PUT /api/config HTTP/1.1\r\nauthorization: Basic YTpi\r\n"),
+            "{request}"
+        );
+    });
+}
+
+#[test]
 fn https_verifies_the_host_name() {
     mock_runtime::run(&[("broker", &["10.0.0.1"]), ("other", &["10.0.0.1"])], Vec::new(), async |rt| {
         let authority = authority(&rt, "ca");

@@ -10,7 +10,7 @@ pub use error::{AuthenticationError, OpenError, SecurityConfigError};
 pub(crate) use credentials::random;
 
 use credentials::Credentials;
-use model::security::SecurityProtocol;
+use model::security::{SaslMechanism, Secret, SecurityProtocol};
 use runtime::Runtime;
 use sasl::JaasConfig;
 use std::fmt;
@@ -97,6 +97,20 @@ impl Security {
     /// The same settings without the SASL login. A SASL listener then responds only to ApiVersions.
     pub fn without_login(&self) -> Security {
         Security { credentials: None, ..self.clone() }
+    }
+
+    /// The SASL mechanism, if the protocol has a login.
+    pub fn mechanism(&self) -> Option<SaslMechanism> {
+        self.credentials.as_ref().map(|credentials| credentials.mechanism())
+    }
+
+    /// The login as the value of an HTTP `Authorization` header. Unlike a SCRAM exchange, it contains the
+    /// password.
+    pub async fn http_authorization<R: Runtime>(&self, runtime: &R) -> Result<Option<Secret>, OpenError> {
+        match &self.credentials {
+            Some(credentials) => credentials.http_authorization(runtime).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     /// The most recent failed login or certificate check of any connection with these settings.

@@ -2,6 +2,7 @@
 
 use super::token::TokenSource;
 use super::{Lookup, OpenError, SecurityConfigError, setting};
+use crate::http::basic_authorization;
 use model::security::{SaslMechanism, Secret};
 use runtime::Runtime;
 use sasl::scram::SaltedPassword;
@@ -88,6 +89,20 @@ impl Credentials {
                 Ok(SaslClient::start(&credentials, &random(runtime)))
             }
         }
+    }
+
+    pub(super) async fn http_authorization<R: Runtime>(&self, runtime: &R) -> Result<Secret, OpenError> {
+        let bearer = |token: &Secret| Secret::new(format!("Bearer {}", token.expose()));
+        Ok(match self {
+            Credentials::Token(source) => bearer(&source.token(runtime).await?),
+            Credentials::Password { credentials, .. } => match credentials {
+                ClientCredentials::Plain { user, password }
+                | ClientCredentials::Scram { user, password, .. } => {
+                    basic_authorization(&format!("{user}:{}", password.expose()))
+                }
+                ClientCredentials::OAuthBearer { token } => bearer(token),
+            },
+        })
     }
 
     /// Keeps what the next login can reuse.
