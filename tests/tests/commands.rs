@@ -3,6 +3,11 @@
 // Starts and stops processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+#[path = "commands/formats.rs"]
+mod formats;
+#[path = "commands/schemas.rs"]
+mod schemas;
+
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};

@@ -152,6 +152,25 @@ fn user_can_do_only_what_acls_allow(alice: &str) {
     fails(alice, "status", "ClusterAuthorizationFailed");
 }
 
+fn schemas_use_the_same_login_and_acls(cluster: &SecureCluster, alice: &str) {
+    let schema = cluster
+        .write("order.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}"#);
+    succeeds(alice, &format!("schemas register orders-csv-value {schema}"), "");
+    fails(alice, &format!("schemas register payroll-value {schema}"), "denied");
+    succeeds(alice, "produce orders-csv --format csv", "id\n1\n");
+    assert_eq!(succeeds(alice, "consume orders-csv --format json --from-beginning -e", ""), "{\"id\":1}\n");
+    fails(&cluster.properties("alice", "guess"), "schemas", "rejected the login");
+
+    // A registry at a URL gets only its own properties.
+    let url = format!("https://{}", cluster.brokers.split(',').next().expect("a broker"));
+    let ca = cluster.dir.join("tidemark-cluster/security/ca.pem").display().to_string();
+    let admin = cluster.security_file("admin.properties");
+    let trusting = format!("{admin}schema.registry.url={url}\nschema.registry.ssl.ca.location={ca}\n");
+    fails(&cluster.write("registry", &trusting), "schemas", "requires a login");
+    let login = format!("{trusting}basic.auth.user.info=admin:{}", cluster.security_file("admin.password"));
+    assert_eq!(succeeds(&cluster.write("registry", &login), "schemas", ""), "orders-csv-value\n");
+}
+
 fn mistakes_are_named(cluster: &SecureCluster) {
     let wrong = cluster.properties("alice", "guess");
     for command in ["topics", "status", "produce orders", "consume orders --group shop"] {
@@ -223,6 +242,7 @@ fn new_user_secures_a_cluster_and_restarts_it() {
     let cluster = SecureCluster::start(dir.path());
     let alice = admin_sets_up_a_user(&cluster);
     user_can_do_only_what_acls_allow(&alice);
+    schemas_use_the_same_login_and_acls(&cluster, &alice);
     mistakes_are_named(&cluster);
     admin_revokes_access(&cluster, &alice);
     stock_tools_accept_the_printed_files(&cluster);

@@ -3,6 +3,7 @@
 use crate::commands::acls::Acls;
 use crate::commands::consume::Consume;
 use crate::commands::produce::Produce;
+use crate::commands::schemas::Schemas;
 use crate::commands::status::Status;
 use crate::commands::topics::Topics;
 use crate::commands::users::Users;
@@ -24,7 +25,8 @@ Examples:
   tidemark local                                        run a cluster of three on this machine
   tidemark local --secure                               run one with TLS, logins and ACLs
   echo hello | tidemark produce greetings               write a record into a topic
-  tidemark consume greetings --from-beginning           read it";
+  tidemark consume greetings --from-beginning           read it
+  tidemark produce orders --format csv < orders.csv     write the rows of a file, in the topic's schema";
 
 /// A Kafka-compatible broker. With no arguments, it listens on 127.0.0.1:9092 and stores data in
 /// ./tidemark-data.
@@ -68,12 +70,14 @@ pub enum Command {
     /// Each node is both a broker and a controller, and stores its data in ./tidemark-cluster/node-N.
     /// --config and --set apply to all nodes. Press Ctrl-C to stop the cluster.
     Local(Local),
-    /// Write each line of standard input to a topic as a record.
+    /// Write each line of standard input to a topic as a record, or convert CSV or JSON to records.
     Produce(Produce),
-    /// Print a topic's records to standard output, one per line.
+    /// Print a topic's records to standard output, one per line, or as JSON or CSV.
     Consume(Consume),
     /// List, create, describe or delete topics.
     Topics(Topics),
+    /// List, show, register, check or delete the schemas in the schema registry.
+    Schemas(Schemas),
     /// List, create, update or delete the users that log in with SCRAM.
     Users(Users),
     /// List, add or remove ACLs.

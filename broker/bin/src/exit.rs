@@ -16,6 +16,8 @@ use std::process::ExitCode;
 pub enum Exit {
     /// Code 1: `tidemark status` found a problem with the cluster and has already printed it.
     Unhealthy,
+    /// Code 1: `tidemark schemas check` found the schema incompatible and has already printed why.
+    Incompatible,
     /// Code 2: the command line or the settings are invalid. A restart does not help.
     Usage(String),
     /// Code 3: a listener's address is in use or cannot be bound.
@@ -55,7 +57,7 @@ impl Exit {
     /// The process exit code.
     pub fn code(&self) -> ExitCode {
         ExitCode::from(match self {
-            Exit::Unhealthy => 1,
+            Exit::Unhealthy | Exit::Incompatible => 1,
             Exit::Usage(_) => 2,
             Exit::Address(_) => 3,
             Exit::Directory { .. } => 4,
@@ -77,6 +79,7 @@ impl fmt::Display for Exit {
             | Exit::Client(why) => f.write_str(why),
             Exit::Directory { path, why } => write!(f, "data directory {}: {why}", path.display()),
             Exit::Unhealthy => f.write_str("the cluster is unhealthy"),
+            Exit::Incompatible => f.write_str("the schema is incompatible"),
             Exit::ShutdownInterrupted => {
                 f.write_str("a second signal interrupted the shutdown: the next start runs log recovery")
             }

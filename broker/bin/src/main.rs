@@ -12,12 +12,13 @@ mod encoding;
 mod exit;
 mod logging;
 mod output;
+mod registry;
 mod separator;
 mod settings;
 mod signals;
 
 use arguments::{Arguments, Command};
-use commands::{acls, consume, format, local, local_node, produce, status, topics, users};
+use commands::{acls, consume, format, local, local_node, produce, schemas, status, topics, users};
 use exit::Exit;
 use logging::Logging;
 use model::config::BrokerSettings;
@@ -53,8 +54,8 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(exit) => {
             match &exit {
-                // `tidemark status` has already printed the problem.
-                Exit::Unhealthy => {}
+                // The command has already printed the problem.
+                Exit::Unhealthy | Exit::Incompatible => {}
                 // A client command prints a plain message instead of a log line.
                 Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
                 exit if enabled!(Level::ERROR) => error!("{exit}"),
@@ -90,6 +91,7 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
         Some(Command::Consume(options)) => consume::run(arguments, options),
         Some(Command::Status(options)) => status::run(arguments, options),
         Some(Command::Topics(options)) => topics::run(arguments, options),
+        Some(Command::Schemas(options)) => schemas::run(arguments, options),
         Some(Command::Users(options)) => users::run(arguments, options),
         Some(Command::Acls(options)) => acls::run(arguments, options),
         Some(Command::RandomUuid) => {

@@ -8,9 +8,11 @@ use crate::settings::ClientProperties;
 use clap::Args;
 use client::admin::{Admin, AdminError};
 use client::{CallError, ClusterConfig, Ending, Endpoint, Security};
+use model::security::Secret;
 use model::time::Duration;
 use runtime::Runtime;
 use runtime_tokio::{Threads, TokioRuntime};
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -43,6 +45,8 @@ pub struct Brokers(Vec<Endpoint>);
 pub struct Target {
     pub cluster: ClusterConfig,
     pub security: Security,
+    /// See [`ClientProperties::schema_registry`].
+    pub registry_properties: BTreeMap<String, Secret>,
 }
 
 impl Bootstrap {
@@ -68,6 +72,7 @@ impl Bootstrap {
     async fn target(&self, rt: &TokioRuntime, client_id: &str) -> Result<Target, Exit> {
         let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
         let (mut client_id, mut security) = (client_id.to_owned(), Security::default());
+        let mut registry_properties = BTreeMap::new();
         if let Some(path) = &self.command_config {
             let invalid = |why: String| Exit::Usage(format!("--command-config {}: {why}", path.display()));
             let properties = ClientProperties::read(path).map_err(invalid)?;
@@ -79,11 +84,12 @@ impl Bootstrap {
             }
             client_id = properties.get("client.id").map_or(client_id, str::to_owned);
             security = properties.security(rt).await.map_err(invalid)?;
+            registry_properties = properties.schema_registry();
         }
         let brokers = brokers.unwrap_or_else(|| vec![DEFAULT_BROKER.parse().expect("the endpoint is valid")]);
         let cluster =
             ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, &client_id) };
-        Ok(Target { cluster, security })
+        Ok(Target { cluster, security, registry_properties })
     }
 }
 

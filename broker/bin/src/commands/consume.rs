@@ -1,6 +1,7 @@
-//! `tidemark consume`: prints a topic's records to standard output, one per line.
+//! `tidemark consume`: prints a topic's records to standard output, one per line, or as JSON or CSV.
 
 use super::bootstrap::{Bootstrap, Target};
+use super::consume_output::{OutputOptions, Printer};
 use super::progress::{Wait, Waits};
 use super::{bootstrap, consume_group};
 use crate::arguments::Arguments;
@@ -10,14 +11,14 @@ use crate::separator::Separator;
 use crate::signals::Signals;
 use clap::{Args, ValueEnum};
 use client::consumer::{
-    ConsumeError, ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
+    ConsumeError, ConsumeErrorKind, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
 };
 use client::group::MemberError;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, BufWriter, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 
 /// Timeout of one poll, and therefore the interval at which the exit conditions are checked.
 pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
@@ -81,6 +82,9 @@ pub struct Consume {
     /// \uHHHH.
     #[arg(short = 'K', long, value_name = "TEXT", default_value = "\\t", value_parser = Separator::parse)]
     pub key_separator: Separator,
+
+    #[command(flatten)]
+    pub output: OutputOptions,
 }
 
 /// The values of Kafka's `isolation.level` setting.
@@ -105,6 +109,7 @@ impl From<Isolation> for IsolationLevel {
 /// Consumes until an exit condition is met or a signal arrives.
 pub fn run(arguments: &Arguments, options: &Consume) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
+    options.output.check().map_err(Exit::Usage)?;
     options.bootstrap.run(arguments, "tidemark-consume", |rt, target| consume(rt, target, options))
 }
 
@@ -124,12 +129,13 @@ async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Res
     }
     // Consuming must not auto-create a topic that has been deleted.
     target.cluster.create_topics = false;
+    let mut printer = Printer::new(&rt, &target, options).await?;
     if let Some(group) = &options.group {
-        let mut out = BufWriter::new(io::stdout().lock());
-        return finish(consume_group::read(rt, options, target, group, &mut out).await, out);
+        let result = consume_group::read(rt, options, target, group, &mut printer).await;
+        return finish(result, printer).await;
     }
     let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
-    let Target { cluster, security } = target;
+    let Target { cluster, security, .. } = target;
     let brokers = bootstrap::brokers(&cluster);
     let consumer = Consumer::secured(rt.clone(), cluster, security, config, options.isolation_level.into());
     let start = match (options.from_beginning, options.offset) {
@@ -150,16 +156,18 @@ async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Res
         brokers,
         waits,
     };
-    let mut out = BufWriter::new(io::stdout().lock());
-    finish(consume_loop.run(start, &mut out).await, out)
+    let result = consume_loop.run(start, &mut printer).await;
+    finish(result, printer).await
 }
 
-fn finish<W: Write>(result: Result<(), ConsumeFailure>, out: BufWriter<W>) -> Result<(), Exit> {
+async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>) -> Result<(), Exit> {
+    if result.is_ok() {
+        result = printer.finish().await;
+    }
     match result {
         // The reader of the pipe has closed it, as `head` does.
         Err(ConsumeFailure::Output(why)) if why.kind() == ErrorKind::BrokenPipe => {
-            // Discard the buffer instead of flushing it on drop.
-            let _ = out.into_parts();
+            printer.discard();
             Ok(())
         }
         Err(ConsumeFailure::Output(why)) => {
@@ -167,6 +175,7 @@ fn finish<W: Write>(result: Result<(), ConsumeFailure>, out: BufWriter<W>) -> Re
         }
         Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
         Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
+        Err(ConsumeFailure::Conversion(why)) => Err(Exit::Client(why)),
         Ok(()) => Ok(()),
     }
 }
@@ -176,6 +185,8 @@ pub enum ConsumeFailure {
     Output(io::Error),
     Consumer(ConsumeError),
     Group(MemberError),
+    /// A record cannot be printed in the chosen format.
+    Conversion(String),
 }
 
 /// The poll loop of a consumer without a group.
@@ -196,7 +207,7 @@ struct ConsumeLoop<'a> {
 }
 
 impl ConsumeLoop<'_> {
-    async fn run(&mut self, start: Start, out: &mut impl Write) -> Result<(), ConsumeFailure> {
+    async fn run(&mut self, start: Start, printer: &mut Printer<'_>) -> Result<(), ConsumeFailure> {
         let mut ends = BTreeMap::new();
         if self.result.exit_at_end {
             let Some(found) = self.ends().await? else { return Ok(()) };
@@ -207,21 +218,21 @@ impl ConsumeLoop<'_> {
         }
         let mut remaining = self.result.max_messages.unwrap_or(u64::MAX);
         while remaining > 0 && !self.partitions.is_empty() {
-            let records = tokio::select! { biased;
+            let mut records = tokio::select! { biased;
                 () = self.signals.next() => break,
                 polled = self.consumer.poll(self.rt.now() + POLL_TIMEOUT) => polled.map_err(ConsumeFailure::Consumer)?,
             };
             if !records.is_empty() {
                 (self.last_record_at, self.only_new) = (self.rt.now(), false);
             }
-            let within =
-                |record: &&Consumed| ends.get(&record.partition).is_none_or(|end| record.offset < *end);
-            for record in records.iter().filter(within).take(usize::try_from(remaining).unwrap_or(usize::MAX))
-            {
-                print_record(self.result, record, out).map_err(ConsumeFailure::Output)?;
-                remaining -= 1;
-            }
-            out.flush().map_err(ConsumeFailure::Output)?;
+            records.retain(|record| ends.get(&record.partition).is_none_or(|end| record.offset < *end));
+            records.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
+            let (printed, result) = tokio::select! { biased;
+                printed = printer.print(&records) => printed,
+                () = self.signals.next() => break,
+            };
+            result?;
+            remaining -= printed as u64;
             self.unassign_finished(&ends);
             self.report_waits();
             if self.idle_timeout_expired() {
@@ -325,26 +336,6 @@ fn error_message(error: &ConsumeError) -> String {
         | ConsumeErrorKind::Corrupt(_)
         | ConsumeErrorKind::Refused(_) => error.to_string(),
     }
-}
-
-/// Prints a record with the fields that the options select.
-pub fn print_record(options: &Consume, record: &Consumed, out: &mut impl Write) -> io::Result<()> {
-    let separator = &options.key_separator.0;
-    if options.print_partition {
-        write!(out, "Partition:{}", record.partition)?;
-        out.write_all(separator)?;
-    }
-    if options.print_offset {
-        write!(out, "Offset:{}", record.offset)?;
-        out.write_all(separator)?;
-    }
-    if options.print_key {
-        out.write_all(record.key.as_deref().unwrap_or(b"null"))?;
-        out.write_all(separator)?;
-    }
-    // Kafka's console consumer also prints `null` for a null value.
-    out.write_all(record.value.as_deref().unwrap_or(b"null"))?;
-    out.write_all(b"\n")
 }
 
 fn start(text: &str) -> Result<Start, String> {

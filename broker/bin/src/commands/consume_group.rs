@@ -6,7 +6,8 @@
 //! next consumer would reset to the end again and skip the records that were produced in between.
 
 use super::bootstrap::Target;
-use super::consume::{Consume, ConsumeFailure, POLL_TIMEOUT, print_record};
+use super::consume::{Consume, ConsumeFailure, POLL_TIMEOUT};
+use super::consume_output::Printer;
 use super::progress::Waits;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
@@ -16,7 +17,6 @@ use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use std::collections::BTreeSet;
-use std::io::Write;
 
 /// Interval between offset commits.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
@@ -56,9 +56,9 @@ struct GroupConsumeLoop<'a> {
 pub async fn read(
     rt: TokioRuntime,
     options: &Consume,
-    Target { cluster, security }: Target,
+    Target { cluster, security, .. }: Target,
     group: &str,
-    out: &mut impl Write,
+    printer: &mut Printer<'_>,
 ) -> Result<(), ConsumeFailure> {
     let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
     let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
@@ -81,7 +81,7 @@ pub async fn read(
         assigned_count: None,
         waits,
     };
-    let ended = consume_loop.run(out).await;
+    let ended = consume_loop.run(printer).await;
     consume_loop.commit().await;
     let GroupConsumeLoop { member, rt, .. } = consume_loop;
     member.leave(rt.now() + REQUEST_TIMEOUT).await;
@@ -89,7 +89,7 @@ pub async fn read(
 }
 
 impl GroupConsumeLoop<'_> {
-    async fn run(&mut self, out: &mut impl Write) -> Result<(), ConsumeFailure> {
+    async fn run(&mut self, printer: &mut Printer<'_>) -> Result<(), ConsumeFailure> {
         let mut signals = Signals::listen();
         let mut remaining = self.options.max_messages.unwrap_or(u64::MAX);
         while remaining > 0 {
@@ -99,9 +99,10 @@ impl GroupConsumeLoop<'_> {
             };
             match polled {
                 Polled::Change(change) => self.on_rebalance(change).await,
-                Polled::Records(records) => {
-                    remaining -= self.write(&records, remaining, out).map_err(ConsumeFailure::Output)?
-                }
+                Polled::Records(records) => tokio::select! { biased;
+                    printed = self.write(&records, remaining, printer) => remaining -= printed?,
+                    () = signals.next() => break,
+                },
             }
             let now = self.rt.now();
             if now - self.last_commit_at >= COMMIT_INTERVAL {
@@ -117,18 +118,20 @@ impl GroupConsumeLoop<'_> {
     }
 
     /// Prints up to `limit` records and returns how many it printed.
-    fn write(&mut self, records: &[Consumed], limit: u64, out: &mut impl Write) -> std::io::Result<u64> {
+    async fn write(
+        &mut self,
+        records: &[Consumed],
+        limit: u64,
+        printer: &mut Printer<'_>,
+    ) -> Result<u64, ConsumeFailure> {
         let records = &records[..records.len().min(usize::try_from(limit).unwrap_or(usize::MAX))];
-        for record in records {
-            print_record(self.options, record, out)?;
-        }
-        out.flush()?;
+        let (printed, result) = printer.print(records).await;
         let read = |record: &Consumed| ((record.topic.clone(), record.partition), record.progress());
-        self.written.extend(records.iter().map(read));
+        self.written.extend(records[..printed].iter().map(read));
         if !records.is_empty() {
             self.last_record_at = self.rt.now();
         }
-        Ok(records.len() as u64)
+        result.map(|()| printed as u64)
     }
 
     async fn on_rebalance(&mut self, change: Change) {

@@ -1,15 +1,17 @@
-//! `tidemark produce`: writes each line of standard input to a topic as a record.
+//! `tidemark produce`: writes each line of standard input to a topic as a record, or the records of a CSV
+//! or JSON file.
 
 use super::ack_gaps::{Gap, Gaps};
 use super::bootstrap::{Bootstrap, Target};
-use super::stdin_lines::{Line, Reservation, unsent_lines_message};
+use super::produce_file::{self, FileOptions};
+use super::produce_input::{Input, Item};
+use super::stdin_lines::Reservation;
 use super::{bootstrap, produce_transactions, stdin_lines};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::separator::Separator;
 use crate::signals::Signals;
-use bytes::Bytes;
 use clap::{Args, ValueEnum};
 use client::admin::Admin;
 use client::producer::{
@@ -111,6 +113,9 @@ pub struct Produce {
     /// Time after which the coordinator aborts an open transaction (transaction.timeout.ms).
     #[arg(long, value_name = "MS", default_value_t = 60_000, requires = "transactional_id")]
     pub transaction_timeout_ms: u64,
+
+    #[command(flatten)]
+    pub file: FileOptions,
 }
 
 /// The values of Kafka's `acks` setting.
@@ -149,6 +154,7 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
             return Err(Exit::Usage("--key-separator must not contain a line ending".to_owned()));
         }
     }
+    options.file.check().map_err(Exit::Usage)?;
     if let Some(transactions) = options.transactions() {
         transactions
             .check(&options.config(LINE_BYTES_MIN))
@@ -159,6 +165,10 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
 
 async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
+    let file = options.file.prepare(&rt, &target, &options.topic).await?;
+    if let Some(file) = file.clone().filter(|_| options.file.dry_run) {
+        return produce_file::dry_run(file).await;
+    }
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
     let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
@@ -176,28 +186,26 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
         bytes_max: line_bytes_max(&mut admin, options).await,
     };
     drop(admin);
-    if std::io::stdin().is_terminal() {
+    if std::io::stdin().is_terminal() && file.is_none() {
         eprintln_escaped!(
             "each line is written to topic {} as a record; press Ctrl-D to finish",
             options.topic
         );
     }
     let config = options.config(format.bytes_max);
+    let start_input = || match file {
+        Some(file) => Input::file(options, file, format.bytes_max),
+        None => Input::lines(options, format),
+    };
     if let Some(transactions) = options.transactions() {
-        return produce_transactions::write(rt, options, target, (config, transactions), format).await;
+        return produce_transactions::write(rt, options, target, (config, transactions), start_input).await;
     }
     let producer = Producer::start_secured(&rt, target.cluster, target.security, config);
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
     let (result_sender, results) = mpsc::channel(RESULTS_MAX);
-    let mut produce_loop = ProduceLoop {
-        rt,
-        options,
-        producer,
-        signals: Signals::listen(),
-        results,
-        report: Report::new(options),
-    };
-    let input_error = produce_loop.run(format, result_sender).await;
+    let mut produce_loop =
+        ProduceLoop { rt, producer, signals: Signals::listen(), results, report: Report::new(options) };
+    let input_error = produce_loop.run(start_input(), result_sender).await;
     produce_loop.flush(input_error).await
 }
 
@@ -216,54 +224,39 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> u
 type DeliveryResult = (u64, Result<Delivered, Undelivered>);
 
 /// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
-struct ProduceLoop<'a> {
+struct ProduceLoop {
     rt: TokioRuntime,
-    options: &'a Produce,
     producer: Producer,
     signals: Signals,
     results: mpsc::Receiver<DeliveryResult>,
     report: Report,
 }
 
-impl ProduceLoop<'_> {
+impl ProduceLoop {
     /// Sends lines until the input ends, a signal arrives or a line is invalid. Returns a message if any
     /// input was read but not sent.
     async fn run(
         &mut self,
-        format: stdin_lines::Format,
+        mut input: Input<'_>,
         result_sender: mpsc::Sender<DeliveryResult>,
     ) -> Option<String> {
-        let mut lines = stdin_lines::read(format);
-        let mut number = 0_u64;
         loop {
-            let line = tokio::select! { biased;
+            let item = tokio::select! { biased;
                 Some(result) = self.results.recv() => {
                     self.report.on_result(result, self.rt.now());
                     continue;
                 }
-                line = lines.recv() => line?,
-                () = self.signals.next() => return unsent_lines_message(number + 1, 0, &mut lines),
+                item = input.next() => item?,
+                () = self.signals.next() => return input.unsent_message(false),
             };
-            number += 1;
-            let parsed = match line {
-                Ok(Line { bytes: Ok(bytes), .. }) if self.options.skips(&bytes) => continue,
-                Ok(Line { bytes: Ok(bytes), reservation }) => {
-                    record(self.options, bytes.into()).map(|record| (record, reservation))
-                }
-                Ok(Line { bytes: Err(length), .. }) => {
-                    self.report.too_long(number, length, format.bytes_max);
-                    continue;
-                }
-                Err(why) => Err(format!("cannot read standard input: {why}")),
-            };
-            match parsed {
-                Ok((record, reservation)) => {
-                    match self.send(number, record, reservation, &result_sender).await {
-                        true => {}
-                        false => return unsent_lines_message(number, 1, &mut lines),
+            match item {
+                Item::Record(record, reservation) => {
+                    if !self.send(input.line(), record, reservation, &result_sender).await {
+                        return input.unsent_message(true);
                     }
                 }
-                Err(why) => return Some(format!("line {number}: {why}")),
+                Item::TooLong(why) => self.report.too_long(input.line(), &why),
+                Item::Invalid(why) => return Some(why),
             }
         }
     }
@@ -314,37 +307,7 @@ impl ProduceLoop<'_> {
     }
 }
 
-/// Parses a line into a record.
-pub fn record(options: &Produce, line: Bytes) -> Result<Record, String> {
-    let (key, value) = match &options.key_separator {
-        None => (None, line),
-        Some(Separator(separator)) => {
-            let at = line.windows(separator.len()).position(|window| window == separator);
-            let at = at.ok_or("the key separator is missing")?;
-            (Some(line.slice(..at)), line.slice(at + separator.len()..))
-        }
-    };
-    Ok(Record {
-        topic: options.topic.clone(),
-        partition: options.partition,
-        key,
-        value: Some(value),
-        ..Record::default()
-    })
-}
-
-/// The reason why a line of this length is not sent.
-pub fn too_long_message(length: usize, bytes_max: usize) -> String {
-    format!("it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes")
-}
-
 impl Produce {
-    /// Whether a line is ignored. An empty line holds neither a key nor a value, and editors leave one at the
-    /// end of a file.
-    pub fn skips(&self, line: &[u8]) -> bool {
-        line.is_empty() && self.key_separator.is_some()
-    }
-
     fn transactions(&self) -> Option<TransactionConfig> {
         let timeout = Duration::from_millis(self.transaction_timeout_ms);
         Some(TransactionConfig { timeout, ..TransactionConfig::new(self.transactional_id.as_ref()?) })
@@ -378,6 +341,8 @@ impl Produce {
 
 /// Delivery counts, and the messages about them.
 struct Report {
+    /// Whether to print the number of records after a success too.
+    prints_count: bool,
     report_gaps: bool,
     gaps: Gaps,
     sent: u64,
@@ -391,7 +356,8 @@ struct Report {
 impl Report {
     fn new(options: &Produce) -> Report {
         let (report_gaps, gaps) = (options.report_gaps, Gaps::default());
-        Report { report_gaps, gaps, sent: 0, delivered: 0, undelivered: 0, unknown: 0 }
+        let prints_count = options.file.format.is_some() && !report_gaps;
+        Report { prints_count, report_gaps, gaps, sent: 0, delivered: 0, undelivered: 0, unknown: 0 }
     }
 
     fn sent(&mut self, now: Instant) {
@@ -411,9 +377,9 @@ impl Report {
     }
 
     /// Counts a line that was not sent because of its length.
-    fn too_long(&mut self, line: u64, length: usize, bytes_max: usize) {
+    fn too_long(&mut self, line: u64, why: &str) {
         self.sent += 1;
-        self.print_error(line, &too_long_message(length, bytes_max));
+        self.print_error(line, &why);
         self.undelivered += 1;
     }
 
@@ -450,7 +416,7 @@ impl Report {
     }
 
     fn end(self, input_error: Option<String>) -> Result<(), Exit> {
-        let Report { report_gaps, gaps, delivered, undelivered, unknown, .. } = self;
+        let Report { prints_count, report_gaps, gaps, delivered, undelivered, unknown, .. } = self;
         if report_gaps {
             eprintln_escaped!("{delivered} records delivered");
             if let Some(gap) = gaps.longest() {
@@ -458,6 +424,9 @@ impl Report {
             }
         }
         if undelivered + unknown == 0 && input_error.is_none() {
+            if prints_count {
+                eprintln_escaped!("{delivered} records were delivered");
+            }
             return Ok(());
         }
         let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");

@@ -5,8 +5,9 @@
 //! are committed, so that the user can continue after them.
 
 use super::bootstrap::{self, Target};
-use super::produce::{Produce, record, too_long_message};
-use super::stdin_lines::{self, Line, Lines, Reservation, unsent_lines_message};
+use super::produce::Produce;
+use super::produce_input::{Input, Item};
+use super::stdin_lines::Reservation;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
@@ -59,12 +60,12 @@ struct TransactionLoop<'a> {
 }
 
 /// Produces until standard input ends, a signal arrives or a transaction fails.
-pub async fn write(
+pub async fn write<'a>(
     rt: TokioRuntime,
-    options: &Produce,
-    Target { cluster, security }: Target,
+    options: &'a Produce,
+    Target { cluster, security, .. }: Target,
     (config, transactions): (ProducerConfig, TransactionConfig),
-    format: stdin_lines::Format,
+    start_input: impl FnOnce() -> Input<'a>,
 ) -> Result<(), Exit> {
     let producer = TransactionalProducer::start_secured(&rt, cluster, security, config, transactions);
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
@@ -82,9 +83,9 @@ pub async fn write(
         transactions: 0,
     };
     transaction_loop.init().await.map_err(|why| Exit::Client(format!("{why}; committed no records")))?;
-    let mut lines = stdin_lines::read(format);
-    let stop = transaction_loop.run(&mut lines, format).await.err();
-    transaction_loop.end(stop, &mut lines).await
+    let mut input = start_input();
+    let stop = transaction_loop.run(&mut input).await.err();
+    transaction_loop.end(stop, &mut input).await
 }
 
 impl TransactionLoop<'_> {
@@ -99,29 +100,23 @@ impl TransactionLoop<'_> {
         }
     }
 
-    async fn run(&mut self, lines: &mut Lines, format: stdin_lines::Format) -> Result<(), Stop> {
+    async fn run(&mut self, input: &mut Input<'_>) -> Result<(), Stop> {
         loop {
-            let line = tokio::select! { biased;
+            let item = tokio::select! { biased;
                 () = self.signals.next() => return Err(Stop::Interrupted),
                 failed = first_failure(&mut self.deliveries), if !self.deliveries.is_empty() => match failed {
                     Some(failed) => return Err(self.undelivered(failed).await),
                     None => continue,
                 },
-                line = lines.recv() => line,
+                item = input.next() => item,
             };
-            let Some(line) = line else { break };
-            self.line += 1;
-            let parsed = match line {
-                Ok(Line { bytes: Ok(bytes), .. }) if self.options.skips(&bytes) => continue,
-                Ok(Line { bytes: Ok(bytes), reservation }) => {
-                    record(self.options, bytes.into()).map(|record| (record, reservation))
-                }
-                Ok(Line { bytes: Err(length), .. }) => Err(too_long_message(length, format.bytes_max)),
-                Err(why) => Err(format!("cannot read standard input: {why}")),
-            };
-            let (record, reservation) =
-                parsed.map_err(|why| Stop::Failed(format!("line {}: {why}", self.line)))?;
-            self.send(record, reservation).await?;
+            self.line = input.line();
+            match item {
+                None => break,
+                Some(Item::Record(record, reservation)) => self.send(record, reservation).await?,
+                Some(Item::TooLong(why)) => return Err(Stop::Failed(format!("line {}: {why}", self.line))),
+                Some(Item::Invalid(why)) => return Err(Stop::Failed(why)),
+            }
             if Some(self.open.records) == self.options.transaction_records {
                 self.commit().await?;
             }
@@ -199,14 +194,12 @@ impl TransactionLoop<'_> {
     }
 
     /// Aborts the open transaction if that is possible, and reports what was committed.
-    async fn end(mut self, stop: Option<Stop>, lines: &mut Lines) -> Result<(), Exit> {
+    async fn end(mut self, stop: Option<Stop>, input: &mut Input<'_>) -> Result<(), Exit> {
         let committed = committed_message(self.committed, self.transactions);
         let open = format!("the transaction with {}", self.open.lines());
         let why = match stop {
             None => None,
-            Some(Stop::Interrupted) if self.open.records == 0 => {
-                unsent_lines_message(self.line + 1, 0, lines)
-            }
+            Some(Stop::Interrupted) if self.open.records == 0 => input.unsent_message(false),
             Some(Stop::Interrupted) => Some("interrupted".to_owned()),
             Some(Stop::Failed(why)) => Some(why),
             Some(Stop::Unknown(why)) => {

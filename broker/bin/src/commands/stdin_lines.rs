@@ -10,7 +10,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
 
 /// Maximum number of lines that have been read but not yet passed to the producer.
-const LINES_MAX: usize = 1_024;
+pub const LINES_MAX: usize = 1_024;
 /// Memory for lines without a delivery result, in bytes.
 const BUDGET_BYTES: usize = 64 << 20;
 /// Memory per line besides its content, in bytes: the task that awaits its delivery, and its queue entries.
@@ -42,12 +42,10 @@ pub type Lines = mpsc::Receiver<io::Result<Line>>;
 pub fn read(format: Format) -> Lines {
     let (sender, lines) = mpsc::channel(LINES_MAX);
     std::thread::spawn(move || {
-        let (mut reader, budget) =
-            (Reader::new(io::stdin().lock(), format), Arc::new(MemoryBudget::new(BUDGET_BYTES)));
+        let (mut reader, reserve) = (Reader::new(io::stdin().lock(), format), budget());
         while let Some(line) = reader.next().transpose() {
             let line = line.map(|bytes| {
-                let reservation =
-                    MemoryBudget::reserve(&budget, bytes.as_ref().map_or(0, Vec::capacity) + LINE_OVERHEAD);
+                let reservation = reserve(bytes.as_ref().map_or(0, Vec::capacity));
                 Line { bytes, reservation }
             });
             let failed = line.is_err();
@@ -57,6 +55,12 @@ pub fn read(format: Format) -> Lines {
         }
     });
     lines
+}
+
+/// A new memory budget, as a function that blocks until it can reserve memory for a line of that many bytes.
+pub fn budget() -> impl Fn(usize) -> Reservation {
+    let budget = Arc::new(MemoryBudget::new(BUDGET_BYTES));
+    move |bytes| MemoryBudget::reserve(&budget, bytes + LINE_OVERHEAD)
 }
 
 /// The message about lines that were read but not sent because of a signal: the `held` lines starting at line

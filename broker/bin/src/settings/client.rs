@@ -3,14 +3,24 @@
 use super::environment::Environment;
 use super::{file, providers};
 use client::{Endpoint, Security};
+use model::security::Secret;
 use runtime::Runtime;
 use sasl::{JaasConfig, JaasFile};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The names and prefixes of the properties that the commands read.
-const READ: &[&str] =
-    &["bootstrap.servers", "client.id", "https.ca.location", "sasl.", "security.protocol", "ssl."];
+const READ: &[&str] = &[
+    "basic.auth.",
+    "bearer.auth.token",
+    "bootstrap.servers",
+    "client.id",
+    "https.ca.location",
+    "sasl.",
+    "schema.registry.",
+    "security.protocol",
+    "ssl.",
+];
 
 /// The contents of a client properties file. Errors and warnings never show a value.
 pub struct ClientProperties {
@@ -41,6 +51,19 @@ impl ClientProperties {
     /// The trimmed value of a property, unless it is empty.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// The properties of a schema registry client, with the names that they have without their prefix
+    /// `schema.registry.`. As in Confluent's serializers, the prefix is optional only for the login.
+    pub fn schema_registry(&self) -> BTreeMap<String, Secret> {
+        let names = || self.values.keys().map(String::as_str);
+        let login =
+            names().filter(|name| name.starts_with("basic.auth.") || name.starts_with("bearer.auth."));
+        let prefixed = names().filter_map(|name| Some((name.strip_prefix("schema.registry.")?, name)));
+        let entry = |(short, name): (&str, &str)| {
+            (short.to_owned(), Secret::new(self.values[name].trim().to_owned()))
+        };
+        login.map(|name| (name, name)).chain(prefixed).map(entry).collect()
     }
 
     /// The brokers of `bootstrap.servers`. As in Kafka, each may start with a listener name.
