@@ -79,6 +79,8 @@ pub(super) struct Core {
     next_request: u64,
     /// The partition at which the last full poll stopped. The next poll starts after it.
     last_served: Option<TopicPartition>,
+    /// A poll ends once its records take this much memory.
+    pub(super) poll_bytes_max: usize,
     errors: VecDeque<ConsumeError>,
 }
 
@@ -90,6 +92,7 @@ impl Core {
             in_flight: BTreeMap::new(),
             next_request: 0,
             last_served: None,
+            poll_bytes_max: usize::MAX,
             errors: VecDeque::new(),
         }
     }
@@ -286,15 +289,20 @@ impl Core {
 
     /// Returns fetched records up to the poll limit, visiting the partitions in round-robin order.
     pub(super) fn poll(&mut self) -> Vec<Consumed> {
-        let mut polled = Vec::new();
+        let (mut polled, mut bytes, mut previous) = (Vec::new(), 0, self.last_served.clone());
         for key in round_robin(&self.positions, self.last_served.as_ref()) {
             let position = self.positions.get_mut(&key).expect("listed");
-            while position.has_fetched() && polled.len() < self.config.poll_records_max {
+            while position.has_fetched()
+                && polled.len() < self.config.poll_records_max
+                && bytes < self.poll_bytes_max
+            {
                 let from = position.offset().expect("a partition with fetched records has an offset");
                 match position.fetched().next(from, self.config.batch_bytes_max) {
                     Ok(Next::Record(record, epoch, next)) => {
                         position.advance(next, epoch);
-                        polled.push(consumed(&key, *record, epoch));
+                        let record = consumed(&key, *record, epoch);
+                        bytes += record.memory_bytes();
+                        polled.push(record);
                     }
                     Ok(Next::Skipped(epoch, next)) => position.advance(next, epoch),
                     Ok(Next::End) => {}
@@ -309,6 +317,12 @@ impl Core {
                 self.last_served = Some(key);
                 break;
             }
+            if bytes >= self.poll_bytes_max {
+                // The next poll finishes this partition's data, so that only one batch is decompressed at a time.
+                self.last_served = if self.positions[&key].has_fetched() { previous } else { Some(key) };
+                break;
+            }
+            previous = Some(key);
         }
         polled
     }

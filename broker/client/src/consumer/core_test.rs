@@ -188,3 +188,17 @@ fn deleted_topic_is_reported_after_timeout() {
     assert_eq!(apply(&mut core, &unknown_topic, 21), Some(ConsumeErrorKind::NoTopic));
     assert_eq!(apply(&mut core, &unknown_topic, 22), None, "the error is reported once");
 }
+
+#[test]
+fn poll_stops_at_byte_limit_and_resumes_with_same_partition() {
+    let (mut core, metadata) = (core(2, 10), metadata(&[1, 1]));
+    let request = next_requests(&mut core, &metadata)[0].1;
+    core.handle_response(request, BTreeMap::from([(key(0), batch(3)), (key(1), batch(3))]), NOW, 0);
+    core.poll_bytes_max = 2 * size_of::<Consumed>();
+    let mut polled =
+        || core.poll().iter().map(|record| (record.partition, record.offset)).collect::<Vec<_>>();
+    assert_eq!(polled(), [(0, 0), (0, 1)]);
+    assert_eq!(polled(), [(0, 2), (1, 0)]);
+    assert_eq!(polled(), [(1, 1), (1, 2)]);
+    assert_eq!(polled(), []);
+}

@@ -64,6 +64,12 @@ impl<R: Runtime> Consumer<R> {
         Consumer { runtime, cluster, core: Core::new(config), isolation, last_suspected: Instant(0) }
     }
 
+    /// Ends each poll once the [memory](Consumed::memory_bytes) of its records reaches `bytes`. Without this
+    /// limit, a small compressed response can become a very large poll.
+    pub fn limit_poll_bytes(&mut self, bytes: usize) {
+        self.core.poll_bytes_max = bytes.max(1);
+    }
+
     /// Starts reading a partition at `start`, replacing any existing position. Returns false if too many
     /// topics are tracked.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> bool {

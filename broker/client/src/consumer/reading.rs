@@ -36,6 +36,13 @@ impl Consumed {
     pub fn progress(&self) -> Progress {
         Progress { offset: self.offset + 1, leader_epoch: self.leader_epoch }
     }
+
+    /// The approximate memory that the record takes, in bytes.
+    pub fn memory_bytes(&self) -> usize {
+        let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+        let headers = self.headers.iter().map(|header| size_of_val(header) + header.0.len() + len(&header.1));
+        size_of::<Consumed>() + self.topic.len() + len(&self.key) + len(&self.value) + headers.sum::<usize>()
+    }
 }
 
 /// The fetched data of one partition that has not been returned yet.

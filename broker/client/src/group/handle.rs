@@ -1,7 +1,7 @@
 //! The application's handle to a group member.
 
 use super::config::{
-    CommitError, GroupConfig, GroupConfigError, GroupMetadata, MemberError, Offsets, Polled,
+    Change, CommitError, GroupConfig, GroupConfigError, GroupMetadata, MemberError, Offsets, Polled,
 };
 use super::task;
 use crate::cluster::ClusterConfig;
@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 
 /// A command from the handle to the member's task. The application issues one at a time.
 pub(super) enum Command {
-    Poll { deadline: Instant, polled: oneshot::Sender<Result<Polled, MemberError>> },
+    Poll { deadline: Instant, reads: bool, polled: oneshot::Sender<Result<Polled, MemberError>> },
     Commit { offsets: Offsets, deadline: Instant, committed: oneshot::Sender<Result<(), CommitError>> },
     Starts { reply: oneshot::Sender<Offsets> },
     GroupMetadata { reply: oneshot::Sender<Option<GroupMetadata>> },
@@ -74,10 +74,24 @@ impl Member {
     ///
     /// This method is cancel-safe: the next poll resumes the cancelled one.
     pub async fn poll(&mut self, deadline: Instant) -> Result<Polled, MemberError> {
+        self.next(deadline, true).await
+    }
+
+    /// Like [`Member::poll`], but fetches no records, for an application that reads the assigned partitions
+    /// with its own [`Consumer`](crate::consumer::Consumer). It must disable auto-commit, and must not call
+    /// both methods. Returns `None` at `deadline`.
+    pub async fn poll_change(&mut self, deadline: Instant) -> Result<Option<Change>, MemberError> {
+        Ok(match self.next(deadline, false).await? {
+            Polled::Change(change) => Some(change),
+            Polled::Records(_) => None,
+        })
+    }
+
+    async fn next(&mut self, deadline: Instant, reads: bool) -> Result<Polled, MemberError> {
         if self.polling.is_none() {
             let (polled, polling) = oneshot::channel();
             // If the task has ended, the dropped sender reports that below.
-            let _ = self.commands.send(Command::Poll { deadline, polled }).await;
+            let _ = self.commands.send(Command::Poll { deadline, reads, polled }).await;
             self.polling = Some(polling);
         }
         let polling = self.polling.as_mut().expect("a poll is in progress");

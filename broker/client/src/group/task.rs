@@ -50,6 +50,8 @@ enum Step<R: Runtime> {
 /// A poll in which the application is waiting.
 struct Poll {
     deadline: Instant,
+    /// Whether the application wants records too, and not only assignment changes.
+    reads: bool,
     polled: oneshot::Sender<Result<Polled, MemberError>>,
 }
 
@@ -349,9 +351,9 @@ impl<R: Runtime> Task<R> {
     fn command(&mut self, command: Command) {
         let now = self.runtime.now();
         match command {
-            Command::Poll { deadline, polled } => {
+            Command::Poll { deadline, reads, polled } => {
                 self.core.polled(now);
-                self.poll = Some(Poll { deadline, polled });
+                self.poll = Some(Poll { deadline, reads, polled });
             }
             Command::Commit { offsets, deadline, committed } => {
                 self.commit = Some((deadline, committed));
@@ -395,7 +397,8 @@ impl<R: Runtime> Task<R> {
 
     async fn step(&mut self, commands: &mut mpsc::Receiver<Command>) -> Step<R> {
         let wake = self.wake();
-        let reads = self.poll.as_ref().filter(|_| self.core.may_return_records()).map(|poll| poll.deadline);
+        let reads = self.poll.as_ref().filter(|poll| poll.reads && self.core.may_return_records());
+        let reads = reads.map(|poll| poll.deadline);
         let sleep = self.runtime.clone();
         tokio::select! {
             biased;

@@ -200,3 +200,14 @@ fn record_progress_is_next_offset_and_epoch() {
     };
     assert_eq!(record.progress(), Progress { offset: 5, leader_epoch: 2 });
 }
+
+#[test]
+fn poll_change_reports_the_assignment_and_consumes_no_record() {
+    run(ErrorCode::None, async |runtime, mut member| {
+        let soon = || runtime.now() + Duration::from_secs(2);
+        assert!(matches!(member.poll_change(soon()).await, Ok(Some(Change::Assigned(_)))));
+        let deadline = soon();
+        assert_eq!(member.poll_change(deadline).await, Ok(None));
+        assert!(runtime.now() >= deadline, "the record at offset 2 must not end the poll");
+    });
+}
