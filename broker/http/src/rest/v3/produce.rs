@@ -1,0 +1,228 @@
+//! The v3 route that produces records. The body is a sequence of JSON objects, and the response has one
+//! line with an `error_code` for each, in the same order.
+//!
+//! A chunked request is a stream: its status is 200, and each line is sent when its record has an outcome.
+//! Any other request gets the status of its first failed record, so 200 means that all were acknowledged.
+
+use super::record::{Converter, DataReport, Prepared};
+use super::resource::{Cluster, Reply};
+use super::splitter::Splitter;
+use crate::body::BodyStream;
+use crate::error::ApiError;
+use crate::response::{self, BodySender, JSON};
+use crate::rest::producers::{Producers, Sent, Target};
+use crate::rest::timestamp::Millis;
+use crate::rest::yielder::Yielder;
+use crate::rest::{admin, error};
+use crate::session::Session;
+use axum::extract::State;
+use axum::http::header::TRANSFER_ENCODING;
+use axum::http::{HeaderMap, StatusCode};
+use bytes::Bytes;
+use serde::Serialize;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+
+/// Maximum number of records whose lines have not been written. At the limit, the body is not read.
+const PENDING_MAX: usize = 1_024;
+/// Maximum size of a response that is not streamed. At the limit, the rest of the body is not written.
+const RESPONSE_BYTES_MAX: usize = 32 << 20;
+
+/// A record that the producer has, or the reason why it does not.
+type Submitted = Result<(Sent, Report), ApiError>;
+
+#[derive(Serialize)]
+struct Report {
+    error_code: u32,
+    cluster_id: String,
+    topic_name: String,
+    partition_id: i32,
+    offset: i64,
+    /// Absent if the broker sets the timestamp.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    timestamp: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<DataReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<DataReport>,
+}
+
+/// Reads the body, and submits its records to the producer in order.
+struct Submitter {
+    cluster: Cluster,
+    producers: Producers,
+    converter: Converter,
+    /// The target of the previous record.
+    target: Option<Target>,
+}
+
+pub(super) async fn produce(
+    State(producers): State<Producers>,
+    cluster: Cluster,
+    headers: HeaderMap,
+    body: BodyStream,
+) -> Reply {
+    admin::check_topic_name(cluster.topic())?;
+    let session = cluster.session.clone();
+    let converter = Converter::new(&session, cluster.topic());
+    let submitter = Submitter { cluster, producers: producers.clone(), converter, target: None };
+    let (queue, submitted) = mpsc::channel(PENDING_MAX);
+    let lines = Lines { session: session.clone(), producers, submitted };
+    if headers.contains_key(TRANSFER_ENCODING) {
+        let (sender, response) = response::streamed(JSON);
+        let stream = async move {
+            tokio::select! {
+                biased;
+                () = sender.closed() => {}
+                _ = async { tokio::join!(biased; submitter.run(body, queue), lines.stream(&sender)) } => {}
+            }
+        };
+        session.node().spawn("rest-produce-stream", Box::pin(stream));
+        return Ok(response);
+    }
+    let ((), (status, text)) = tokio::join!(biased; submitter.run(body, queue), lines.collect());
+    if text.is_empty() {
+        return Err(error::empty_body());
+    }
+    Ok(response::bytes(status, JSON, text))
+}
+
+impl Submitter {
+    async fn run(mut self, body: BodyStream, queue: mpsc::Sender<Submitted>) {
+        if let Err(error) = self.submit_all(body, &queue).await {
+            // The response may have ended.
+            let _ = queue.send(Err(error)).await;
+        }
+    }
+
+    /// An error ends the request. An invalid record does not.
+    async fn submit_all(
+        &mut self,
+        mut body: BodyStream,
+        queue: &mpsc::Sender<Submitted>,
+    ) -> Result<(), ApiError> {
+        let (mut splitter, mut yielder) = (Splitter::new(body.bytes_max()), Yielder::default());
+        loop {
+            while let Some(object) = splitter.next_object()? {
+                let Ok(slot) = queue.reserve().await else { return Ok(()) };
+                match self.converter.convert(&object).await {
+                    Ok(prepared) => slot.send(self.submit(prepared).await?),
+                    Err(error) => slot.send(Err(error)),
+                }
+                yielder.processed(object.len()).await;
+            }
+            body.hold(splitter.pending_bytes());
+            let piece: Option<Bytes> = tokio::select! {
+                biased;
+                () = self.cluster.session.stopping() => return Err(error::retriable("The node is shutting down.")),
+                piece = body.next() => piece?,
+            };
+            match piece {
+                Some(piece) => splitter.push(&piece),
+                None if splitter.pending_bytes() == 0 => return Ok(()),
+                None => {
+                    return Err(error::bad_request("Error processing JSON: the body ends inside a record"));
+                }
+            }
+        }
+    }
+
+    /// Fails if no later record could be written either, because the topic is missing or denied.
+    async fn submit(&mut self, Prepared { mut record, key, value }: Prepared) -> Result<Submitted, ApiError> {
+        let Submitter { cluster, producers, .. } = self;
+        let target =
+            match producers.target(&cluster.session, &record.topic, record.partition.as_slice()).await {
+                Err(error) if error == error::partition_not_found() => return Ok(Err(error)),
+                target => target?,
+            };
+        // A new producer must not overtake the records of the previous one.
+        if let Some(previous) =
+            self.target.take().filter(|previous| !Arc::ptr_eq(&previous.producer, &target.producer))
+        {
+            previous.producer.flush().await;
+        }
+        let timestamp = *record.timestamp_ms.get_or_insert_with(|| cluster.session.node().wall_ms());
+        let is_replaced = target.topic.configs.is_some_and(|configs| configs.has_log_append_time);
+        let report = Report {
+            error_code: 200,
+            cluster_id: cluster.id.clone(),
+            topic_name: record.topic.clone(),
+            partition_id: -1,
+            offset: -1,
+            timestamp: Millis(timestamp).to_rfc3339().filter(|_| !is_replaced),
+            key,
+            value,
+        };
+        let sent = target.send(record).await;
+        self.target = Some(target);
+        Ok(Ok((sent, report)))
+    }
+}
+
+/// The lines of the response.
+struct Lines {
+    session: Session,
+    producers: Producers,
+    submitted: mpsc::Receiver<Submitted>,
+}
+
+impl Lines {
+    async fn stream(mut self, sender: &BodySender) {
+        while let Some((_, line)) = self.next().await
+            && sender.send(line).await.is_ok()
+        {}
+    }
+
+    async fn collect(mut self) -> (StatusCode, Vec<u8>) {
+        let (mut failure, mut text) = (None, Vec::new());
+        let mut is_cut_off = false;
+        while let Some((status, line)) = self.next().await {
+            failure = failure.or(Some(status).filter(|status| !status.is_success()));
+            text.extend(line);
+            if text.len() >= RESPONSE_BYTES_MAX && !is_cut_off {
+                // The records that were already submitted still get their lines.
+                self.submitted.close();
+                is_cut_off = true;
+            }
+        }
+        if is_cut_off {
+            let error =
+                error::too_large(RESPONSE_BYTES_MAX, "bytes in the response, unless the request is chunked");
+            text.extend(line(&error));
+            failure = failure.or(Some(error.status));
+        }
+        (failure.unwrap_or(StatusCode::OK), text)
+    }
+
+    async fn next(&mut self) -> Option<(StatusCode, Vec<u8>)> {
+        let report = match self.submitted.recv().await? {
+            Ok((sent, report)) => match self.producers.outcome(&self.session, sent).await {
+                Ok(delivered) => Ok(Report {
+                    partition_id: delivered.partition,
+                    offset: delivered.offset.unwrap_or(-1),
+                    ..report
+                }),
+                Err(cause) => Err(error::undelivered(&cause)),
+            },
+            Err(error) => Err(error),
+        };
+        Some(match report {
+            Ok(report) => (StatusCode::OK, line(&report)),
+            Err(error) => (error.status, line(&as_in_stream(error))),
+        })
+    }
+}
+
+/// In this response, Confluent moves the code of a violated constraint into the message.
+fn as_in_stream(error: ApiError) -> ApiError {
+    match error.error_code {
+        code @ 42201..=42299 => ApiError::coded(422, format!("Error: {code} : {}", error.message)),
+        _ => error,
+    }
+}
+
+fn line(value: &impl Serialize) -> Vec<u8> {
+    let mut line = serde_json::to_vec(value).expect("a response type serializes to JSON");
+    line.extend_from_slice(b"\r\n");
+    line
+}
