@@ -33,6 +33,12 @@ pub trait Coordinator: Send + Sync + 'static {
     /// Turns a completed load into the state.
     fn loaded(&mut self, loader: Self::Loader, time: Time) -> (Self::State, Output<Self::Response>);
 
+    /// If clients may write to the partition: the loader that replays their records into the state. Such a
+    /// coordinator must not use [`Coordinator::txn_write`].
+    fn client_records(_state: &mut Self::State) -> Option<&mut Self::Loader> {
+        None
+    }
+
     /// Offers a request that arrives while the coordinator cannot write. The coordinator keeps a notification
     /// that it must not lose, and returns any other request.
     fn defer(&mut self, request: Self::Request) -> Option<Self::Request>;

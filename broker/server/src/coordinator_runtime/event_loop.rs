@@ -17,18 +17,22 @@
 //!
 //! The shard may reject a batch that is written for a transactional producer (`txn_writes.rs`). The loop
 //! sends consecutive such batches together, and waits for the shard before it handles any other request.
+//!
+//! If clients may write to the partition too, the loop replays their records before each batch of requests.
+//! It then appends only at the offset up to which it has read. If a client's append came first, it reloads.
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
-use super::partition_log::{OffsetsLog, PendingAppend, ReloadNeeded, SentTxnBatch};
+use super::partition_log::{LogTail, OffsetsLog, PendingAppend, ReloadNeeded, SentBatch};
 use super::router::{Inbox, QueuedRequest, Responder};
 use super::txn_writes::TxnWrite;
 use super::write_backoff::WriteBackoff;
 use model::time::Duration;
-use model::{Instant, Timestamp};
+use model::{Instant, Offset, Timestamp};
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use runtime::Runtime;
 use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
 use tracing::debug;
 
 /// Maximum requests in one batch.
@@ -59,6 +63,13 @@ pub struct EventLoop<R, C> {
 /// The leadership has ended, or the broker is shutting down.
 struct Stopped;
 
+/// Why the loop drops a loaded state.
+enum Unload {
+    /// The state may differ from the log.
+    Reload,
+    Stop,
+}
+
 /// The requests and appends that are in progress on one loaded state.
 struct InFlight<Response> {
     /// Requests to which the coordinator has not responded. Size limit: [`WAITING_MAX`] plus one batch.
@@ -66,6 +77,8 @@ struct InFlight<Response> {
     next_token: Token,
     /// In commit order. Size limit: [`UNCOMMITTED_MAX`], plus the appends that timers cause.
     uncommitted: VecDeque<UncommittedAppend<Response>>,
+    /// One past the last record in the state. Tracked only if clients may write to the partition.
+    log_end: Option<Offset>,
 }
 
 struct UncommittedAppend<Response> {
@@ -82,7 +95,7 @@ struct HeldResponse<Response> {
 
 /// A transactional write whose batch, if it has one, is on its way to the shard.
 struct SentTxnWrite<Response> {
-    batch: Option<SentTxnBatch>,
+    batch: Option<SentBatch>,
     held: HeldResponse<Response>,
 }
 
@@ -95,10 +108,11 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     /// Runs until the router closes `inbox` or the shard reports another leader.
     pub async fn run(mut self, mut inbox: Inbox<C::Request, C::Response>) {
         loop {
-            let Ok((loader, uncommitted)) = self.load(&mut inbox).await else { return };
+            let Ok((loader, tail)) = self.load(&mut inbox).await else { return };
             debug!(partition = %self.log.partition(), "coordinator loaded");
-            if let Err(Stopped) = self.serve(loader, uncommitted, &mut inbox).await {
-                return;
+            match self.serve(loader, tail, &mut inbox).await {
+                Err(Unload::Stop) => return,
+                Err(Unload::Reload) => self.write_backoff.on_failure(self.rt.now()),
             }
             debug!(partition = %self.log.partition(), "an append may have failed; reloading the coordinator");
         }
@@ -108,7 +122,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     async fn load(
         &mut self,
         inbox: &mut Inbox<C::Request, C::Response>,
-    ) -> Result<(C::Loader, Option<PendingAppend>), Stopped> {
+    ) -> Result<(C::Loader, LogTail), Stopped> {
         let (rt, log) = (&self.rt, &self.log);
         let grace_end = rt.now() + LOAD_GRACE;
         let (mut backoff, mut delay) = (LOAD_BACKOFF, None);
@@ -118,7 +132,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 if let Some(delay) = delay {
                     rt.sleep_until(rt.now() + delay).await;
                 }
-                log.read(rt, &mut loader).await.map(|uncommitted| (loader, uncommitted))
+                log.read(rt, None, &mut loader).await.map(|tail| (loader, tail))
             };
             let mut attempt = std::pin::pin!(attempt);
             let result = loop {
@@ -140,16 +154,17 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         }
     }
 
-    /// Serves requests. Returns `Ok` when an append may have failed.
+    /// Serves requests until an append may have failed, or the leadership ends.
     async fn serve(
         &mut self,
         loader: C::Loader,
-        uncommitted: Option<PendingAppend>,
+        tail: LogTail,
         inbox: &mut Inbox<C::Request, C::Response>,
-    ) -> Result<(), Stopped> {
-        let uncommitted = uncommitted.map(UncommittedAppend::new).into_iter().collect();
-        let mut in_flight = InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted };
+    ) -> Result<Infallible, Unload> {
+        let uncommitted = tail.uncommitted.map(UncommittedAppend::new).into_iter().collect();
         let (mut state, output) = self.coordinator.loaded(loader, self.time());
+        let log_end = C::client_records(&mut state).map(|_| tail.end);
+        let mut in_flight = InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted, log_end };
         self.carry_out(&mut in_flight, vec![output]).await?;
         let mut batch = Vec::with_capacity(DRAIN_MAX);
         loop {
@@ -163,10 +178,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 committed = async { in_flight.uncommitted[0].append.committed(&self.log, &self.rt).await },
                     if !in_flight.uncommitted.is_empty() =>
                 {
-                    if let Err(ReloadNeeded) = committed {
-                        self.write_backoff.on_failure(self.rt.now());
-                        return Ok(());
-                    }
+                    committed?;
                     self.write_backoff.on_success();
                     let oldest = in_flight.uncommitted.pop_front().expect("the loop waited for this append");
                     self.coordinator.committed(&mut state, oldest.append.records);
@@ -175,10 +187,15 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 }
                 received = inbox.recv_many(&mut batch, DRAIN_MAX) => {
                     if received == 0 {
-                        return Err(Stopped);
+                        return Err(Unload::Stop);
                     }
                 }
                 () = self.rt.sleep_until(deadline) => {}
+            }
+            if let Some(loader) = C::client_records(&mut state) {
+                let tail = self.log.read(&self.rt, in_flight.log_end, loader).await?;
+                in_flight.log_end = Some(tail.end);
+                in_flight.uncommitted.extend(tail.uncommitted.map(UncommittedAppend::new));
             }
             let time = self.time();
             self.process(&mut state, &mut in_flight, &mut batch, time).await?;
@@ -193,7 +210,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         in_flight: &mut InFlight<C::Response>,
         batch: &mut Vec<QueuedRequest<C::Request, C::Response>>,
         time: Time,
-    ) -> Result<(), Stopped> {
+    ) -> Result<(), Unload> {
         let may_write = time.now >= self.write_backoff.ends_at();
         let mut outputs = Vec::with_capacity(batch.len() + 2);
         let mut txn_writes = Vec::new();
@@ -269,14 +286,14 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         &self,
         in_flight: &mut InFlight<C::Response>,
         outputs: Vec<Output<C::Response>>,
-    ) -> Result<(), Stopped> {
+    ) -> Result<(), Unload> {
         let check_leader = outputs
             .iter()
             .flat_map(|output| &output.responses)
             .any(|(.., response)| C::needs_current_leader(response));
         if check_leader && !self.log.leads().await {
             // A new leader may have acknowledged writes before this broker publishes the image that names it.
-            return Err(Stopped);
+            return Err(Unload::Stop);
         }
         let Time { now, wall } = self.time();
         let (mut records, mut held) = (Vec::new(), Vec::new());
@@ -290,7 +307,10 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 }
             }
         }
-        let appends = self.log.append(records, wall).await;
+        let appends = match &mut in_flight.log_end {
+            Some(end) => self.log.append_at(end, records, wall).await?,
+            None => self.log.append(records, wall).await,
+        };
         in_flight.uncommitted.extend(appends.into_iter().map(UncommittedAppend::new));
         in_flight.hold(held);
         Ok(())
@@ -298,6 +318,12 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
 
     fn time(&self) -> Time {
         Time { now: self.rt.now(), wall: Timestamp(self.rt.wall_ms()) }
+    }
+}
+
+impl From<ReloadNeeded> for Unload {
+    fn from(_: ReloadNeeded) -> Unload {
+        Unload::Reload
     }
 }
 

@@ -10,7 +10,7 @@
 //!
 //! The runtime loads the partition, appends records in one leader epoch, and holds responses until their
 //! records are committed. A [`Coordinator`] supplies the records and the decisions. `groups` is the one for
-//! `__consumer_offsets`.
+//! `__consumer_offsets`, `transactions` for `__transaction_state`, and `registry` for `_schemas`.
 
 mod coordinator;
 mod event_loop;

@@ -44,7 +44,7 @@ const LOG_FAILURES: [ErrorCode; 2] = [ErrorCode::KafkaStorageError, ErrorCode::N
 #[derive(Debug)]
 pub(super) struct ReloadNeeded;
 
-/// One partition of `__consumer_offsets` in one leader epoch.
+/// One partition of an internal topic in one leader epoch.
 #[derive(Clone)]
 pub struct OffsetsLog {
     shards: Shards,
@@ -61,18 +61,35 @@ pub(super) struct PendingAppend {
     source: CommitSource,
 }
 
-/// A transactional batch that the shard has yet to append or reject.
-pub(super) struct SentTxnBatch {
+/// The end of the log, as a read has found it.
+pub(super) struct LogTail {
+    /// One past the last record that was read.
+    pub(super) end: Offset,
+    /// The last records, if they are not known to be committed. Another leader could lack them, so the caller
+    /// must await their commit.
+    pub(super) uncommitted: Option<PendingAppend>,
+}
+
+/// A batch that the shard has yet to append or reject.
+pub(super) struct SentBatch {
     batch: Bytes,
     records: usize,
     applied: oneshot::Receiver<Duration>,
     result: oneshot::Receiver<Vec<Produced>>,
 }
 
-impl SentTxnBatch {
+impl SentBatch {
     /// Waits until the shard has handled the batch. Returns the shard's error if it rejected the producer or
     /// the marker. After any other failure the log's contents are unknown, and the append ends in a reload.
-    pub(super) async fn appended(mut self) -> Result<(Bytes, PendingAppend), ErrorCode> {
+    pub(super) async fn appended(self) -> Result<(Bytes, PendingAppend), ErrorCode> {
+        self.appended_unless(|code| !LOG_FAILURES.contains(&code)).await
+    }
+
+    /// Returns the shard's error if it has not appended the batch and `is_reported` holds for the error.
+    async fn appended_unless(
+        mut self,
+        is_reported: fn(ErrorCode) -> bool,
+    ) -> Result<(Bytes, PendingAppend), ErrorCode> {
         let _ = self.applied.await;
         // The shard sends a rejection before it reports the request as applied.
         let received = self.result.try_recv();
@@ -83,7 +100,7 @@ impl SentTxnBatch {
             if let Ok(produced) = received {
                 if let [Produced { result: Err(rejected), .. }] = &produced[..]
                     && rejected.appended.is_none()
-                    && !LOG_FAILURES.contains(&rejected.code)
+                    && is_reported(rejected.code)
                 {
                     return Err(rejected.code);
                 }
@@ -148,20 +165,44 @@ impl OffsetsLog {
         now: Timestamp,
     ) -> Vec<PendingAppend> {
         let mut appends = Vec::new();
-        let empty = || BatchBuilder::produced().compression(self.compression);
-        let mut batch = empty();
-        for (key, value) in records {
-            let len = key.len() + value.as_ref().map_or(0, Bytes::len);
-            if !batch.is_empty() && batch.uncompressed_len() + len > BATCH_BYTES_MAX {
-                let full = std::mem::replace(&mut batch, empty());
-                appends.push(self.send(full).await);
-            }
-            batch.push(now, Some(&key), value.as_deref());
-        }
-        if !batch.is_empty() {
-            appends.push(self.send(batch).await);
+        for batch in self.batches(records, now) {
+            let records = batch.len();
+            let (_, result) = self.produce(batch.build(), TransactionCheck::Unverified, None).await;
+            appends.push(PendingAppend { records, source: CommitSource::Shard(result) });
         }
         appends
+    }
+
+    /// As [`OffsetsLog::append`], but only if the log ends at `end`, which then advances. It waits for the
+    /// shard after each batch, so that no batch follows a rejected one.
+    pub(super) async fn append_at(
+        &self,
+        end: &mut Offset,
+        records: Vec<(Bytes, Option<Bytes>)>,
+        now: Timestamp,
+    ) -> Result<Vec<PendingAppend>, ReloadNeeded> {
+        let mut appends = Vec::new();
+        for batch in self.batches(records, now) {
+            let (records, batch) = (batch.len(), batch.build());
+            let (applied, result) =
+                self.produce(batch.clone(), TransactionCheck::Unverified, Some(*end)).await;
+            let sent = SentBatch { batch, records, applied, result };
+            appends.push(sent.appended_unless(|_| true).await.map_err(|_| ReloadNeeded)?.1);
+            *end = end.plus(records as i64);
+        }
+        Ok(appends)
+    }
+
+    fn batches(&self, records: Vec<(Bytes, Option<Bytes>)>, now: Timestamp) -> Vec<BatchBuilder> {
+        let mut batches: Vec<BatchBuilder> = Vec::new();
+        for (key, value) in records {
+            let len = key.len() + value.as_ref().map_or(0, Bytes::len);
+            if batches.last().is_none_or(|batch| batch.uncompressed_len() + len > BATCH_BYTES_MAX) {
+                batches.push(BatchBuilder::produced().compression(self.compression));
+            }
+            batches.last_mut().expect("just pushed").push(now, Some(&key), value.as_deref());
+        }
+        batches
     }
 
     pub(super) fn partition(&self) -> PartitionKey {
@@ -169,16 +210,10 @@ impl OffsetsLog {
     }
 
     /// Sends a transactional batch to the shard, after all earlier appends.
-    pub(super) async fn send_txn(&self, batch: TxnBatch, now: Timestamp) -> SentTxnBatch {
+    pub(super) async fn send_txn(&self, batch: TxnBatch, now: Timestamp) -> SentBatch {
         let (batch, records, check) = batch.build(self.compression, now);
-        let (applied, result) = self.produce(batch.clone(), check).await;
-        SentTxnBatch { batch, records, applied, result }
-    }
-
-    async fn send(&self, batch: BatchBuilder) -> PendingAppend {
-        let records = batch.len();
-        let (_, result) = self.produce(batch.build(), TransactionCheck::Unverified).await;
-        PendingAppend { records, source: CommitSource::Shard(result) }
+        let (applied, result) = self.produce(batch.clone(), check, None).await;
+        SentBatch { batch, records, applied, result }
     }
 
     /// Returns the channels on which the shard reports that it has handled the batch, and the final result.
@@ -186,6 +221,7 @@ impl OffsetsLog {
         &self,
         batch: Bytes,
         transaction: TransactionCheck,
+        base_offset: Option<Offset>,
     ) -> (oneshot::Receiver<Duration>, oneshot::Receiver<Vec<Produced>>) {
         let ((applied, handled), (done, result)) = (oneshot::channel(), oneshot::channel());
         let keeps_alive = batch.len();
@@ -198,6 +234,7 @@ impl OffsetsLog {
             validated: None,
             faults_max: 1,
             led_in: Some(self.epoch),
+            base_offset,
             transaction,
         };
         // Wait for as long as this broker leads. The client's request may time out sooner.
@@ -208,15 +245,18 @@ impl OffsetsLog {
         (handled, result)
     }
 
-    /// Replays the whole log into `groups`. Returns the last records if they are not known to be committed:
-    /// another leader could lack them, so the caller must await their commit.
+    /// Replays the log into `loader`, from the offset `from` or else from the log start.
     pub(super) async fn read<R: Runtime>(
         &self,
         rt: &R,
+        from: Option<Offset>,
         loader: &mut impl Loader,
-    ) -> Result<Option<PendingAppend>, ReloadNeeded> {
+    ) -> Result<LogTail, ReloadNeeded> {
         let end = self.offset(Target::EndOf(self.epoch)).await?.unwrap_or(Offset::ZERO);
-        let mut next = self.offset(Target::Earliest).await?.unwrap_or(Offset::ZERO);
+        let mut next = match from {
+            Some(from) => from,
+            None => self.offset(Target::Earliest).await?.unwrap_or(Offset::ZERO),
+        };
 
         let (mut uncommitted, mut empty_reads) = (0, 0);
         while next < end {
@@ -252,7 +292,7 @@ impl OffsetsLog {
             records: uncommitted,
             source: CommitSource::HighWatermark(self.watch(rt, next)),
         };
-        Ok((uncommitted > 0).then(watched))
+        Ok(LogTail { end: next, uncommitted: (uncommitted > 0).then(watched) })
     }
 
     fn unreadable(&self, error: &dyn std::fmt::Display) -> ReloadNeeded {

@@ -32,7 +32,7 @@ fn replaced_leader_learns_of_it_from_the_shard() {
 #[test]
 fn transactional_batch_that_a_stopped_shard_dropped_has_no_result() {
     let (applied, result) = (oneshot::channel().1, oneshot::channel().1);
-    let sent = SentTxnBatch { batch: Bytes::new(), records: 1, applied, result };
+    let sent = SentBatch { batch: Bytes::new(), records: 1, applied, result };
     let mut context = Context::from_waker(Waker::noop());
     let Poll::Ready(Ok((_, append))) = pin!(sent.appended()).poll(&mut context) else {
         panic!("a stopped shard rejects no producer");

@@ -86,6 +86,7 @@ async fn start(context: &Context, request: WriteTxnMarkersRequest) -> BoxFuture<
                     validated: None,
                     faults_max: 1,
                     led_in: None,
+                    base_offset: None,
                     transaction: TransactionCheck::Marker { transaction_version },
                 }),
             }

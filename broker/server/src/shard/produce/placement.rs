@@ -43,6 +43,9 @@ impl<D: Disk> Partition<D> {
         if led_in.is_some_and(|epoch| epoch != self.epoch()) {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
+        if part.base_offset.is_some_and(|required| required != base) {
+            return Err(ErrorCode::OffsetOutOfRange.into());
+        }
         let mut rules = produce_rules(&self.config, part.zstd, wall);
         if led_in.is_some() {
             rules.batch_bytes_max = usize::MAX;
