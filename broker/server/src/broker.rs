@@ -19,6 +19,7 @@ use crate::network::connection::Port;
 use crate::network::http::HttpServer;
 use crate::network::listeners;
 use crate::quotas::{Quotas, Windows};
+use crate::registry::SchemaRegistry;
 use crate::replication::fetcher::Cluster;
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::replication::{alter_partition, fetcher, replica_repair};
@@ -155,6 +156,8 @@ impl<R: Runtime> Broker<R> {
         let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
         let (published, request_settings) = (publisher.published(), publisher.request_settings());
         let (news, transaction_news) = (publisher.image_changed(), publisher.image_changed());
+        let images = (published.clone(), publisher.image_changed());
+        let registry = SchemaRegistry::new(&rt, &settings, (shards.clone(), node_security.clone()), images);
         let (handle, controller_tasks) =
             recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure);
         rt.spawn_detached("applier", publisher.run());
@@ -181,6 +184,7 @@ impl<R: Runtime> Broker<R> {
             metadata: handle.clone(),
             forwarder: Forwarder::start(&rt, &replicas, &handle),
             producer_ids: ids,
+            registry,
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(&rt, windows),
             remote_offsets: EndOffsetLookup::start(&rt, &settings, node_security.clone(), published.clone()),

@@ -10,6 +10,7 @@ use crate::groups::Coordinators;
 use crate::kraft;
 use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
+use crate::registry::SchemaRegistry;
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
@@ -72,6 +73,8 @@ pub struct Context {
     pub quotas: Quotas,
     /// The high watermarks of partitions on other brokers.
     pub remote_offsets: EndOffsetLookup,
+    /// The schema registry.
+    pub registry: SchemaRegistry,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
     /// The secured listeners, and what their logins share.
@@ -125,6 +128,8 @@ pub struct TaskHandles {
     pub quotas: Quotas,
     /// The high watermarks of partitions on other brokers.
     pub remote_offsets: EndOffsetLookup,
+    /// The schema registry.
+    pub registry: SchemaRegistry,
 }
 
 impl Context {
@@ -149,6 +154,7 @@ impl Context {
             suspect_leaders,
             quotas,
             remote_offsets,
+            registry,
         } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
         let pools = Pools::new(&settings, bytes as usize);
@@ -173,6 +179,7 @@ impl Context {
             suspect_leaders,
             quotas,
             remote_offsets,
+            registry,
             image,
             request_settings,
             logins,

@@ -10,6 +10,7 @@
 //! handlers/             the API table, the dispatcher, one file per API
 //! metrics/              Prometheus metrics
 //! context.rs            the handles that a request handler may use
+//! registry/             the schema registry: its coordinator, cache, ACLs and connections to other brokers
 //! security/             authentication, the authorizer, the audit log
 //! transactions/         the transaction coordinator, and the requests between it and partition leaders
 //! groups/               the group coordinator
@@ -37,6 +38,7 @@ mod kraft;
 mod metrics;
 mod network;
 mod quotas;
+mod registry;
 mod replication;
 mod security;
 mod shard;

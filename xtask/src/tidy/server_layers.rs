@@ -18,6 +18,7 @@ const LAYERS: &[&str] = &[
     "groups",
     "transactions",
     "security",
+    "registry",
     "context",
     "metrics",
     "handlers",

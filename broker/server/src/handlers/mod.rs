@@ -21,6 +21,7 @@ mod forward;
 mod group;
 mod keystore_changes;
 mod parsed_request;
+pub(crate) mod registry;
 mod rejections;
 mod request_quota;
 mod security;
@@ -67,6 +68,11 @@ fn dispatch<'a>(
         return Ok(serve_on_broker(context, connection, api, request));
     }
     let (key, version, listener_type) = (parsed.api, parsed.version, connection.origin.listener_type);
+    if key == ApiKey::Envelope as i16 && listener_type == ListenerType::Broker {
+        let access = connection.origin.access(context, ApiKey::Envelope);
+        let request = parsed.into_request(connection.origin.clone(), access, arrived);
+        return Ok(Box::pin(ready(registry::peer::apply(context, request))));
+    }
     let Some(versions) = listener_type.supported_apis().iter().find(|versions| versions.key as i16 == key)
     else {
         return Err(ApiKey::from_key(key).map_or(RequestError::UnknownApi(key), RequestError::UnsupportedApi));

@@ -12,6 +12,7 @@ mod memory;
 mod node;
 mod partitions;
 mod prometheus;
+mod registry;
 mod topics;
 mod transactions;
 
@@ -69,6 +70,7 @@ pub async fn page(
     http::write(&mut memory, http_stats);
     certificates::write(&mut memory, context);
     transactions::write(&mut memory, context).await;
+    registry::write(&mut memory, context).await;
     write(&MetricsInputs {
         me,
         controller,

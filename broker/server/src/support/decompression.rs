@@ -26,11 +26,16 @@ impl SizeClass {
 
     /// The limits for one decoder of this class.
     pub fn limits(self) -> DecodeLimits {
-        DecodeLimits::up_to(match self {
+        DecodeLimits::up_to(self.bytes_max())
+    }
+
+    /// The most decompressed bytes of a batch in this class.
+    pub fn bytes_max(self) -> usize {
+        match self {
             SizeClass::Small => 4 << 20,
             SizeClass::Medium => 32 << 20,
             SizeClass::Large => DECOMPRESSED_BYTES_MAX,
-        })
+        }
     }
 
     fn slots(self) -> usize {

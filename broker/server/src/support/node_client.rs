@@ -131,6 +131,22 @@ impl<R: Runtime> NodeClient<R> {
         Ok((version, response))
     }
 
+    /// As [`NodeClient::call`], for an API that only Tidemark serves on this listener and that it does not
+    /// advertise. The caller must have called `ready`.
+    pub async fn call_unadvertised<Q: Request>(
+        &mut self,
+        version: i16,
+        request: &Q,
+        deadline: Instant,
+    ) -> Result<Q::Response, Failure> {
+        let mut open =
+            self.open.take().filter(|open| is_tidemark(&open.api_versions)).ok_or(Failure::Lost)?;
+        let response =
+            open.connection.call(version, request, deadline).await.map_err(|error| failure(&error))?;
+        self.open = Some(open);
+        Ok(response)
+    }
+
     /// Connects if necessary. If this fails, no request has reached the node.
     pub async fn ready(&mut self, deadline: Instant) -> Result<(), Failure> {
         if !self.open.as_ref().is_some_and(|open| open.connection.is_open()) {

@@ -19,6 +19,7 @@
 //! * A batch in format 0 or 1, a truncated batch and a batch that breaks a rule get INVALID_RECORD. From
 //!   version 8 on, the response identifies the invalid records (KIP-467). `validation` checks compressed
 //!   batches, and the shard checks the others.
+//! * If the topic has schema validation, a record that breaks it gets INVALID_RECORD too; see `schemas`.
 //! * `timeout_ms` limits the wait for followers, not the leader's own fsync.
 //! * From version 13 on, topics are identified by ID (KIP-516).
 //! * The request waits for a topic that this broker has fetched but is still opening: the client may have
@@ -27,6 +28,8 @@
 //!   time that shards spend on it.
 
 mod own_writes;
+mod schema_scan;
+mod schemas;
 mod transactional;
 mod validation;
 
@@ -57,6 +60,7 @@ use protocol::messages::produce::{
 };
 use records::batch::ProduceValidationError;
 use runtime::{Acks, Event};
+use schema_scan::SchemaFault;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -79,6 +83,8 @@ struct ProduceSlot {
     /// The partition's key, if the partition exists.
     partition: Option<PartitionKey>,
     result: Result<AppendedBatch, AppendRejection>,
+    /// The records that schema validation has rejected.
+    schema_faults: Vec<SchemaFault>,
 }
 
 /// The state that one connection keeps between its produce requests.
@@ -240,6 +246,7 @@ async fn apply(
                     validated: None,
                     faults_max,
                     led_in: None,
+                    base_offset: None,
                     transaction: checks.get(&slot).copied().unwrap_or_default(),
                 }),
             };
@@ -258,7 +265,8 @@ async fn apply(
                 }
                 Err(error) => result = Err(error),
             }
-            slots.push(ProduceSlot { topic: at, index: data.index, partition, result });
+            let schema_faults = validator.take_schema_faults();
+            slots.push(ProduceSlot { topic: at, index: data.index, partition, result, schema_faults });
         }
         topic_responses.push(TopicProduceResponse {
             name: topic.name,
@@ -320,7 +328,7 @@ fn respond(
 ) -> ProduceResponse {
     let image = context.image();
     let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
-    for ProduceSlot { topic, index, partition, result } in slots {
+    for ProduceSlot { topic, index, partition, result, schema_faults } in slots {
         let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
         match result {
             Ok(AppendedBatch { base: None, .. }) => {
@@ -339,6 +347,10 @@ fn respond(
                 response.error_message =
                     error.reason.map(|why| why.to_string()).or(error.message.map(str::to_owned));
                 response.record_errors = error.faults.into_iter().filter_map(record_error).collect();
+                if error.code == ErrorCode::InvalidRecord && !schema_faults.is_empty() {
+                    response.error_message = Some(schema_faults[0].reason.clone());
+                    response.record_errors = schema_faults.into_iter().map(schema_error).collect();
+                }
                 response.base_offset = -1;
                 response.log_start_offset = error.log_start.map_or(-1, |start| start.0);
                 if error.code == ErrorCode::NotLeaderOrFollower
@@ -365,6 +377,10 @@ fn respond(
 fn record_error(why: ProduceValidationError) -> Option<BatchIndexAndErrorMessage> {
     let batch_index = error_codes::record(why)?;
     Some(BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(why.to_string()) })
+}
+
+fn schema_error(SchemaFault { index, reason }: SchemaFault) -> BatchIndexAndErrorMessage {
+    BatchIndexAndErrorMessage { batch_index: index, batch_index_error_message: Some(reason) }
 }
 
 fn acknowledged(slots: &[ProduceSlot], acks: Acks) -> Vec<Event> {

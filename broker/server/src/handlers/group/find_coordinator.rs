@@ -149,7 +149,9 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
         .then_some(brokers.min(DEFAULT_REPLICATION_FACTOR) as u16)
 }
 
-/// The request entry that creates [`OFFSETS_TOPIC`] or [`TRANSACTION_STATE_TOPIC`] with Kafka's configs.
+/// The request entry that creates [`OFFSETS_TOPIC`] or [`TRANSACTION_STATE_TOPIC`] with Kafka's configs, or
+/// the schema registry's topic.
+///
 /// Fails with the name of the replication factor's setting if that is unset and there is no
 /// `default_replicas`.
 fn internal_topic(
@@ -164,6 +166,10 @@ fn internal_topic(
         configs.push(("compression.type", "producer".to_owned()));
         configs.push(("segment.bytes", groups.topic_segment_bytes.to_string()));
         (groups.topic_partitions, replicas.ok_or("offsets.topic.replication.factor")?)
+    } else if name == registry::TOPIC {
+        // An unclean election could lose a schema, and the registry would then give its id to another.
+        configs.push(("unclean.leader.election.enable", "false".to_owned()));
+        (1, groups.topic_replication_factor.or(default_replicas).ok_or("offsets.topic.replication.factor")?)
     } else {
         let replicas = transactions.topic_replication_factor.or(default_replicas);
         let replicas = replicas.ok_or("transaction.state.log.replication.factor")?;

@@ -1,8 +1,11 @@
 //! Validates and recompresses batches in the connection's task, so that decompression never delays a shard.
 //!
 //! `records::batch::Validation` has the rules. An uncompressed batch that stays uncompressed is left to the
-//! shard. A rejection also travels to the shard, which first checks that it is the leader, as Kafka does.
+//! shard, unless its topic has schema validation. A rejection also travels to the shard, which first checks
+//! that it is the leader, as Kafka does.
 
+use super::schema_scan::{SchemaFault, SchemaScan};
+use super::schemas::{SchemaBatch, SchemaCheck};
 use crate::context::Context;
 use crate::shard::messages::{AppendRejection, ProducePart};
 use crate::shard::{error_codes, produce_rules};
@@ -10,7 +13,7 @@ use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, Topic};
-use model::config::{BrokerSettings, CompressionType};
+use model::config::{BrokerSettings, CompressionType, SchemaValidation};
 use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
 use records::batch::{
@@ -20,6 +23,7 @@ use records::batch::{
 use records::compression::CompressionError;
 use runtime::{YIELD_BYTES, yield_now};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tokio::sync::SemaphorePermit;
 
 /// Once a request has made the broker process this much, its remaining compressed batches are rejected.
@@ -46,7 +50,7 @@ pub(super) struct RulesCache {
 
 /// Validates the batches of one request.
 pub(super) struct Validator<'a> {
-    context: &'a Context,
+    context: &'a Arc<Context>,
     image: &'a ClusterImage,
     cache: &'a mut RulesCache,
     memory: &'a mut Reservation,
@@ -55,17 +59,24 @@ pub(super) struct Validator<'a> {
     yielded_at: usize,
     /// Bytes of rewritten batches that the request may still keep without a slot: at first, its own size.
     allowance: usize,
+    schemas: SchemaCheck,
 }
 
 impl<'a> Validator<'a> {
     pub(super) fn new(
-        context: &'a Context,
+        context: &'a Arc<Context>,
         image: &'a ClusterImage,
         cache: &'a mut RulesCache,
         memory: &'a mut Reservation,
         request_bytes: usize,
     ) -> Validator<'a> {
-        Validator { context, image, cache, memory, processed: 0, yielded_at: 0, allowance: request_bytes }
+        let (allowance, schemas) = (request_bytes, SchemaCheck::default());
+        Validator { context, image, cache, memory, processed: 0, yielded_at: 0, allowance, schemas }
+    }
+
+    /// The records of the last batch that schema validation has rejected.
+    pub(super) fn take_schema_faults(&mut self) -> Vec<SchemaFault> {
+        std::mem::take(&mut self.schemas.faults)
     }
 
     /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
@@ -82,13 +93,14 @@ impl<'a> Validator<'a> {
         let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
         let requested = settings.compression(overrides);
         let to = codec(requested).unwrap_or(sent);
-        if sent == Compression::None && to == Compression::None {
+        let schemas = SchemaValidation::of(overrides).map(|validation| (&*topic.name, validation));
+        if sent == Compression::None && to == Compression::None && schemas.is_none() {
             return None;
         }
         let level = settings.compression_level(overrides, requested);
         let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
         // Boxed, to keep the future of an uncompressed request small.
-        let checked = Box::pin(self.check(part, &rules, to, level)).await;
+        let checked = Box::pin(self.check(part, &rules, (to, level), schemas)).await;
         let (header, slot) = match checked {
             Ok((header, slot)) => (Ok(header), slot),
             Err(rejected) => (Err(rejected), None),
@@ -133,8 +145,8 @@ impl<'a> Validator<'a> {
         &mut self,
         part: &mut ProducePart,
         rules: &ProduceRules,
-        to: Compression,
-        level: Option<i32>,
+        (to, level): (Compression, Option<i32>),
+        schemas: Option<(&str, SchemaValidation)>,
     ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), AppendRejection> {
         if self.processed >= REQUEST_BYTES_MAX {
             let too_large = CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX };
@@ -151,6 +163,11 @@ impl<'a> Validator<'a> {
         self.processed += part.batch.len();
         let produced = check_envelope(&part.batch, rules).map_err(error_codes::produce)?;
         let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
+        if let Some((topic, validation)) = schemas {
+            let scan = SchemaScan { batch: produced.batch.clone(), cap_bytes: class.bytes_max(), validation };
+            let batch = SchemaBatch { topic, scan, class, faults_max: part.faults_max };
+            self.schemas.check(self.context, self.memory, batch).await?;
+        }
         let Some(rewrite) = validated.rewrite(to, level).map_err(error_codes::rejected)? else {
             part.batch = produced.batch;
             return Ok((validated.header, None));

@@ -1,0 +1,87 @@
+//! Maps the rights on subjects to Kafka's ACLs, so that the metadata log needs no new resource type.
+//!
+//! | action | on the subjects `T`, `T-key` and `T-value`, in any context | on the whole registry |
+//! |---|---|---|
+//! | read | Describe on the topic `T` | Describe on the cluster |
+//! | register; import | Write | Alter |
+//! | delete | Delete | Alter |
+//! | change a config or mode | AlterConfigs | AlterConfigs |
+
+use crate::security::{Access, Authorizer};
+use crate::support::principal::Principal;
+use ::registry::{Action, Error, Outcome, Registry, Request, Resource, Step};
+use model::security::{AclOperation, CLUSTER_NAME, ResourceType};
+use protocol::ApiKey;
+use std::cell::RefCell;
+use std::net::IpAddr;
+
+/// The client on whose behalf a request runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Caller {
+    /// The principal that logged in.
+    pub principal: Principal,
+    /// The client's address.
+    pub address: IpAddr,
+}
+
+/// What a caller may do in the registry. Cheap to clone.
+#[derive(Clone)]
+pub struct Rights(Access);
+
+impl Rights {
+    /// The rights of `caller`. Without one, a broker acts on its own behalf and may do everything.
+    pub fn of(authorizer: &Authorizer, caller: Option<&Caller>) -> Rights {
+        let access = |caller: &Caller| authorizer.access(&caller.principal, caller.address, ApiKey::Envelope);
+        Rights(caller.map_or(Access::UNRESTRICTED, access))
+    }
+
+    /// Whether the caller may read a subject. The audit log records nothing.
+    pub fn may_read(&self, subject: &str) -> bool {
+        let (operation, resource_type, name) = acl(Resource::Subject(subject), Action::Read);
+        self.0.allows(operation, resource_type, name)
+    }
+
+    /// Passes a request to the registry. The registry also filters lists by the right to read, so the audit
+    /// log records a denied read only if the request fails.
+    pub fn handle(&self, registry: &mut Registry, request: Request, now_ms: i64) -> Step {
+        let denied_read = RefCell::new(None);
+        let authorize = |resource: Resource<'_>, action: Action| {
+            let (operation, resource_type, name) = acl(resource, action);
+            if action != Action::Read {
+                return self.0.authorize(operation, resource_type, name);
+            }
+            let is_allowed = self.0.allows(operation, resource_type, name);
+            if !is_allowed {
+                denied_read.replace(Some((resource_type, name.to_owned())));
+            }
+            is_allowed
+        };
+        let step = registry.handle(request, &authorize, now_ms);
+        if let Step::Done(Outcome { response: Err(Error::Forbidden(_)), .. }) = &step
+            && let Some((resource_type, name)) = denied_read.take()
+        {
+            let _ = self.0.authorize(AclOperation::Describe, resource_type, &name);
+        }
+        step
+    }
+}
+
+fn acl(resource: Resource<'_>, action: Action) -> (AclOperation, ResourceType, &str) {
+    let operation = match (action, resource) {
+        (Action::Read, _) => AclOperation::Describe,
+        (Action::Configure, _) => AclOperation::AlterConfigs,
+        (Action::Write | Action::Delete, Resource::Registry) => AclOperation::Alter,
+        (Action::Write, Resource::Subject(_)) => AclOperation::Write,
+        (Action::Delete, Resource::Subject(_)) => AclOperation::Delete,
+    };
+    let Resource::Subject(subject) = resource else {
+        return (operation, ResourceType::Cluster, CLUSTER_NAME);
+    };
+    let (_context, name) = ::registry::subject::split(subject);
+    let topic = name.strip_suffix("-key").or(name.strip_suffix("-value")).unwrap_or(name);
+    (operation, ResourceType::Topic, topic)
+}
+
+#[cfg(test)]
+#[path = "acls_test.rs"]
+mod tests;

@@ -1,0 +1,149 @@
+//! The schema registry of one node: the coordinator of `_schemas`, the connections to other nodes, and the
+//! cache. `handlers::registry` routes requests between them.
+//!
+//! The `registry` crate is the state machine, and `coordinator_runtime` runs it on the leader of the topic's
+//! only partition. A node starts no task and reads no record before the first request.
+
+mod acls;
+mod cache;
+mod coordinator;
+mod host;
+mod messages;
+mod topic;
+
+pub use acls::{Caller, Rights};
+pub use cache::{Cache, CacheKey, Cached, CachedSchema, Lookup};
+pub use coordinator::{Command, Reply, Summary};
+pub use host::{Lane, PeerFailure};
+pub use messages::{Failure, Generation, PeerRequest, PeerResponse, Query, Served};
+pub use topic::{TopicView, check_topic};
+
+use crate::coordinator_runtime::Router;
+use crate::shard::handle::Shards;
+use crate::support::node_security::NodeSecurity;
+use controller::ClusterImage;
+use host::{Host, RuntimeHost};
+use model::config::BrokerSettings;
+use model::{BrokerId, Instant};
+use protocol::ErrorCode;
+use runtime::Runtime;
+use std::sync::Arc;
+use sync::{Counter, Locked, Snapshot};
+use tokio::sync::{Notify, OnceCell, Semaphore, oneshot};
+
+/// A kind of CPU-bound work. Each kind has its own slots, so it never waits for another kind.
+#[derive(Clone, Copy)]
+pub enum Work {
+    /// Parses a client's schema and checks its compatibility.
+    Check,
+    /// Builds a list, or parses a stored schema.
+    Read,
+    /// Decodes the records of a produced batch.
+    Decode,
+}
+
+/// Maximum threads for each kind of [`Work`]. Further work waits.
+const WORK_SLOTS: usize = 4;
+
+/// The counters of the registry's metrics.
+#[derive(Default)]
+pub struct RegistryStats {
+    /// Requests that this node has sent to the leader on another node.
+    pub forwarded: Counter,
+    /// Requests that got no result from a leader.
+    pub failed: Counter,
+    /// Lookups that the cache has served.
+    pub cache_hits: Counter,
+    /// Lookups that the cache could not serve.
+    pub cache_misses: Counter,
+    /// Batches that schema validation has rejected with INVALID_RECORD.
+    pub invalid_batches: Counter,
+    /// Batches whose schema validation could not be completed.
+    pub unchecked_batches: Counter,
+}
+
+/// The schema registry of this node.
+pub struct SchemaRegistry {
+    /// `tidemark.schema.registry.enable`.
+    pub is_enabled: bool,
+    /// The counters of the metrics.
+    pub stats: RegistryStats,
+    /// Schemas by id.
+    pub cache: Locked<Cache>,
+    /// Has one permit, for the request that asks the leader whether the cache is still valid.
+    pub cache_refresh: Semaphore,
+    router: Arc<Router<Command, Reply>>,
+    host: Box<dyn Host>,
+    started: OnceCell<()>,
+    work_slots: [Arc<Semaphore>; 3],
+}
+
+impl SchemaRegistry {
+    /// Creates the registry without starting it. `image_changed` is notified whenever `image` has a new value.
+    pub fn new<R: Runtime>(
+        rt: &R,
+        settings: &BrokerSettings,
+        (shards, security): (Shards, NodeSecurity),
+        (image, image_changed): (Arc<Snapshot<ClusterImage>>, Arc<Notify>),
+    ) -> SchemaRegistry {
+        SchemaRegistry {
+            is_enabled: settings.serves_schema_registry(),
+            stats: RegistryStats::default(),
+            cache: Locked::new(Cache::default()),
+            cache_refresh: Semaphore::new(1),
+            router: Arc::new(Router::new(::registry::TOPIC)),
+            host: Box::new(RuntimeHost::new(
+                rt.clone(),
+                settings,
+                (shards, security),
+                (image, image_changed),
+            )),
+            started: OnceCell::new(),
+            work_slots: std::array::from_fn(|_| Arc::new(Semaphore::new(WORK_SLOTS))),
+        }
+    }
+
+    /// Sends a command to this node's coordinator. From the first call on, the node loads the topic whenever
+    /// it becomes its leader.
+    pub async fn send(&self, command: Command) -> Result<Reply, ErrorCode> {
+        self.started.get_or_init(|| async { self.host.start_coordinators(self.router.clone()) }).await;
+        self.router.send(|_| 0, command).await.response().await
+    }
+
+    /// The size of the registry, if this node has loaded it.
+    pub async fn summary(&self) -> Option<Summary> {
+        match self.router.send(|_| 0, Command::Summary).await.response().await {
+            Ok(Reply::Summary(summary)) => Some(summary),
+            _ => None,
+        }
+    }
+
+    /// Sends a request to another broker. Without a `caller`, this node makes it on its own behalf.
+    pub async fn call(
+        &self,
+        (to, lane): (BrokerId, Lane),
+        caller: Option<&Caller>,
+        request: &PeerRequest,
+        deadline: Instant,
+    ) -> Result<PeerResponse, PeerFailure> {
+        let response = self.host.call(to, lane, request.envelope(caller), deadline).await?;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::None => PeerResponse::decode(&response).ok_or(PeerFailure::NoResponse),
+            _ => Err(PeerFailure::Denied),
+        }
+    }
+
+    /// Runs `work` on a thread that serves no connections.
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        kind: Work,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let slot = self.work_slots[kind as usize].clone().acquire_owned().await;
+        let (done, result) = oneshot::channel();
+        // The work keeps its slot even if the client disconnects.
+        let work = move || drop((done.send(work()), slot));
+        self.host.compute(Box::new(work)).await;
+        result.await.expect("the work has run")
+    }
+}
