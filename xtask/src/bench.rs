@@ -13,7 +13,7 @@
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
 //!
-//! The group `security` (`security.rs`) has its own pairs and its own page.
+//! The groups `security` (`security.rs`) and `registry` (`registry.rs`) each have their own runs and page.
 
 mod broker;
 mod charts;
@@ -23,6 +23,7 @@ mod kafka;
 mod machine;
 mod options;
 mod page;
+mod registry;
 mod report;
 mod restart;
 mod results;
@@ -59,7 +60,7 @@ struct Programs {
     tidemark: PathBuf,
     /// Another build of the broker, for comparison.
     baseline: Option<PathBuf>,
-    /// The load generator.
+    /// The load generator. Empty if no selected row uses it.
     generator: PathBuf,
     /// Apache Kafka, if it is selected and available.
     kafka: Option<Kafka>,
@@ -82,6 +83,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let (mut results, began) = (Results::default(), Instant::now());
     let measured = measure_workloads(&options, &programs, &mut results)
         .and_then(|()| security::measure(&options, &programs))
+        .and_then(|()| registry::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
     let mut failed = measured?;
@@ -211,12 +213,16 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let baseline = baseline.map(existing).transpose()?;
     let tidemark = options.binary.as_ref().map_or_else(|| build("tidemark", ""), existing)?;
     let features = if options.selects_security() { "tls" } else { "" };
-    let generator = options.generator.as_ref().map_or_else(|| build("tidemark-bench", features), existing)?;
+    let generator = match &options.generator {
+        Some(path) => existing(path)?,
+        None if options.selects_only_registry() => PathBuf::new(),
+        None => build("tidemark-bench", features)?,
+    };
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
     let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
-    let needs_jars =
-        options.measures(System::Kafka) || cases.any(|case| case.library() == Some(Library::Java));
+    let needs_jars = (options.measures(System::Kafka) && !options.selects_only_registry())
+        || cases.any(|case| case.library() == Some(Library::Java));
     let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
     if needs_jars && kafka.is_none() {
         println!(

@@ -18,6 +18,8 @@ const TARGETS: &str = "targets";
 const ALL_WORKLOADS: &str = "workloads";
 /// The group for TLS and ACLs. It runs only if it is named, because its load generator needs OpenSSL.
 const SECURITY: &str = "security";
+/// The group for the schema registry, REST and schema validation. It runs only if it is named.
+const REGISTRY: &str = "registry";
 /// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -30,7 +32,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but security. sync-many and inline-write must stand alone
+    /// Rows or groups to measure, by default all but security and registry. sync-many and inline-write must
+    /// stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for every paired row, and of runs for every workload
@@ -77,7 +80,8 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups = [TARGETS, ALL_WORKLOADS, SECURITY].into_iter().chain(Page::WORKLOADS.map(Page::name));
+    let groups =
+        [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY].into_iter().chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
 }
 
@@ -171,6 +175,14 @@ impl Options {
 
     pub(super) fn selects_security(&self) -> bool {
         self.has_name(SECURITY)
+    }
+
+    pub(super) fn selects_registry(&self) -> bool {
+        self.has_name(REGISTRY)
+    }
+
+    pub(super) fn selects_only_registry(&self) -> bool {
+        self.names == [REGISTRY]
     }
 
     fn has_name(&self, name: &str) -> bool {
