@@ -11,7 +11,7 @@ pub(super) async fn write(text: &mut MetricsWriter, context: &Context) {
     text.single("tidemark_registry_loaded", Gauge, help, u8::from(summary.is_some()));
     let summary = summary.unwrap_or_default();
     text.single("tidemark_registry_subjects", Gauge, "Subjects in the loaded registry.", summary.subjects);
-    text.single("tidemark_registry_schemas", Gauge, "Schemas in the loaded registry.", summary.schemas);
+    text.single("tidemark_registry_schemas", Gauge, "Versions of all subjects.", summary.schemas);
     let help = "Records of _schemas that the loaded registry could not apply.";
     text.single("tidemark_registry_skipped_records", Gauge, help, summary.skipped);
     let help = "Registry requests sent to the leader on another broker.";

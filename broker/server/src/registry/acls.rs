@@ -37,7 +37,16 @@ impl Rights {
 
     /// Whether the caller may read a subject. The audit log records nothing.
     pub fn may_read(&self, subject: &str) -> bool {
-        let (operation, resource_type, name) = acl(Resource::Subject(subject), Action::Read);
+        self.allows(Resource::Subject(subject), Action::Read)
+    }
+
+    /// Passes a read that the client did not ask for to the registry. The audit log records nothing.
+    pub fn handle_unaudited(&self, registry: &mut Registry, request: Request, now_ms: i64) -> Step {
+        registry.handle(request, &|resource, action| self.allows(resource, action), now_ms)
+    }
+
+    fn allows(&self, resource: Resource<'_>, action: Action) -> bool {
+        let (operation, resource_type, name) = acl(resource, action);
         self.0.allows(operation, resource_type, name)
     }
 

@@ -56,7 +56,7 @@ pub enum Reply {
 pub struct Summary {
     /// Its subjects.
     pub subjects: usize,
-    /// Its schemas.
+    /// The versions of all subjects.
     pub schemas: usize,
     /// The records in the topic that the registry could not apply.
     pub skipped: u64,
@@ -91,7 +91,7 @@ impl RegistryState {
         }
     }
 
-    /// Starts a new generation, unless each of the last `records` has added a schema.
+    /// Starts a new generation, unless each of the last `records` has added a version.
     fn count_change(&mut self, schemas_before: usize, records: usize) {
         self.generation.changes += u64::from(self.registry.schema_count() != schemas_before + records);
     }
@@ -106,8 +106,8 @@ impl Loader for RegistryState {
         let mut count = 0;
         for record in records(batch) {
             let (record, schemas) = (record?, self.registry.schema_count());
-            let offset = record.offset.0;
-            if let Err(why) = self.registry.replay(offset, record.key.as_deref(), record.value.as_deref()) {
+            let (offset, key, value) = (record.offset.0, record.key.as_deref(), record.value.as_deref());
+            if let Err(why) = self.registry.replay(offset, record.timestamp.0, key, value) {
                 self.skipped += 1;
                 if self.skipped <= SKIPPED_LOGGED_MAX {
                     warn!(topic = TOPIC, offset, %why, "the schema registry skipped a record");

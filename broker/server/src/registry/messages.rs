@@ -28,7 +28,7 @@ pub enum Query {
 pub struct Generation {
     /// Drawn at random for each load of the topic.
     pub(super) load: u64,
-    /// The changes since the load, other than new schemas.
+    /// The changes since the load, other than new versions.
     pub(super) changes: u64,
 }
 
@@ -81,8 +81,7 @@ impl Query {
     /// Whether a second copy has the effect and the response of the first. A second delete would fail, or
     /// remove the next version.
     pub fn is_idempotent(&self) -> bool {
-        use Request::{Register, SetConfig, SetMode};
-        !self.writes() || matches!(self, Query::Request(Register { .. } | SetConfig { .. } | SetMode { .. }))
+        !matches!(self, Query::Request(request) if !request.is_idempotent())
     }
 
     /// Whether the query reads one entry, and so takes little time.

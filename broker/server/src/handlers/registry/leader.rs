@@ -94,7 +94,7 @@ fn subjects_of_id(registry: &mut Registry, rights: &Rights, request: &Request, n
     let Request::SchemaById { id, subject, .. } = request else { return Vec::new() };
     let page = Page { offset: 0, limit: Some(SUBJECTS_MAX) };
     let request = Request::SubjectsOfId { id: *id, subject: subject.clone(), deleted: true, page };
-    match rights.handle(registry, request, now_ms) {
+    match rights.handle_unaudited(registry, request, now_ms) {
         Step::Done(Outcome { response: Ok(Response::Names(subjects)), .. }) => subjects,
         _ => Vec::new(),
     }

@@ -26,8 +26,7 @@ pub(crate) async fn request(
     let Request::SchemaById { id, subject, view, fetch_max_id: false } = &request else {
         return query(context, Some(caller), Query::Request(request), deadline).await?.result;
     };
-    let (key, names_context) =
-        (CacheKey::response(*id, subject, view), subject.as_deref().is_some_and(has_context));
+    let key = CacheKey::response(*id, subject, view);
     if let Some(Cached::Response(cached)) = lookup(context, &key, deadline).await? {
         let (rights, (response, subjects)) = (Rights::of(&context.authorizer, Some(caller)), &*cached);
         let is_allowed = match response {
@@ -40,10 +39,16 @@ pub(crate) async fn request(
             return Ok(response.clone());
         }
     }
+    let named = subject.clone();
     let Served { result, generation, subjects } =
         query(context, Some(caller), Query::Request(request), deadline).await?;
     let response = result?;
-    if subjects.first().is_some_and(|subject| has_context(subject) == names_context) {
+    // The registry falls back to other subjects and contexts, and a new version can change that choice.
+    let is_final = match (&named, &response) {
+        (Some(_), Response::Schema(info)) => info.subject == named,
+        _ => subjects.first().is_some_and(|subject| !has_context(subject)),
+    };
+    if is_final {
         let value = (response.clone(), subjects);
         context.registry.cache.with(|cache| cache.insert_response(generation, key, value));
     }
