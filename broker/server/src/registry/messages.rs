@@ -73,11 +73,6 @@ pub enum PeerResponse {
 }
 
 impl Query {
-    /// Whether the query may generate records.
-    pub fn writes(&self) -> bool {
-        matches!(self, Query::Request(request) if request.writes())
-    }
-
     /// Whether a second copy has the effect and the response of the first. A second delete would fail, or
     /// remove the next version.
     pub fn is_idempotent(&self) -> bool {

@@ -76,7 +76,7 @@ async fn retry(
             Ok(served) => return Ok(served),
             Err(Failure::Final(error)) => return Err(error),
             Err(Failure::Unknown(why)) if !query.is_idempotent() => {
-                return Err(Error::Timeout(format!("The delete may or may not have taken effect: {why}.")));
+                return Err(Error::Timeout(format!("The write may or may not have taken effect: {why}.")));
             }
             Err(Failure::NotApplied(why) | Failure::Unknown(why)) => why,
         });
