@@ -69,7 +69,8 @@ impl Converter {
             (Part::Json(json), Some(encoder)) => Some(encoder.encode(&json)?),
             (Part::Bytes(_), Some(encoder)) => return Err((None, encoder.not_json())),
         };
-        // Such a header names the schema of the exported record, and would take precedence over the new prefix.
+        // Such a header names the schema of the exported record, and would take precedence over the new
+        // prefix.
         headers.retain(|(name, _)| match name.as_str() {
             KEY_SCHEMA_HEADER => self.key.is_none(),
             VALUE_SCHEMA_HEADER => self.value.is_none(),

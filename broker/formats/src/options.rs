@@ -50,7 +50,8 @@ pub struct ReadOptions {
     pub decimal: Option<Decimal>,
     /// CSV only: the line of the header, from 1. The reader skips the lines above it.
     pub header_line: Option<u64>,
-    /// CSV only: columns that are text whatever their cells look like. A schema's field types take precedence.
+    /// CSV only: columns that are text whatever their cells look like. A schema's field types take
+    /// precedence.
     pub text_columns: Vec<String>,
     /// The maximum size of one record's text, which bounds the reader's memory.
     pub record_bytes_max: usize,
@@ -99,8 +100,8 @@ impl Metadata {
 pub struct WriteOptions {
     /// What to write besides the value.
     pub metadata: Metadata,
-    /// CSV only: the fields to write. By default they are the fields of `latest_schema`, followed by the other
-    /// fields of the [previewed](crate::Writer::preview) records and of the first record.
+    /// CSV only: the fields to write. By default they are the fields of `latest_schema`, followed by the
+    /// other fields of the [previewed](crate::Writer::preview) records and of the first record.
     pub columns: Option<Vec<String>>,
     /// CSV only: the topic's latest value schema, so that the header has the fields of later records too.
     pub latest_schema: Option<Schema>,

@@ -1,3 +1,5 @@
+//! Tests the exact text that writers produce, and their errors.
+
 use super::*;
 use crate::fixture::{ORDER, avro, export};
 use crate::{ReadOptions, Reader};

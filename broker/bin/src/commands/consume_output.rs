@@ -107,8 +107,8 @@ impl<'a> Printer<'a> {
         })
     }
 
-    /// Prints records up to the first that fails, and returns how many are printed and flushed. If the future is
-    /// dropped, it has printed nothing.
+    /// Prints records up to the first that fails, and returns how many are printed and flushed. If the future
+    /// is dropped, it has printed nothing.
     pub async fn print(&mut self, records: &[Consumed]) -> (usize, Result<(), ConsumeFailure>) {
         let (count, result) = match self.options.output.format {
             Some(_) => self.print_converted(records).await,

@@ -129,7 +129,8 @@ impl FileOptions {
         }
     }
 
-    /// Looks up the schemas, and reports what the records are converted to. Returns `None` without `--format`.
+    /// Looks up the schemas, and reports what the records are converted to. Returns `None` without
+    /// `--format`.
     pub async fn prepare(
         &self,
         rt: &TokioRuntime,

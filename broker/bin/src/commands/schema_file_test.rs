@@ -1,3 +1,5 @@
+//! Tests the encodings, the formats and the errors of schema files.
+
 use super::*;
 
 #[test]

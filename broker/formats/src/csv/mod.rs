@@ -1,4 +1,4 @@
-//! CSV.
+//! Reads and writes CSV, and names the columns that hold record metadata.
 
 mod cells;
 mod header;

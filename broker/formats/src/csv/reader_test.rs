@@ -1,3 +1,5 @@
+//! Tests CSV as people save it, and the errors for ambiguous or malformed files.
+
 use crate::Format::Csv;
 use crate::fixture::{ORDER, assert_rejected, avro, avro_field, read_pieces, registered, utf16, values};
 use crate::{Cause, Decimal, ReadOptions, Reader};

@@ -148,7 +148,8 @@ impl JsonReader {
 }
 
 impl Scan {
-    /// Continues through `bytes`, and returns whether the value or the line has ended. The value may be invalid.
+    /// Continues through `bytes`, and returns whether the value or the line has ended. The value may be
+    /// invalid.
     fn advance(&mut self, bytes: &[u8], whole_line: bool) -> bool {
         let is_scalar = !matches!(bytes.first(), Some(b'{' | b'[' | b'"'));
         for &byte in &bytes[self.length..] {

@@ -1,3 +1,5 @@
+//! Tests the shapes of JSON input, and the positions of its errors.
+
 use crate::Format::{Json, JsonLines};
 use crate::fixture::{ORDER, assert_rejected, avro, avro_field, registered, utf16, values};
 use crate::{ReadOptions, Reader};
