@@ -56,7 +56,7 @@ impl DataError {
 
     /// The same error, as seen from the record or map that holds the value under `name`.
     pub fn in_field(self, name: &str) -> DataError {
-        self.under(shorten(name))
+        self.under(shorten(name).replace(char::is_control, "?"))
     }
 
     /// The same error, as seen from the array that holds the value at `index`.

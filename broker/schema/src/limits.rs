@@ -51,7 +51,7 @@ pub const AVRO_ENCODE_BASE_STEPS: usize = 20_000;
 pub const AVRO_ENCODE_STEPS_PER_VALUE: usize = 128;
 
 /// The most subschemas of a JSON Schema and its dependencies.
-pub const MAX_JSON_SUBSCHEMAS: usize = 50_000;
+pub const MAX_JSON_SUBSCHEMAS: usize = 20_000;
 
 /// The total length of the JSON pointers to all subschemas of a JSON Schema, in bytes.
 pub const MAX_JSON_POINTER_BYTES: usize = 8 << 20;

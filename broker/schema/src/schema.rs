@@ -160,3 +160,7 @@ fn check_sizes(text: &str, dependencies: &[Dependency<'_>]) -> Result<(), ParseE
     };
     Err(ParseError::Limit { what, limit })
 }
+
+#[cfg(test)]
+#[path = "schema_test.rs"]
+mod tests;

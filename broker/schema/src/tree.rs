@@ -264,3 +264,7 @@ impl Parser<'_> {
         ParseError::Invalid(format!("invalid JSON at line {line}, column {column}: expected {what}"))
     }
 }
+
+#[cfg(test)]
+#[path = "tree_test.rs"]
+mod tests;

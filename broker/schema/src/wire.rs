@@ -109,3 +109,7 @@ impl fmt::Display for SchemaKey {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "wire_test.rs"]
+mod tests;

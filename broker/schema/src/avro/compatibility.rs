@@ -308,3 +308,7 @@ fn missing_symbols(reader: &Type, writer: &Type) -> String {
     let missing = writer.positions.keys().filter(|symbol| !reader.positions.contains_key(*symbol));
     missing.take(MAX_LISTED_SYMBOLS).map(String::as_str).collect::<Vec<_>>().join(", ")
 }
+
+#[cfg(test)]
+#[path = "compatibility_test.rs"]
+mod tests;

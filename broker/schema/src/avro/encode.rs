@@ -331,3 +331,11 @@ fn size(value: &Value) -> usize {
     }
     total
 }
+
+#[cfg(test)]
+#[path = "encode_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "encode_prop.rs"]
+mod properties;

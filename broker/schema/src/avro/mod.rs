@@ -12,6 +12,11 @@ mod text;
 mod types;
 mod validate;
 
+#[cfg(test)]
+mod fixture_test;
+#[cfg(test)]
+mod java_test;
+
 use serde_json::Value;
 
 use crate::{DataError, Dependency, Field, FieldType, Incompatibility, JsonForm, ParseError};

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::logical::Logical;
 use super::types::{Enum, Kind, Name, Named, Properties, Record, RecordField, Type, TypeId};
-use crate::error::shorten;
+use crate::ParseError::Invalid;
 use crate::limits::MAX_AVRO_NAME_BYTES;
 use crate::tree::{Tree, java_double};
 use crate::{Dependency, ParseError};
@@ -53,11 +53,11 @@ impl Resolver {
     fn document(&mut self, text: &str) -> Result<TypeId, ParseError> {
         let root = self.read(&Tree::parse(text, true)?, "")?;
         if let Some(name) = self.undefined.first() {
-            return Err(invalid(format!("the type {:?} is not defined", name.full())));
+            return Err(Invalid(format!("the type {:?} is not defined", name.full())));
         }
         for (first, again) in std::mem::take(&mut self.repeated) {
             if !self.same_definition(&self.types[first], &again) {
-                return Err(invalid(format!(
+                return Err(Invalid(format!(
                     "the type {:?} has two different definitions",
                     again.branch_name()
                 )));
@@ -75,7 +75,7 @@ impl Resolver {
                 return Ok(self.push(Type::new(union)));
             }
             Tree::Object(_) => required_text(tree, "type", "a type")?,
-            _ => return Err(invalid("a type must be a name, an object or an array".to_owned())),
+            _ => return Err(Invalid("a type must be a name, an object or an array".to_owned())),
         };
         let kind = match type_name {
             "record" | "error" | "enum" | "fixed" => return self.definition(tree, type_name, namespace),
@@ -113,10 +113,9 @@ impl Resolver {
         let namespace = tree.text_at("namespace").unwrap_or(namespace);
         let name = bounded_name(required_text(tree, "name", &format!("every {type_name}"))?, namespace)?;
         if Kind::primitive(name.full()).is_some() {
-            return Err(invalid(format!("a type may not be named {:?}", name.full())));
+            return Err(Invalid(format!("a type may not be named {:?}", name.full())));
         }
         let id = self.reserve(&name);
-        let is_first = self.undefined.remove(&name);
         let owner = format!("the {type_name} {:?}", name.full());
         let kind = match type_name {
             "enum" => read_enum(tree, &owner)?,
@@ -126,6 +125,8 @@ impl Resolver {
         let aliases =
             read_aliases(tree, &owner)?.into_iter().map(|alias| bounded_name(&alias, name.namespace()));
         let aliases = distinct(aliases.collect::<Result<_, _>>()?);
+        // As in Java, a record counts as defined only after its fields.
+        let is_first = self.undefined.remove(&name);
         let named = Named { name, doc: tree.text_at("doc").map(str::to_owned), aliases };
         let defined = Type { named: Some(Box::new(named)), ..annotated(kind, tree) };
         if is_first {
@@ -159,7 +160,7 @@ impl Resolver {
             Some("descending") => Some("descending"),
             Some("ignore") => Some("ignore"),
             Some(_) => {
-                return Err(invalid(format!("the order of {owner} is not ascending, descending or ignore")));
+                return Err(Invalid(format!("the order of {owner} is not ascending, descending or ignore")));
             }
         };
         let default = tree.get("default").map(|default| match (default, &self.types[type_id].kind) {
@@ -222,7 +223,7 @@ fn read_enum(tree: &Tree, owner: &str) -> Result<Kind, ParseError> {
 fn read_fixed(tree: &Tree, owner: &str) -> Result<Kind, ParseError> {
     match required(tree, "size", owner)?.as_integer() {
         Some(size @ 0..=0x7fff_ffff) => Ok(Kind::Fixed(size as usize)),
-        _ => Err(invalid(format!("the size of {owner} must be a whole number from 0 to {}", i32::MAX))),
+        _ => Err(Invalid(format!("the size of {owner} must be a whole number from 0 to {}", i32::MAX))),
     }
 }
 
@@ -264,7 +265,7 @@ fn distinct<T: Clone + Ord>(mut items: Vec<T>) -> Vec<T> {
 fn strings(items: &[Tree], key: &str, owner: &str) -> Result<Vec<String>, ParseError> {
     let read = |item: &Tree| match item.as_text() {
         Some(text) => check_length(text).map(|()| text.to_owned()),
-        None => Err(invalid(format!("the {key} of {owner} must be strings"))),
+        None => Err(Invalid(format!("the {key} of {owner} must be strings"))),
     };
     items.iter().map(read).collect()
 }
@@ -282,19 +283,19 @@ fn check_length(name: &str) -> Result<(), ParseError> {
 }
 
 fn required<'a>(tree: &'a Tree, key: &str, owner: &str) -> Result<&'a Tree, ParseError> {
-    tree.get(key).ok_or_else(|| invalid(format!("{owner} needs the attribute {key:?}")))
+    tree.get(key).ok_or_else(|| Invalid(format!("{owner} needs the attribute {key:?}")))
 }
 
 fn required_text<'a>(tree: &'a Tree, key: &str, owner: &str) -> Result<&'a str, ParseError> {
-    tree.text_at(key).ok_or_else(|| invalid(format!("{owner} needs a string as its {key:?}")))
+    tree.text_at(key).ok_or_else(|| Invalid(format!("{owner} needs a string as its {key:?}")))
 }
 
 fn required_array<'a>(tree: &'a Tree, key: &str, owner: &str) -> Result<&'a [Tree], ParseError> {
     tree.get(key)
         .and_then(Tree::as_array)
-        .ok_or_else(|| invalid(format!("{owner} needs an array as its {key:?}")))
+        .ok_or_else(|| Invalid(format!("{owner} needs an array as its {key:?}")))
 }
 
-fn invalid(message: String) -> ParseError {
-    ParseError::Invalid(shorten(&message))
-}
+#[cfg(test)]
+#[path = "resolve_test.rs"]
+mod tests;

@@ -101,11 +101,7 @@ impl Writer<'_> {
         if self.normalize {
             aliases.sort();
         }
-        let alias_text = |alias: &Name| match alias.namespace() {
-            // Without the dot, the alias would move into the type's namespace when the text is parsed.
-            "" if !namespace.is_empty() => format!(".{}", alias.full()),
-            _ => relative(alias, namespace).to_owned(),
-        };
+        let alias_text = |alias| relative(alias, namespace).to_owned();
         if !aliases.is_empty() {
             self.list("aliases", &aliases.into_iter().map(alias_text).collect::<Vec<_>>());
         }
@@ -188,3 +184,7 @@ fn relative<'a>(name: &'a Name, namespace: &str) -> &'a str {
         || ["array", "enum", "fixed", "map", "record", "union"].contains(&name.simple());
     if name.namespace() == namespace && !is_type_name { name.simple() } else { name.full() }
 }
+
+#[cfg(test)]
+#[path = "text_test.rs"]
+mod tests;

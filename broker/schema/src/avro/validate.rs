@@ -48,3 +48,7 @@ fn skip(types: &[Type], id: TypeId, cursor: &mut Cursor<'_>, depth: usize) -> Re
     }
     Ok(())
 }
+
+#[cfg(test)]
+#[path = "validate_test.rs"]
+mod tests;

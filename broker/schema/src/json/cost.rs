@@ -205,3 +205,7 @@ fn too_many_subschemas() -> DataError {
         "validating the value exceeds the limit of {MAX_JSON_VALIDATION_DEPTH} nested subschemas"
     ))
 }
+
+#[cfg(test)]
+#[path = "cost_test.rs"]
+mod tests;

@@ -80,6 +80,11 @@ impl Scope {
         Scope { base: address.into(), draft }
     }
 
+    /// Before draft 2019-09, a `$ref` replaces the keywords beside it.
+    fn is_only_a_reference(&self, tree: &Tree) -> bool {
+        self.draft != Draft::Modern && tree.get("$ref").is_some()
+    }
+
     /// The value of a keyword that the draft defines.
     fn get<'a>(&self, tree: &'a Tree, keyword: &str) -> Option<&'a Tree> {
         tree.get(keyword).filter(|_| self.draft == Draft::Modern || !MODERN.contains(&keyword))
@@ -111,7 +116,7 @@ impl<'a> Loader<'a> {
         }
         let id = self.nodes.len();
         self.count(location.len())?;
-        let scope = self.identify(tree, id, outer)?;
+        let scope = self.identify(tree, id, outer, location.ends_with('#'))?;
         self.loaded.insert(tree, id);
         self.nodes.push(Node::default());
         self.sources.push((tree, scope.clone()));
@@ -121,8 +126,7 @@ impl<'a> Loader<'a> {
             Tree::Object(_) => {
                 self.members(tree, "definitions", &node.location, &scope)?;
                 self.members(tree, "$defs", &node.location, &scope)?;
-                // Before draft 2019-09, a `$ref` replaces the keywords beside it.
-                if scope.draft == Draft::Modern || tree.get("$ref").is_none() {
+                if !scope.is_only_a_reference(tree) {
                     read_assertions(tree, &scope, &mut node);
                     self.read_subschemas(tree, &scope, &mut node)?;
                 }
@@ -150,8 +154,17 @@ impl<'a> Loader<'a> {
     }
 
     /// Registers the node's `$id` and anchors, and returns the scope inside it.
-    fn identify(&mut self, tree: &Tree, id: NodeId, outer: &Scope) -> Result<Scope, ParseError> {
+    fn identify(
+        &mut self,
+        tree: &Tree,
+        id: NodeId,
+        outer: &Scope,
+        is_document: bool,
+    ) -> Result<Scope, ParseError> {
         let mut scope = outer.clone();
+        if scope.is_only_a_reference(tree) && !is_document {
+            return Ok(scope);
+        }
         let text = tree.text_at(if scope.draft == Draft::Four { "id" } else { "$id" }).unwrap_or_default();
         let (address, fragment) = uri::split(text);
         if !address.is_empty() {
@@ -349,3 +362,7 @@ fn check_id_length(id: &str) -> Result<(), ParseError> {
 pub(super) fn invalid(location: &str, problem: &str) -> ParseError {
     ParseError::Invalid(format!("invalid JSON Schema at {}: {problem}", shorten(location).escape_debug()))
 }
+
+#[cfg(test)]
+#[path = "load_test.rs"]
+mod tests;

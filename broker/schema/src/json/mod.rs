@@ -11,6 +11,9 @@ mod graph;
 mod load;
 mod uri;
 
+#[cfg(test)]
+mod fixture_test;
+
 use jsonschema::{ValidationError, Validator};
 use serde_json::Value;
 
@@ -19,6 +22,9 @@ use crate::limits::MAX_CONVERTED_BYTES;
 use crate::tree::{Style, Tree};
 use crate::{DataError, Dependency, Field, Incompatibility, JsonForm, ParseError};
 use graph::Graph;
+
+/// The longest string of a value that a message quotes.
+const MAX_QUOTED_STRING_BYTES: usize = 64;
 
 /// A parsed JSON Schema.
 pub(crate) struct JsonSchema {
@@ -112,11 +118,14 @@ fn parse_payload(payload: &[u8]) -> Result<Value, DataError> {
 }
 
 fn explain(error: &ValidationError<'_>, root: &Value) -> DataError {
-    let message = match error.instance().as_ref() {
-        Value::Array(_) => error.masked_with("the array").to_string(),
-        Value::Object(_) => error.masked_with("the object").to_string(),
-        scalar => error.masked_with(shorten(&scalar.to_string())).to_string(),
+    let subject = match error.instance().as_ref() {
+        Value::Array(_) => "the array".to_owned(),
+        Value::Object(_) => "the object".to_owned(),
+        Value::String(text) if text.len() > MAX_QUOTED_STRING_BYTES => "the string".to_owned(),
+        scalar => scalar.to_string(),
     };
+    // The library quotes the names of unexpected properties without escaping them.
+    let message = error.masked_with(subject).to_string().replace(char::is_control, "?");
     let mut value = root;
     let mut steps = Vec::new();
     for key in error.instance_path().as_str().split('/').skip(1).map(uri::unescape_token) {
@@ -129,3 +138,7 @@ fn explain(error: &ValidationError<'_>, root: &Value) -> DataError {
         None => error.in_field(key),
     })
 }
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

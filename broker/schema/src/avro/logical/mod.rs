@@ -121,3 +121,7 @@ impl Logical {
         })
     }
 }
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

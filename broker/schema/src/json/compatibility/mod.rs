@@ -218,3 +218,11 @@ impl Checker<'_> {
         self.is_swapped = !self.is_swapped;
     }
 }
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "mod_prop.rs"]
+mod properties;
