@@ -9,7 +9,9 @@
 //! exactly-once modes. `cargo xtask conformance security` runs only the tests with TLS, SASL and ACLs.
 //! `cargo xtask conformance suites` runs the clients' own test suites, and
 //! `cargo xtask conformance integrations` the examples.
+//! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
 
+mod avro;
 mod integrations;
 mod suites;
 
@@ -34,6 +36,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     match args.split_first() {
         Some((name, rest)) if name == "suites" => return suites::run(rest),
         Some((name, rest)) if name == "integrations" => return integrations::run(rest),
+        Some((name, rest)) if name == "avro" => return avro::run(rest),
         _ => {}
     }
     let program = status()?;
