@@ -216,3 +216,7 @@ impl Registry {
 fn as_registered(found: Found) -> SchemaInfo {
     SchemaInfo { ts: None, deleted: found.entry.deleted.then_some(true), ..found.info() }
 }
+
+#[cfg(test)]
+#[path = "check_test.rs"]
+mod tests;

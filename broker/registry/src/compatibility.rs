@@ -119,3 +119,7 @@ fn reserved(content: &Content) -> BTreeSet<&str> {
 fn message(rule: &str, description: &str) -> String {
     format!("{{errorType:'{rule}', description:'{description}'}}")
 }
+
+#[cfg(test)]
+#[path = "compatibility_test.rs"]
+mod tests;

@@ -89,3 +89,7 @@ impl Registry {
         keys.flat_map(|(keytype, _)| self.tombstones(subject_key(keytype, subject))).collect()
     }
 }
+
+#[cfg(test)]
+#[path = "delete_test.rs"]
+mod tests;

@@ -53,3 +53,7 @@ pub use state::{Registry, Settings};
 
 /// The topic that stores the registry. It has one partition and is compacted.
 pub const TOPIC: &str = "_schemas";
+
+#[cfg(test)]
+#[path = "fixture_test.rs"]
+mod fixture;

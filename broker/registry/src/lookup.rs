@@ -243,3 +243,7 @@ fn first_readable<'a>(
         || Error::Forbidden(format!("User is denied operation Read on the subjects of schema {name}"));
     versions.find(|found| may_read(authorize, found.subject)).ok_or_else(denied)
 }
+
+#[cfg(test)]
+#[path = "lookup_test.rs"]
+mod tests;

@@ -134,3 +134,7 @@ pub(crate) fn parse(
 fn invalid(details: &str) -> Error {
     Error::InvalidSchema(format!("Invalid schema, details: {details}"))
 }
+
+#[cfg(test)]
+#[path = "references_test.rs"]
+mod tests;

@@ -192,3 +192,7 @@ fn not_in_mode(subject: &str, mode: &str) -> Error {
 pub(crate) fn limit(what: &str, maximum: usize) -> Error {
     Error::NotPermitted(format!("The registry has reached its limit of {maximum} {what}"))
 }
+
+#[cfg(test)]
+#[path = "register_test.rs"]
+mod tests;

@@ -258,3 +258,11 @@ fn describe(error: &serde_json::Error) -> String {
     let what = if error.is_data() { "a field is missing or invalid" } else { "it is not JSON" };
     format!("{what} (column {})", error.column())
 }
+
+#[cfg(test)]
+#[path = "replay_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "replay_prop.rs"]
+mod props;

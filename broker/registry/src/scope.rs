@@ -152,3 +152,7 @@ impl Registry {
         Ok(Decision::Done(records, Response::Mode(mode)))
     }
 }
+
+#[cfg(test)]
+#[path = "scope_test.rs"]
+mod tests;

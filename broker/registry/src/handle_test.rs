@@ -1,0 +1,84 @@
+use crate::fixture::*;
+use crate::*;
+use serde_json::json;
+
+/// Sends a request as a client that has every right on the subject `mine`, and no other.
+fn restricted(f: &mut Fixture, request: Request) -> Result<Response, u32> {
+    let step = f.registry.handle(request, &|resource, _| resource == Resource::Subject("mine"), NOW);
+    f.complete(step).map_err(|error| error.code())
+}
+
+fn fixture() -> Fixture {
+    let mut f = Fixture::default();
+    for (subject, fields) in [("hidden", "A"), ("mine", "A"), ("hidden", "Ab"), (":.c:mine", "Abc")] {
+        f.register(subject, record(fields)).unwrap();
+    }
+    f
+}
+
+#[test]
+fn lists_have_only_readable_subjects() {
+    let (mut f, page) = (fixture(), Page::default());
+    let names = |name: &str| Ok(Response::Names(vec![name.to_owned()]));
+    let subjects = Request::Subjects { prefix: ":*:".into(), deleted: Deleted::Include, page };
+    assert_eq!(restricted(&mut f, subjects), names("mine"));
+    assert_eq!(
+        restricted(&mut f, Request::SubjectsOfId { id: 1, subject: None, deleted: true, page }),
+        names("mine")
+    );
+    assert_eq!(restricted(&mut f, Request::Contexts { prefix: String::new(), page }), names("."));
+    let prefix = ":*:".to_owned();
+    let schemas =
+        Request::Schemas { prefix, deleted: true, latest_only: false, aliases: true, rule_type: None, page };
+    assert!(matches!(restricted(&mut f, schemas), Ok(Response::Schemas(schemas)) if schemas.len() == 1));
+    let Ok(Response::Schema(shared)) = restricted(&mut f, by_id(1, Some("hidden"))) else { panic!() };
+    assert_eq!(shared.subject.as_deref(), Some("mine"));
+}
+
+#[test]
+fn other_subjects_cannot_be_reached_indirectly() {
+    let mut f = fixture();
+    let (guid, hidden) = (f.by_id(2, None).unwrap().guid, || Some("hidden".to_owned()));
+    f.set_mode("mine", Mode::Import, true).unwrap();
+    for request in [
+        by_id(2, None),
+        by_id(2, Some("mine")),
+        Request::SchemaByGuid { guid: guid.clone(), view: View::default() },
+        Request::Resolve(Selector::Guid(guid)),
+        Request::Resolve(Selector::Version { subject: "hidden".into(), version: Version::Latest }),
+        register("mine", using("U", "R", "hidden", 1)),
+        register("mine", with(record("Ax"), json!({"id": 9}))),
+        register("hidden", record("A")),
+        Request::DeleteSubject { subject: "hidden".into(), permanent: false },
+        Request::GetConfig { subject: hidden(), default_to_global: true },
+        Request::SetMode { subject: hidden(), mode: None, force: false },
+        Request::SetConfig {
+            subject: Some(":.:".into()),
+            update: Box::new(ConfigUpdate::level(Level::None)),
+        },
+        Request::DeleteContext { context: ":.d:".into() },
+    ] {
+        assert_eq!(restricted(&mut f, request.clone()), Err(40301), "{request:?}");
+    }
+    let (subject, view) = ("mine".to_owned(), View::default());
+    let lookup =
+        Request::Lookup { subject, schema: input(record("Abc")), normalize: false, deleted: false, view };
+    assert_eq!(restricted(&mut f, lookup), Err(40403));
+    f.configure("mine", json!({"alias": "hidden"}));
+    assert_eq!(restricted(&mut f, register("mine", record("A"))), Err(40301));
+}
+
+#[test]
+fn requests_and_responses_survive_json() {
+    let mut f = fixture();
+    let update = serde_json::from_value(json!({"alias": null})).unwrap();
+    for request in [
+        register("s", using("U", "R", "mine", 1)),
+        by_id(9, None),
+        Request::SetConfig { subject: None, update },
+    ] {
+        assert_eq!(serde_json::from_value::<Request>(json!(request)).unwrap(), request);
+        let response = f.send(request);
+        assert_eq!(serde_json::from_value::<Result<Response, Error>>(json!(response)).unwrap(), response);
+    }
+}
