@@ -14,7 +14,7 @@ fn soft_delete_keeps_the_id_and_must_precede_the_hard_delete() {
     assert_eq!(f.by_id(2, None), Err(40403));
     assert_eq!((f.delete("s", false), f.delete("s", false)), (Ok(()), Err(40404)));
     assert_eq!((f.delete("s", true), f.delete("s", true)), (Ok(()), Err(40401)));
-    assert_eq!((f.registry.subject_count(), f.registry.schema_count(), f.registry.schema_bytes()), (0, 0, 0));
+    assert_eq!((f.registry.subject_count(), f.registry.schema_count(), f.registry.stored_bytes), (0, 0, 0));
 }
 
 #[test]

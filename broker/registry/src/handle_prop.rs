@@ -82,7 +82,7 @@ fn dump(registry: &Registry) -> Value {
         .map(|(context, id, known)| (context, id, known.map(|known| known.fingerprint.to_string())))
         .collect();
     let rest = format!("{:?} {:?} {:?}", registry.modes, registry.contexts, registry.references);
-    json!([versions, configs, ids, rest, registry.schema_bytes()])
+    json!([versions, configs, ids, rest, registry.stored_bytes])
 }
 
 /// The reader needs a default for each field that the writer lacks.

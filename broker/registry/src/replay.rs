@@ -233,7 +233,6 @@ impl Registry {
         }
         self.version_count -= 1;
         self.stored_bytes -= entry.record_bytes;
-        self.invalidations += 1;
     }
 
     fn soft_delete_up_to(&mut self, subject: &str, version: i32) {
@@ -241,7 +240,6 @@ impl Registry {
         for (_, entry) in Arc::make_mut(versions).range_mut(..=version) {
             Arc::make_mut(entry).deleted = true;
         }
-        self.invalidations += 1;
     }
 }
 

@@ -38,8 +38,8 @@ pub struct Registry {
     /// The `seq` of the last accepted record that Redpanda wrote.
     pub(crate) last_seq: Option<i64>,
     pub(crate) version_count: usize,
+    /// The size of the records of all versions.
     pub(crate) stored_bytes: usize,
-    pub(crate) invalidations: u64,
 }
 
 /// One version of a subject.
@@ -112,17 +112,6 @@ impl Registry {
     /// The number of versions of all subjects, soft-deleted ones included.
     pub fn schema_count(&self) -> usize {
         self.version_count
-    }
-
-    /// The size of the records of all versions, in bytes.
-    pub fn schema_bytes(&self) -> usize {
-        self.stored_bytes
-    }
-
-    /// Rises whenever a record deletes or replaces a version, which can make a cached response wrong. It is
-    /// not comparable between two loads.
-    pub fn invalidations(&self) -> u64 {
-        self.invalidations
     }
 
     /// All versions of a subject, in ascending order.
