@@ -21,6 +21,7 @@ mod broker;
 mod cluster;
 mod peer;
 mod peers;
+mod registry;
 mod secured;
 mod skip;
 mod storage;
@@ -30,9 +31,10 @@ pub use broker::{Broker, binary, directory};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use peer::Peer;
 pub use peers::Peers;
+pub use registry::run_with_registry_failover;
 pub use secured::{SecuredCluster, assert_no_secret, stores};
 pub use storage::{batches, dump, files};
 pub use tools::{
     History, Output, fetch_jars, full, java_transactions, kafka_tools, kcat, python, root, run,
-    run_interactive, script,
+    run_interactive, script, script_command,
 };

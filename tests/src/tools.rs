@@ -112,10 +112,16 @@ pub fn python() -> Option<PathBuf> {
 
 /// Runs a script from `tests/clients` and prints its report.
 pub fn script(python: &Path, name: &str, arguments: &[&str]) -> Output {
-    let script = root().join("tests").join("clients").join(name);
-    let output = run(Command::new(python).arg("-B").arg(script).args(arguments), b"");
+    let output = run(script_command(python, name).args(arguments), b"");
     println!("{}", output.text());
     output
+}
+
+/// A command that runs a script from `tests/clients`.
+pub fn script_command(python: &Path, name: &str) -> Command {
+    let mut command = Command::new(python);
+    command.arg("-B").arg(root().join("tests").join("clients").join(name));
+    command
 }
 
 /// A `java` command with Apache Kafka's tools on the class path. Maven fetches them on first use.

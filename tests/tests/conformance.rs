@@ -8,7 +8,10 @@
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use tidemark_tests::{Broker, SecuredCluster, fetch_jars, kafka_tools, python, root, run, run_interactive};
+use tidemark_tests::{
+    Broker, SecuredCluster, fetch_jars, kafka_tools, python, root, run, run_interactive,
+    run_with_registry_failover, script_command,
+};
 
 /// The pause between two broker restarts.
 const RESTART_INTERVAL: Duration = Duration::from_secs(1);
@@ -213,4 +216,29 @@ fn security_franz_go() {
 #[ignore = "cargo xtask conformance"]
 fn security_kafkajs() {
     check_logins(javascript("kafkajs-security.mjs"));
+}
+
+/// Runs a client's serializers for Avro, JSON Schema and Protobuf.
+fn check_serializers(client: &str, program: Command) {
+    println!("{client} on 3");
+    run_with_registry_failover(program);
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn serializers_confluent_kafka() {
+    let Some(python) = python() else { return };
+    check_serializers("confluent-kafka's serializers", script_command(&python, "serializer_checks.py"));
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn serializers_javascript() {
+    check_serializers("@confluentinc/schemaregistry", javascript("serializers.mjs"));
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn serializers_franz_go() {
+    check_serializers("franz-go's sr", Command::new(build_go("./serializers", "serializers")));
 }

@@ -1,7 +1,7 @@
 //! Runs a script of checks with each of confluent-kafka and kafka-python, two independent implementations of
 //! the protocol.
 
-use tidemark_tests::{Broker, full, python, script};
+use tidemark_tests::{Broker, full, python, run_with_registry_failover, script, script_command};
 
 fn run_checks(name: &str, arguments: &[&str]) {
     let Some(python) = python() else { return };
@@ -23,6 +23,12 @@ fn consumers_fetch_from_the_replica_in_their_rack() {
     let settings = ["broker.rack=rack-{id}", &format!("replica.selector.class={selector}")];
     let Some(nodes) = Broker::start_cluster(3, &settings) else { return };
     script(&python, "closest.py", &[&nodes[0].address()]).expect("closest.py");
+}
+
+#[test]
+fn serializers_work_through_the_loss_of_the_registry_leader() {
+    let Some(python) = python() else { return };
+    run_with_registry_failover(script_command(&python, "serializer_checks.py"));
 }
 
 #[test]
