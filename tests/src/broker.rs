@@ -254,7 +254,7 @@ fn peer() -> Option<String> {
 }
 
 /// Returns a port that is free now. If another process binds it first, the broker reports that and exits.
-pub(crate) fn free_port() -> u16 {
+pub fn free_port() -> u16 {
     let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
     listener.local_addr().expect("the listener is bound").port()
 }

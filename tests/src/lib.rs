@@ -27,7 +27,7 @@ mod skip;
 mod storage;
 mod tools;
 
-pub use broker::{Broker, binary, directory};
+pub use broker::{Broker, binary, directory, free_port};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use peer::Peer;
 pub use peers::Peers;
