@@ -60,7 +60,7 @@ def python_packages() -> Path:
 @cache
 def class_path(project: str) -> str:
     """Downloads the libraries of examples/PROJECT/pom.xml, and compiles the Java files beside it."""
-    javac = tool("javac", "a JDK, version 17 or 21 (Debian: default-jdk-headless)")
+    javac = tool("javac", "a JDK, version 17 (Debian: default-jdk-headless)")
     pom = EXAMPLES / project / "pom.xml"
 
     def install(directory: Path) -> None:

@@ -4,7 +4,7 @@
 use crate::{Outcome, cargo};
 use std::process::Command;
 
-const EXAMPLES: &[&str] = &["streams", "spark", "flink", "storm", "hdfs"];
+const EXAMPLES: &[&str] = &["pipeline", "streams", "spark", "flink", "storm", "hdfs"];
 
 pub(super) fn run(args: &[String]) -> Outcome {
     if let Some(unknown) = args.iter().find(|name| !EXAMPLES.contains(&name.as_str())) {
