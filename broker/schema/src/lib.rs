@@ -16,6 +16,7 @@ mod schema;
 mod tree;
 pub mod wire;
 
+pub use budget::BatchBudget;
 pub use error::{DataError, ParseError};
 pub use field::{Field, FieldType};
 pub use format::{Format, JsonForm, UnknownFormat};

@@ -80,5 +80,17 @@ pub const JSON_BASE_STEPS: usize = 20_000;
 /// The steps that validating a JSON payload may take for each of its bytes.
 pub const JSON_STEPS_PER_BYTE: usize = 64;
 
+/// The most values in a JSON payload that is validated. Each may take hundreds of bytes of memory.
+pub const MAX_JSON_VALUES: usize = 200_000;
+
+/// The steps that validating the payloads of any batch may take, in addition to [`BATCH_STEPS_PER_BYTE`].
+pub const BATCH_BASE_STEPS: usize = 1_000_000;
+
+/// The steps that validating the payloads of a batch may take for each of their bytes.
+pub const BATCH_STEPS_PER_BYTE: usize = 64;
+
+/// The most steps of validating the payloads of one batch, whatever its size.
+pub const MAX_BATCH_STEPS: usize = 64_000_000;
+
 /// The longest `$id` or name of a reference in a JSON Schema, in bytes.
 pub const MAX_JSON_ID_BYTES: usize = 2048;

@@ -9,7 +9,7 @@ use crate::avro::{AvroSchema, Origin};
 use crate::json::JsonSchema;
 use crate::limits::{MAX_DEPENDENCIES, MAX_INCOMPATIBILITIES, MAX_SCHEMA_BYTES, MAX_TOTAL_SCHEMA_BYTES};
 use crate::protobuf::ProtobufSchema;
-use crate::{DataError, Field, Format, Incompatibility, JsonForm, ParseError};
+use crate::{BatchBudget, DataError, Field, Format, Incompatibility, JsonForm, ParseError};
 
 /// A schema that another schema refers to: the name of the reference, and the text.
 pub type Dependency<'a> = (&'a str, &'a str);
@@ -106,7 +106,17 @@ impl Schema {
 
     /// Checks that `payload`, the bytes after the [prefix](crate::wire), is exactly one value of this schema.
     pub fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
-        each_format!(self, schema => schema.validate(payload))
+        self.validate_in_batch(payload, &mut BatchBudget::default())
+    }
+
+    /// As [`Schema::validate`], for one of the payloads that share `budget`.
+    pub fn validate_in_batch(&self, payload: &[u8], budget: &mut BatchBudget) -> Result<(), DataError> {
+        match &*self.0 {
+            Parsed::Avro(schema) => schema.validate(payload, budget),
+            Parsed::Json(schema) => schema.validate(payload, budget),
+            // Each step consumes a byte of the payload.
+            Parsed::Protobuf(schema) => schema.validate(payload),
+        }
     }
 
     /// Converts a JSON value to a payload, without the [prefix](crate::wire::frame).

@@ -87,8 +87,8 @@ impl AvroSchema {
         Some(record.fields.iter().map(describe).collect())
     }
 
-    pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
-        validate::validate(self, payload)
+    pub(crate) fn validate(&self, payload: &[u8], batch: &mut crate::BatchBudget) -> Result<(), DataError> {
+        validate::validate(self, payload, batch)
     }
 
     pub(crate) fn encode(&self, value: &Value, form: JsonForm) -> Result<Vec<u8>, DataError> {

@@ -4,11 +4,20 @@
 use super::AvroSchema;
 use super::cursor::{Blocks, Cursor};
 use super::types::{Kind, Type, TypeId};
-use crate::DataError;
+use crate::{BatchBudget, DataError};
 
-pub(super) fn validate(schema: &AvroSchema, payload: &[u8]) -> Result<(), DataError> {
+pub(super) fn validate(
+    schema: &AvroSchema,
+    payload: &[u8],
+    batch: &mut BatchBudget,
+) -> Result<(), DataError> {
     let mut cursor = Cursor::new(payload);
-    skip(&schema.types, schema.root, &mut cursor, 0)?;
+    batch.spend(payload.len(), cursor.budget.left(), |budget| {
+        std::mem::swap(budget, &mut cursor.budget);
+        let skipped = skip(&schema.types, schema.root, &mut cursor, 0);
+        std::mem::swap(budget, &mut cursor.budget);
+        skipped
+    })?;
     cursor.finish()
 }
 

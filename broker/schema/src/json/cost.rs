@@ -7,10 +7,10 @@ use serde_json::Value;
 
 use super::graph::{Graph, Node, NodeId};
 use super::load::invalid;
-use crate::budget::{Budget, too_deep, too_expensive};
+use crate::budget::{BatchBudget, Budget, too_deep, too_expensive};
 use crate::limits::{
     JSON_BASE_STEPS, JSON_STEPS_PER_BYTE, MAX_JSON_BACKTRACKING, MAX_JSON_EXPANSION,
-    MAX_JSON_VALIDATION_DEPTH, MAX_SCHEMA_DEPTH, MAX_VALUE_DEPTH,
+    MAX_JSON_VALIDATION_DEPTH, MAX_JSON_VALUES, MAX_SCHEMA_DEPTH, MAX_VALUE_DEPTH,
 };
 use crate::tree::TOO_DEEP;
 use crate::{DataError, ParseError};
@@ -87,17 +87,49 @@ pub(super) fn check_value(
     backtracks: bool,
     value: &Value,
     bytes: usize,
+    batch: &mut BatchBudget,
 ) -> Result<bool, DataError> {
     let steps = bytes.saturating_mul(JSON_STEPS_PER_BYTE).saturating_add(JSON_BASE_STEPS);
-    let mut estimate = Estimate { graph, backtracks, budget: Budget::new(steps), known: BTreeMap::new() };
-    let cost = estimate.visit(graph.root, value, 0, 0)?;
-    if cost.height > MAX_JSON_VALIDATION_DEPTH { Err(too_many_subschemas()) } else { Ok(cost.steps <= steps) }
+    batch.spend(bytes, steps, |budget| {
+        let granted = budget.left();
+        let mut estimate = Estimate { graph, backtracks, budget, known: BTreeMap::new() };
+        let cost = estimate.visit(graph.root, value, 0, 0)?;
+        if cost.height > MAX_JSON_VALIDATION_DEPTH {
+            Err(too_many_subschemas())
+        } else {
+            Ok(cost.steps <= granted)
+        }
+    })
+}
+
+/// Rejects a JSON text with too many values, without building them. Every value but the outermost follows a
+/// comma or an opening bracket.
+pub(super) fn check_value_count(text: &[u8]) -> Result<(), DataError> {
+    if text.len() <= MAX_JSON_VALUES {
+        return Ok(());
+    }
+    let (mut values, mut in_string, mut is_escaped) = (1, false, false);
+    for byte in text {
+        match byte {
+            _ if is_escaped => is_escaped = false,
+            b'\\' => is_escaped = in_string,
+            b'"' => in_string = !in_string,
+            b',' | b'[' | b'{' if !in_string => values += 1,
+            _ => {}
+        }
+    }
+    if values > MAX_JSON_VALUES {
+        return Err(DataError::new(format!(
+            "the payload exceeds the limit of {MAX_JSON_VALUES} JSON values"
+        )));
+    }
+    Ok(())
 }
 
 struct Estimate<'a> {
     graph: &'a Graph,
     backtracks: bool,
-    budget: Budget,
+    budget: &'a mut Budget,
     /// The library validates an array or an object once for each target of a `$ref`.
     known: BTreeMap<(NodeId, *const Value), Cost>,
 }

@@ -15,12 +15,13 @@ mod uri;
 mod fixture_test;
 
 use jsonschema::{ValidationError, Validator};
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::error::shorten;
 use crate::limits::MAX_CONVERTED_BYTES;
 use crate::tree::{Style, Tree};
-use crate::{DataError, Dependency, Field, Incompatibility, JsonForm, ParseError};
+use crate::{BatchBudget, DataError, Dependency, Field, Incompatibility, JsonForm, ParseError};
 use graph::Graph;
 
 /// The longest string of a value that a message quotes.
@@ -72,8 +73,9 @@ impl JsonSchema {
         fields::fields(&self.graph)
     }
 
-    pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
-        self.check(&parse_payload(payload)?, payload.len())
+    pub(crate) fn validate(&self, payload: &[u8], batch: &mut BatchBudget) -> Result<(), DataError> {
+        cost::check_value_count(payload)?;
+        self.check(&serde_json::from_slice(payload).map_err(not_json)?, payload.len(), batch)
     }
 
     pub(crate) fn encode(&self, value: &Value, _: JsonForm) -> Result<Vec<u8>, DataError> {
@@ -83,24 +85,26 @@ impl JsonSchema {
                 "the payload exceeds the limit of {MAX_CONVERTED_BYTES} bytes"
             )));
         }
-        self.check(value, payload.len()).map(|()| payload)
+        cost::check_value_count(&payload)?;
+        self.check(value, payload.len(), &mut BatchBudget::default()).map(|()| payload)
     }
 
     /// Does not validate, because Confluent's serializers do not either by default, and their records must
     /// stay readable.
     pub(crate) fn decode(&self, payload: &[u8], _: JsonForm) -> Result<String, DataError> {
-        parse_payload(payload)?;
+        let text = str::from_utf8(payload).map_err(not_json)?;
+        serde_json::from_str::<IgnoredAny>(text).map_err(not_json)?;
         // Valid JSON has line breaks only between tokens, so the keys keep their order and the numbers their
         // digits.
-        Ok(String::from_utf8_lossy(payload).split(['\n', '\r']).map(str::trim_ascii).collect())
+        Ok(text.split(['\n', '\r']).map(str::trim_ascii).collect())
     }
 
     pub(crate) fn incompatibilities(&self, writer: &JsonSchema) -> Vec<Incompatibility> {
         compatibility::check(&self.graph, &writer.graph)
     }
 
-    fn check(&self, value: &Value, bytes: usize) -> Result<(), DataError> {
-        let can_explain = cost::check_value(&self.graph, self.backtracks, value, bytes)?;
+    fn check(&self, value: &Value, bytes: usize, batch: &mut BatchBudget) -> Result<(), DataError> {
+        let can_explain = cost::check_value(&self.graph, self.backtracks, value, bytes, batch)?;
         if self.validator.is_valid(value) {
             return Ok(());
         }
@@ -112,9 +116,8 @@ impl JsonSchema {
     }
 }
 
-fn parse_payload(payload: &[u8]) -> Result<Value, DataError> {
-    serde_json::from_slice(payload)
-        .map_err(|error| DataError::new(format!("the payload is not JSON: {error}")))
+fn not_json(error: impl std::fmt::Display) -> DataError {
+    DataError::new(format!("the payload is not JSON: {error}"))
 }
 
 fn explain(error: &ValidationError<'_>, root: &Value) -> DataError {

@@ -49,3 +49,15 @@ fn fields_have_the_order_of_the_text() {
     ];
     assert_eq!(fields, expected);
 }
+
+#[test]
+fn a_payload_with_too_many_values_is_decoded_but_not_validated() {
+    let (schema, count) = (parse(&json!({})), crate::limits::MAX_JSON_VALUES);
+    let many = format!("[{}0]", r#"{"":0},"#.repeat(count / 2));
+    assert!(schema.validate(many.as_bytes()).unwrap_err().message.contains("JSON values"));
+    assert_eq!(schema.decode(many.as_bytes(), JsonForm::Plain).unwrap(), many);
+    assert!(schema.encode(&json!(vec![0; count]), JsonForm::Plain).is_err());
+    let commas = json!([format!("\"{}", ",".repeat(count))]).to_string();
+    assert_eq!(schema.validate(commas.as_bytes()), Ok(()));
+    assert!(schema.decode(b"\"\xff\"", JsonForm::Plain).is_err());
+}

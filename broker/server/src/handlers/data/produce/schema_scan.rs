@@ -6,8 +6,8 @@
 use bytes::Bytes;
 use model::config::{SchemaRule, SchemaValidation};
 use records::batch::{BatchError, RecordView, for_each_record};
-use schema::Schema;
 use schema::wire::{self, KEY_SCHEMA_HEADER, SchemaKey, VALUE_SCHEMA_HEADER};
+use schema::{BatchBudget, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum different schemas in one batch. Each may cost a request to the registry's leader.
@@ -105,14 +105,14 @@ impl SchemaScan {
         verdicts: &Verdicts,
         faults_max: usize,
     ) -> Result<Vec<SchemaFault>, BatchError> {
-        let mut faults = Vec::new();
+        let (mut faults, mut budget) = (Vec::new(), BatchBudget::default());
         for_each_record(&self.batch, self.cap_bytes, |record| {
             if faults.len() >= faults_max.max(1) {
                 return;
             }
             let reason = [Field::Key, Field::Value].into_iter().find_map(|field| {
                 let (header, data) = field.of(&record, &self.validation)?;
-                let why = check(field, header, data, verdicts).err()?;
+                let why = check(field, header, data, verdicts, &mut budget).err()?;
                 let why: String = why.chars().take(REASON_CHARS_MAX).collect();
                 Some(format!("The {} of record {} is invalid: {why}", field.name(), record.index))
             });
@@ -122,15 +122,21 @@ impl SchemaScan {
     }
 }
 
-fn check(field: Field, header: Option<&[u8]>, data: &[u8], verdicts: &Verdicts) -> Result<(), String> {
+fn check(
+    field: Field,
+    header: Option<&[u8]>,
+    data: &[u8],
+    verdicts: &Verdicts,
+    budget: &mut BatchBudget,
+) -> Result<(), String> {
     let (key, payload) = wire::unframe(header, data).map_err(|why| why.to_string())?;
     match verdicts.get(&(field, key)) {
         None => Err(format!("the batch names more than {SCHEMAS_MAX} different schemas")),
         Some(Err(why)) => Err(why.clone()),
         Some(Ok(None)) => Ok(()),
-        Some(Ok(Some(schema))) => {
-            schema.validate(&payload).map_err(|why| format!("it does not match the schema with {key}: {why}"))
-        }
+        Some(Ok(Some(schema))) => schema
+            .validate_in_batch(&payload, budget)
+            .map_err(|why| format!("it does not match the schema with {key}: {why}")),
     }
 }
 
