@@ -25,7 +25,7 @@ Record = tuple[bytes | None, bytes | None, list[tuple[str, bytes]]]
 
 STRATEGY = "io.confluent.kafka.serializers.subject."
 CHECK_IDS = {"confluent.value.schema.validation": "true"}
-INVALID_RECORD, REQUEST_TIMED_OUT = 87, 7
+INVALID_RECORD, REQUEST_TIMED_OUT, STALE_BROKER_EPOCH = 87, 7, 77
 CODECS = range(5)
 
 
@@ -118,6 +118,20 @@ def only_a_valid_write_creates_the_topic(address: str) -> None:
     configs = admin.describe_configs([resource])[resource].result(DEADLINE_S)
     equal(configs["cleanup.policy"].value, "compact", "the policy")
     equal([name for name in configs if "schema" in name], [], "configs that Kafka does not list")
+
+
+@check
+def client_cannot_send_the_requests_of_brokers(address: str) -> None:
+    register(address, "a", "A")
+    query = b'{"Request":{"DeleteSubject":{"subject":"a","permanent":false}}}'
+    data = struct.pack(">h", -33) + bytes(16) + query
+    # An Envelope without a principal or an address.
+    request = struct.pack(">hhihbb", 58, 0, 1, -1, 0, len(data) + 1) + data + b"\x00\x01\x00"
+    host, port = address.split(":")
+    with socket.create_connection((host, int(port)), DEADLINE_S) as connection, connection.makefile("rb") as response:
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        equal(struct.unpack(">10xh", response.read(12))[0], STALE_BROKER_EPOCH, "the error code")
+    equal(http(address, "GET", "/subjects"), (200, ["a"]), "subjects")
 
 
 @check
@@ -234,10 +248,12 @@ def payload_is_decoded_in_the_strict_mode(address: str) -> None:
 def transaction_with_an_invalid_record_is_aborted(address: str) -> None:
     name = create(address, topic("transactions"), CHECK_IDS)
     own = register(address, f"{name}-value", "InTransaction")
-    producer = Producer({"bootstrap.servers": address, "transactional.id": name, "compression.type": "zstd", "log_level": 0})
-    producer.init_transactions(DEADLINE_S)
+    config = {"bootstrap.servers": address, "transactional.id": name, "compression.type": "zstd"}
     codes = []
     for second in [b"text", framed(own, b"\x04")]:
+        # After INVALID_RECORD, librdkafka keeps its epoch and skips the batch's sequence numbers.
+        producer = Producer(config | {"log_level": 0})
+        producer.init_transactions(DEADLINE_S)
         producer.begin_transaction()
         producer.produce(name, framed(own))
         producer.flush(DEADLINE_S)

@@ -11,7 +11,7 @@ use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerId, Instant};
+use model::{BrokerId, Instant, Uuid};
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use records::batch::Compression;
 use runtime::Runtime;
@@ -47,7 +47,7 @@ pub enum Lane {
 /// Why another broker gave no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerFailure {
-    /// The request was not sent.
+    /// The request was not sent, or not opened.
     NotConnected,
     /// The request may have arrived.
     NoResponse,
@@ -67,6 +67,9 @@ pub(super) trait Host: Send + Sync {
         request: EnvelopeRequest,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<EnvelopeResponse, PeerFailure>>;
+
+    /// The incarnation ID in a broker's registration.
+    fn incarnation(&self, of: BrokerId) -> Option<Uuid>;
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()>;
 }
@@ -162,6 +165,10 @@ impl<R: Runtime> Host for RuntimeHost<R> {
             });
             Ok(response)
         })
+    }
+
+    fn incarnation(&self, of: BrokerId) -> Option<Uuid> {
+        Some(self.image.load().broker(of)?.incarnation)
     }
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()> {

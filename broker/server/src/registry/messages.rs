@@ -1,18 +1,23 @@
 //! The messages between the registries of two brokers.
 //!
 //! A request is an Envelope (KIP-590) on the inter-broker listener, which does not advertise that API. Its
-//! data is [`PREFIX`] and then JSON. An envelope without a principal is the broker's own request.
+//! data is [`PREFIX`], the receiver's incarnation ID, and then the query as JSON, or nothing to ask for the
+//! receiver's view. An envelope without a principal is the broker's own request.
 
 use super::acls::Caller;
 use super::topic::TopicView;
 use crate::cluster::forwarding::envelope;
 use ::registry::{Error, Request, Response};
 use bytes::Bytes;
+use model::Uuid;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use serde::{Deserialize, Serialize};
 
 /// Takes the place of the API key of a forwarded Kafka request. No API has a negative key.
 const PREFIX: [u8; 2] = (-33i16).to_be_bytes();
+
+/// Maximum bytes of a query's JSON: twice the limit of an HTTP request's body.
+const QUERY_BYTES_MAX: usize = 8 << 20;
 
 /// What only the leader can respond to.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,7 +60,7 @@ pub enum Failure {
 }
 
 /// A request from another broker.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum PeerRequest {
     /// A query for the leader. The receiver does not forward it again.
     Query(Query),
@@ -73,6 +78,17 @@ pub enum PeerResponse {
 }
 
 impl Query {
+    /// Parses the query of another broker.
+    pub fn decode(json: &[u8]) -> Result<Query, Error> {
+        if json.len() > QUERY_BYTES_MAX {
+            return Err(Error::TooLarge(format!(
+                "A forwarded request is limited to {QUERY_BYTES_MAX} bytes."
+            )));
+        }
+        serde_json::from_slice(json)
+            .map_err(|_| Error::Forwarding("The leader cannot parse the request.".to_owned()))
+    }
+
     /// Whether a second copy has the effect and the response of the first. A second delete would fail, or
     /// remove the next version.
     pub fn is_idempotent(&self) -> bool {
@@ -89,19 +105,17 @@ impl Query {
 }
 
 impl PeerRequest {
-    /// Whether the envelope holds a request of the registry.
-    pub fn is_in(envelope: &EnvelopeRequest) -> bool {
-        envelope.request_data.starts_with(&PREFIX)
+    /// The incarnation ID and the JSON, if the envelope holds a request of the registry.
+    pub fn split(envelope: &EnvelopeRequest) -> Option<(Uuid, &[u8])> {
+        let (incarnation, json) = envelope.request_data.strip_prefix(&PREFIX)?.split_first_chunk()?;
+        Some((Uuid(*incarnation), json))
     }
 
-    /// The request in an envelope, unless it is malformed.
-    pub fn decode(envelope: &EnvelopeRequest) -> Option<PeerRequest> {
-        serde_json::from_slice(envelope.request_data.strip_prefix(&PREFIX)?).ok()
-    }
-
-    pub(super) fn envelope(&self, caller: Option<&Caller>) -> EnvelopeRequest {
-        let mut data = PREFIX.to_vec();
-        serde_json::to_writer(&mut data, self).expect("all map keys are strings");
+    pub(super) fn envelope(&self, receiver: Uuid, caller: Option<&Caller>) -> EnvelopeRequest {
+        let mut data = [&PREFIX[..], &receiver.0].concat();
+        if let PeerRequest::Query(query) = self {
+            serde_json::to_writer(&mut data, query).expect("all map keys are strings");
+        }
         match caller {
             Some(caller) => envelope(data.into(), &caller.principal, caller.address),
             None => EnvelopeRequest {
@@ -124,3 +138,7 @@ impl PeerResponse {
         serde_json::from_slice(envelope.response_data.as_ref()?).ok()
     }
 }
+
+#[cfg(test)]
+#[path = "messages_test.rs"]
+mod tests;

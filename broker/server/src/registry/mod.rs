@@ -126,9 +126,12 @@ impl SchemaRegistry {
         request: &PeerRequest,
         deadline: Instant,
     ) -> Result<PeerResponse, PeerFailure> {
-        let response = self.host.call(to, lane, request.envelope(caller), deadline).await?;
+        let incarnation = self.host.incarnation(to).ok_or(PeerFailure::NotConnected)?;
+        let response = self.host.call(to, lane, request.envelope(incarnation, caller), deadline).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => PeerResponse::decode(&response).ok_or(PeerFailure::NoResponse),
+            // The broker has restarted, and one of the two has not seen its new registration yet.
+            ErrorCode::StaleBrokerEpoch => Err(PeerFailure::NotConnected),
             _ => Err(PeerFailure::Denied),
         }
     }
