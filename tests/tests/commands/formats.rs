@@ -1,8 +1,8 @@
 //! Tests `produce --format` and `consume --format`.
 
 use super::schemas::{ORDER, mock_server, register};
-use super::{consume, run_failing, run_ok};
-use tidemark_tests::Broker;
+use super::{consume, run_failing, run_ok, tidemark};
+use tidemark_tests::{Broker, run};
 
 const ORDERS_CSV: &str = "id,item,price\n1,'007,2.5\n2,'=1+1,1200.75\n3,\"two\nlines\",-1.5\n";
 const ORDERS_JSON: &str = r#"{"id":1,"item":"007","price":2.5}
@@ -62,7 +62,10 @@ fn bad_input_delivers_the_records_before_it_and_can_be_resumed() {
     register(address, "orders-value", ORDER, &[]);
     let bad = &ORDERS_CSV.replace("-1.5", "\u{1b}[2J");
     let produce = |more: &[&str]| {
-        run_failing(address, &[&["produce", "orders", "--format", "csv"], more].concat(), bad)
+        let output =
+            run(tidemark(address, &["produce", "orders", "--format", "csv"]).args(more), bad.as_bytes());
+        assert!(!output.success, "{output:?}");
+        output.stderr
     };
     let cause = "line 5, column 3 (\"price\"): \"\\u{1b}[2J\" is not a number";
     let report = produce(&["--dry-run"]);
@@ -84,7 +87,7 @@ fn a_group_commits_only_the_records_that_it_could_print() {
     let address = &broker.address();
     run_ok(address, &["produce", "mixed"], "{\"a\":1}\n\0\0\0\0\x63\x02\n");
     let arguments = ["consume", "mixed", "-g", "readers", "--from-beginning", "--format", "json"];
-    let output = tidemark_tests::run(&mut super::tidemark(address, &arguments), b"");
+    let output = run(&mut tidemark(address, &arguments), b"");
     assert_eq!((output.success, output.text().as_str()), (false, "{\"a\":1}\n"));
     assert!(
         output.stderr.contains("partition 0, offset 1: the registry has no schema with id 99"),
