@@ -202,6 +202,74 @@ fn http_needs_the_login_of_its_listener() {
     cluster.assert_no_secret_logged();
 }
 
+/// Node 1 takes all requests. Each node leads one partition, and checks the ACLs of its own.
+#[test]
+fn rest_runs_as_its_client_on_every_node() {
+    let Some(cluster) = SecuredCluster::start(3) else { return };
+    let (admin, alice) = (["--user", "admin:admin-secret"], ["--user", "alice:alice-secret"]);
+    let post = |listener, path: &str, login: &[&str], body: &str| {
+        curl(
+            &cluster,
+            listener,
+            path,
+            &[login, &["--header", "Content-Type: application/json", "--data", body]].concat(),
+        )
+    };
+    let topics = "/v3/clusters/MkU3OEVBNTcwNTJENDM2Qk/topics";
+    let topic = |name| format!(r#"{{"topic_name":"{name}","partitions_count":3,"replication_factor":1}}"#);
+    for (name, login, status) in [("alice-rest", alice, "201"), ("bob", alice, "403"), ("bob", admin, "201")]
+    {
+        let response = post("SASL_SSL", topics, &login, &topic(name));
+        assert_eq!(response.0, status, "{}", response.1);
+    }
+    for acl in [
+        "--allow-principal User:alice --operation Describe --topic bob",
+        "--deny-principal User:alice --deny-host 127.0.0.2 --operation Write --topic alice-rest",
+    ] {
+        let mut tool = java("org.apache.kafka.tools.AclCommand");
+        tool.args(["--bootstrap-server", &cluster.address(1, "SASL_SSL"), "--add"]);
+        cluster
+            .run(tool.args(["--command-config", "admin.properties"]).args(acl.split(' ')))
+            .expect("kafka-acls");
+    }
+    let token = std::fs::read_to_string(stores().join("alice.jwt")).expect("a token");
+    let from_denied_host = [&alice[..], &["--interface", "127.0.0.2"]].concat();
+    for (listener, topic, login, status) in [
+        ("SASL_SSL", "alice-rest", &["--oauth2-bearer", &token][..], "200"),
+        ("SASL_PLAINTEXT", "alice-rest", &alice, "200"),
+        ("SSL", "alice-rest", &["--cert", "alice.crt", "--key", "alice.key"], "200"),
+        ("SASL_SSL", "bob", &admin, "200"),
+        ("SASL_SSL", "bob", &alice, "403"),
+        ("SASL_SSL", "alice-rest", &from_denied_host, "403"),
+        ("SASL_SSL", "alice-rest", &[], "401"),
+    ] {
+        for partition in 0..3 {
+            let response =
+                post(listener, &format!("/topics/{topic}/records?partition={partition}"), login, "[7]");
+            assert_eq!(response.0, status, "{listener} {topic}-{partition} {login:?}: {}", response.1);
+        }
+    }
+    let read =
+        |topic| curl(&cluster, "SASL_PLAINTEXT", &format!("/topics/{topic}/records?format=jsonl"), &alice);
+    assert_eq!(read("alice-rest").1.matches(r#""value":7"#).count(), 9);
+    assert_eq!(read("bob").0, "403");
+    for (id, texts) in (1..=3).flat_map(|id| [(id, ["127.0.0.1", "bob"]), (id, ["127.0.0.2", "alice-rest"])])
+    {
+        let is_denial =
+            |line: &str| ["denied", "User:alice", "Produce"].iter().chain(&texts).all(|it| line.contains(it));
+        wait_until(&format!("node {id} logs {texts:?}"), || cluster.output(id).lines().any(is_denial));
+    }
+    // The second request of a connection does not inherit the first one's login.
+    let url = format!("http://{}/topics", cluster.address(1, "SASL_PLAINTEXT"));
+    let mut twice = Command::new("curl");
+    for (at, user) in ["alice:alice-secret", "alice:wrong-secret"].into_iter().enumerate() {
+        twice.args((at > 0).then_some("--next")).args(["--silent", "--noproxy", "*", "--user", user, &url]);
+        twice.args(["--output", "/dev/null", "--write-out", "%{http_code}/%{num_connects} "]);
+    }
+    assert_eq!(cluster.run(&mut twice).expect("curl").text(), "200/1 401/0 ");
+    cluster.assert_no_secret_logged();
+}
+
 #[test]
 fn cluster_survives_certificate_rotation_and_kills() {
     let Some(mut cluster) = SecuredCluster::start(3) else { return };
