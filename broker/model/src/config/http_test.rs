@@ -4,7 +4,7 @@ use super::*;
 
 fn read(name: &str, value: &str) -> Result<HttpSettings, String> {
     let parsed = BrokerSettings::from_pairs([(name, value)]);
-    parsed.map(|(settings, _)| settings.http()).map_err(|errors| errors[0].to_string())
+    parsed.map(|(settings, _)| settings.http()).map_err(|error| error.to_string())
 }
 
 #[test]
