@@ -53,7 +53,7 @@ pub struct BatchBudget {
 }
 
 impl BatchBudget {
-    /// Runs `validate` for a payload of `bytes` bytes, with at most `steps` and at most what the batch has left.
+    /// Runs `validate` for a payload of `bytes` bytes, with `steps` or with what the batch has left.
     pub(crate) fn spend<T>(
         &mut self,
         bytes: usize,

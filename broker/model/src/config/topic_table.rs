@@ -1,5 +1,5 @@
 //! The table of Kafka 4.3's topic configs (KIP-226), sorted by name. Names, types, defaults and validation
-//! follow Kafka's `LogConfig`. The configs of schema validation are not Kafka's, so listings omit them unless set.
+//! follow Kafka's `LogConfig`. The configs of schema validation are not Kafka's, and are listed only if set.
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
 use super::schema_validation::{MODES, STRATEGIES};

@@ -1,7 +1,7 @@
 //! Adapts the registry core to the coordinator runtime.
 //!
-//! The coordinator decides writes and hands out snapshots. It parses no schema and builds no list: the task of
-//! the request does that, on a snapshot. Every reply waits until the state that it shows is committed.
+//! The coordinator decides writes and hands out snapshots. It parses no schema and builds no list: the task
+//! of the request does that, on a snapshot. Every reply waits until the state that it shows is committed.
 
 use super::acls::Rights;
 use super::messages::Generation;

@@ -79,7 +79,7 @@ pub struct SchemaRegistry {
 }
 
 impl SchemaRegistry {
-    /// Creates the registry without starting it. `image_changed` is notified whenever `image` has a new value.
+    /// Creates the registry without starting it. `image_changed` is notified for each new `image`.
     pub fn new<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,

@@ -134,7 +134,7 @@ pub(super) fn produce(programs: &Programs, producer: Producer, records: u64) -> 
     let mode = if let Producer::Avro(mode) = producer { mode } else { "none" };
     let mut create = Command::new(&programs.tidemark);
     create.args(["topics", "create", "bench", "-b", &broker.addr().to_string()]);
-    let created = create.args(["--config", &format!("tidemark.value.schema.validation={mode}")]).output()?;
+    let created = create.args(["--set", &format!("tidemark.value.schema.validation={mode}")]).output()?;
     if !created.status.success() {
         return Err(String::from_utf8_lossy(&created.stderr).into_owned().into());
     }
@@ -216,7 +216,7 @@ fn register(addr: SocketAddr, subject: &str) -> Measurement<i32> {
     Ok(response["id"].as_i64().ok_or("the response has no id")? as i32)
 }
 
-/// Writes the schemas with the ids 2 to `last` to `_schemas` as another registry would, each in its own subject.
+/// Writes the schemas with the ids 2 to `last` to `_schemas` as a client, each in its own subject.
 fn append_schemas(leader: SocketAddr, last: u32) -> Measurement<()> {
     let record = |id: &u32| {
         let key = format!(r#"{{"keytype":"SCHEMA","subject":"topic-{id}-value","version":1,"magic":1}}"#);

@@ -46,7 +46,7 @@ pub struct ProducePart {
     /// coordinator has already applied the change, so the batch is appended regardless of its size and of
     /// `min.insync.replicas`, and then waits to commit.
     pub led_in: Option<LeaderEpoch>,
-    /// Set by a coordinator whose partition clients may write to: the only base offset that the batch may get.
+    /// Set by a coordinator whose partition clients may write to: the base offset that the batch must get.
     pub base_offset: Option<Offset>,
     /// How the shard validates `batch` if it is transactional. With `led_in`, it ignores sequence numbers.
     pub transaction: TransactionCheck,
