@@ -6,9 +6,14 @@ use ::registry::subject::{self, ALL_CONTEXTS, DEFAULT_CONTEXT};
 use ::registry::{Deleted, Page, Version, View};
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
+use std::borrow::Cow;
 
-/// The largest body. It has room for the largest schema with every character escaped.
+/// The largest body. It has room for the largest schema with its quotes and line breaks escaped.
 const BODY_BYTES_MAX: usize = 4 << 20;
+
+/// The most JSON values in a body, in which the schema is one string. A value of three bytes can take
+/// hundreds once it is parsed.
+const BODY_VALUES_MAX: usize = 10_000;
 
 pub(super) struct Call {
     pub path: Vec<(String, String)>,
@@ -95,12 +100,16 @@ impl Call {
 
     /// The body, which must be a JSON object.
     pub fn json<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
-        let body = self.body.as_deref().unwrap_or_default().trim_ascii();
+        let too_large =
+            |limit, unit| ApiError::coded(42209, format!("The body exceeds the limit of {limit} {unit}"));
+        let body = self.body.as_deref().unwrap_or_default();
         if body.len() > BODY_BYTES_MAX {
-            return Err(ApiError::coded(
-                42209,
-                format!("The body exceeds the limit of {BODY_BYTES_MAX} bytes"),
-            ));
+            return Err(too_large(BODY_BYTES_MAX, "bytes"));
+        }
+        let body = as_utf8(body)?;
+        let body = body.trim_ascii();
+        if count_values(body) > BODY_VALUES_MAX {
+            return Err(too_large(BODY_VALUES_MAX, "JSON values"));
         }
         if body.is_empty() || body == b"null" {
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "The request needs a body"));
@@ -116,3 +125,34 @@ impl Call {
 fn not_a_number() -> ApiError {
     ApiError::of_status(StatusCode::NOT_FOUND)
 }
+
+/// The body without a byte order mark. After that of UTF-16, which Windows tools write, it is converted.
+fn as_utf8(body: &[u8]) -> Result<Cow<'_, [u8]>, ApiError> {
+    let (unit, rest): (fn([u8; 2]) -> u16, _) = match body {
+        [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
+        [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => return Ok(Cow::Borrowed(rest)),
+    };
+    let units = rest.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
+    let text: Result<String, _> = char::decode_utf16(units).collect();
+    text.map(|text| Cow::Owned(text.into_bytes()))
+        .map_err(|_| ApiError::bad_request("The body is not UTF-16"))
+}
+
+/// An upper bound on the number of values inside a JSON text: each follows a comma or an opening bracket.
+fn count_values(json: &[u8]) -> usize {
+    let (mut count, mut in_string, mut bytes) = (0, false, json.iter());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => in_string = !in_string,
+            b'\\' => _ = bytes.next(),
+            b',' | b'[' | b'{' if !in_string => count += 1,
+            _ => {}
+        }
+    }
+    count
+}
+
+#[cfg(test)]
+#[path = "call_test.rs"]
+mod tests;

@@ -26,7 +26,7 @@ pub(super) fn negotiate(headers: &HeaderMap) -> Result<&'static str, ApiError> {
         let mut parts = range.split(';').map(str::trim);
         let name = parts.next().unwrap_or_default().to_ascii_lowercase();
         let quality = parts.find_map(|part| part.strip_prefix("q=")?.parse::<f32>().ok()).unwrap_or(1.0);
-        let is_wildcard = matches!(name.as_str(), "*" | "*/*" | "application/*");
+        let is_wildcard = name == "*" || name.starts_with("*/") || name == "application/*";
         if let Some(index) = RESPONSE_TYPES.iter().position(|media| is_wildcard || *media == name) {
             best = best.max(Some(((quality * 1000.0) as u32, !is_wildcard, std::cmp::Reverse(index))));
         }

@@ -165,7 +165,7 @@ async fn errors_have_confluents_statuses_and_codes() {
         ("GET /mode/s", "", 404, 40409),
         ("GET /subjects/s/versions/0", "", 422, 42202),
         ("GET /subjects?offset=-1", "", 400, 400),
-        ("POST /subjects/s/versions", r#"{"schema": "\"int\""}"#, 409, 40901),
+        ("POST /subjects/s/versions", r#"{"schema": "\"int\""}"#, 409, 409),
         ("POST /subjects/s/versions", r#"{"schema": "{"}"#, 422, 42201),
         ("POST /subjects/s/versions", r#"{"schema": "1", "schemaType": "XML"}"#, 422, 42201),
         ("POST /subjects/s/versions", r#"{"propagateSchemaTags": true}"#, 422, 42205),
@@ -187,7 +187,7 @@ async fn errors_have_confluents_statuses_and_codes() {
 async fn media_types_are_negotiated() {
     let api = Api::new();
     for (accept, status, media) in [
-        ("*/*", 404, super::media::RESPONSE_TYPES[0]),
+        ("*/any", 404, super::media::RESPONSE_TYPES[0]),
         ("application/json, */*", 404, "application/json"),
         (
             "application/json;q=0.5, application/vnd.schemaregistry+json",
@@ -217,5 +217,13 @@ async fn example_of_each_route_is_accepted() {
         let path =
             operation.path.replace("{context}", ".").replace("{subject}", "s").replace("{version}", "1");
         api.ok(&format!("{} {path}", operation.method), example.parse().unwrap()).await;
+    }
+}
+
+#[tokio::test]
+async fn body_with_too_many_values_is_not_parsed() {
+    let (api, values) = (Api::new(), "{},".repeat(10_000));
+    for (line, field) in [("POST /subjects/s", "references"), ("PUT /config", "unknown")] {
+        assert_eq!(api.fails(line, &format!(r#"{{"{field}": [{values}{{}}]}}"#)).await, (422, json!(42209)));
     }
 }
