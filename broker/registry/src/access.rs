@@ -16,7 +16,7 @@ pub enum Resource<'a> {
 pub enum Action {
     /// Reads schemas, a config or a mode.
     Read,
-    /// Registers a schema. On the registry, it imports a schema with a given id.
+    /// Registers a schema. On the registry, it imports a schema with a given id, or creates a context.
     Write,
     /// Deletes versions or a context.
     Delete,

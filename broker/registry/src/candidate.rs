@@ -46,7 +46,7 @@ impl Candidate {
     /// version may be absent on either side.
     fn has_attributes_of(&self, found: Found) -> bool {
         let (ours, theirs) = (&self.content, &*found.entry.content);
-        let rest = |content: &Content| content.metadata.as_ref().and_then(Metadata::without_version);
+        let none = Metadata::default();
         let has_version = match (ours.property(VERSION_PROPERTY), theirs.property(VERSION_PROPERTY)) {
             (None, _) => true,
             (Some(ours), None) => ours.parse() == Ok(found.version),
@@ -56,7 +56,11 @@ impl Candidate {
             && ours.references == theirs.references
             && ours.rule_set == theirs.rule_set
             && has_version
-            && rest(ours) == rest(theirs)
+            && ours
+                .metadata
+                .as_ref()
+                .unwrap_or(&none)
+                .equals_without_version(theirs.metadata.as_ref().unwrap_or(&none))
     }
 
     /// Whether a stored schema differs only in its spelling, as those of other registries do.

@@ -1,3 +1,5 @@
+//! Tests of checks that overlap with other requests and with reloads.
+
 use crate::fixture::*;
 use crate::limits::MAX_CHECK_ATTEMPTS;
 use crate::*;
@@ -11,7 +13,7 @@ fn code(result: Result<Response, Error>) -> Result<(), u32> {
 fn concurrent_registrations_are_checked_against_each_other() {
     let mut f = Fixture::default();
     let steps = ["A", "A", "B"].map(|fields| f.start(register("s", record(fields))));
-    assert_eq!(steps.map(|step| code(f.complete(step))), [Ok(()), Ok(()), Err(40901)]);
+    assert_eq!(steps.map(|step| code(f.complete(step))), [Ok(()), Ok(()), Err(409)]);
     assert_eq!(f.versions("s"), [1]);
 }
 
@@ -21,7 +23,7 @@ fn change_of_the_level_the_mode_or_a_reference_repeats_the_check() {
     f.register("s", record("A")).unwrap();
     let step = f.start(register("s", record("b")));
     f.configure("", json!({"compatibility": "FULL"}));
-    assert_eq!(code(f.complete(step)), Err(40901));
+    assert_eq!(code(f.complete(step)), Err(409));
 
     let step = f.start(register("u", using("U", "R", "s", 1)));
     f.delete_permanently("s");

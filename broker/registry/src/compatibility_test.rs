@@ -1,3 +1,5 @@
+//! Tests of which versions a check compares, and of its messages.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::{Value, json};
@@ -46,7 +48,7 @@ fn only_versions_of_the_same_group_are_compared() {
     let major = |fields, major| with(record(fields), json!({"metadata": {"properties": {"major": major}}}));
     f.register("s", major("A", "1")).unwrap();
     assert_eq!(f.register("s", major("B", "2")), Ok((2, 2)));
-    assert_eq!(f.register("s", major("Bc", "1")), Err(40901));
+    assert_eq!(f.register("s", major("Bc", "1")), Err(409));
 }
 
 #[test]
@@ -57,8 +59,8 @@ fn reserved_fields_stay_reserved_and_unused() {
         with(record(fields), json!({"metadata": {"properties": {"confluent:reserved": names}}}))
     };
     f.register("s", reserving("A", "b, c")).unwrap();
-    assert_eq!(f.register("s", record("Ab")), Err(40901));
-    assert_eq!(f.register("s", reserving("Ad", "b")), Err(40901));
+    assert_eq!(f.register("s", record("Ab")), Err(409));
+    assert_eq!(f.register("s", reserving("Ad", "b")), Err(409));
     assert_eq!(f.register("s", record("Ad")), Ok((2, 2)));
 }
 
@@ -70,7 +72,7 @@ fn earlier_version_that_cannot_be_parsed_rejects() {
         r#"{"id":1,"schemaType":"XML","schema":"<a/>"}"#,
     )
     .unwrap();
-    assert_eq!(f.register("s", record("a")), Err(40901));
+    assert_eq!(f.register("s", record("a")), Err(409));
     f.configure("s", json!({"compatibility": "NONE"}));
     assert_eq!(f.register("s", record("a")), Ok((2, 2)));
 }

@@ -1,3 +1,5 @@
+//! Tests of soft and hard deletes.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::json;

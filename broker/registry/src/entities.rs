@@ -1,10 +1,10 @@
 //! A schema as clients send and receive it, in Confluent's JSON.
 
 use crate::RuleSet;
-use serde::de::Error as _;
+use serde::de::{Error as _, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 /// The property of [`Metadata`] in which a schema records its own version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
@@ -124,6 +124,12 @@ impl Metadata {
         (self != Metadata::default()).then_some(self)
     }
 
+    pub(crate) fn equals_without_version(&self, other: &Metadata) -> bool {
+        let [ours, theirs] =
+            [self, other].map(|it| it.properties.iter().filter(|(name, _)| *name != VERSION_PROPERTY));
+        self.tags == other.tags && self.sensitive == other.sensitive && ours.eq(theirs)
+    }
+
     pub(crate) fn without_version(&self) -> Option<Metadata> {
         let mut rest = self.clone();
         rest.properties.remove(VERSION_PROPERTY);
@@ -142,28 +148,56 @@ pub(crate) fn null_as_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + D
     Ok(Option::deserialize(from)?.unwrap_or_default())
 }
 
-/// Confluent's registry accepts a number in quotes.
+/// A string, a number or a boolean as text: Confluent's registry accepts each in place of the others. An
+/// array or an object is rejected at its first byte.
+struct Scalar(String);
+
+impl<'de> Deserialize<'de> for Scalar {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Scalar, D::Error> {
+        from.deserialize_any(ScalarVisitor).map(Scalar)
+    }
+}
+
+struct ScalarVisitor;
+
+impl Visitor<'_> for ScalarVisitor {
+    type Value = String;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string, a number or a boolean")
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<String, E> {
+        Ok(text.to_owned())
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<String, E> {
+        Ok(value.to_string())
+    }
+
+    fn visit_i64<E>(self, number: i64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_u64<E>(self, number: u64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_f64<E>(self, number: f64) -> Result<String, E> {
+        Ok(format!("{number:?}"))
+    }
+}
+
 fn number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i32>, D::Error> {
-    let number = match Value::deserialize(from)? {
-        Value::Null => return Ok(None),
-        Value::String(text) => text.trim().parse().ok(),
-        other => other.as_i64().and_then(|number| number.try_into().ok()),
-    };
-    number.map(Some).ok_or_else(|| D::Error::custom("expected a 32-bit integer"))
+    let number = Option::deserialize(from)?.map(|Scalar(text)| text.trim().parse());
+    number.transpose().map_err(|_| D::Error::custom("expected a 32-bit integer"))
 }
 
 fn number_or_zero<'de, D: Deserializer<'de>>(from: D) -> Result<i32, D::Error> {
     Ok(number(from)?.unwrap_or(0))
 }
 
-/// Confluent's registry accepts a number or a boolean as text.
 pub(crate) fn text_map<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, String>, D::Error> {
-    let map: BTreeMap<String, Value> = null_as_default(from)?;
-    map.into_iter()
-        .map(|(name, value)| match value {
-            Value::String(text) => Ok((name, text)),
-            Value::Number(_) | Value::Bool(_) => Ok((name, value.to_string())),
-            _ => Err(D::Error::custom("expected a map of strings")),
-        })
-        .collect()
+    let map: BTreeMap<String, Scalar> = null_as_default(from)?;
+    Ok(map.into_iter().map(|(name, Scalar(text))| (name, text)).collect())
 }

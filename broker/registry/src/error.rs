@@ -111,7 +111,8 @@ impl Error {
             Error::VersionNotSoftDeleted(..) => 40407,
             Error::ConfigNotFound(_) => 40408,
             Error::ModeNotFound(_) => 40409,
-            Error::Incompatible(..) => 40901,
+            // Confluent has 40901 since 8.2. Its Python client's tests, Karapace and older versions have 409.
+            Error::Incompatible(..) => 409,
             Error::InvalidSchema(_) => 42201,
             Error::InvalidVersion(_) => 42202,
             Error::InvalidLevel => 42203,

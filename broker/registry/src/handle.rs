@@ -2,6 +2,7 @@
 
 use crate::access::{may_read, require};
 use crate::check::Task;
+use crate::limits::MAX_SEARCHED_CONTEXTS;
 use crate::lists::Filter;
 use crate::subject::{self, normalize};
 use crate::{
@@ -72,6 +73,13 @@ impl Registry {
         Step::Done(Outcome { records, response })
     }
 
+    /// A right on a subject holds in every context. So the first use of a context needs a right on the
+    /// registry, or one client could use up the limits on contexts and configs.
+    fn is_in_new_context(&self, subject: &str) -> bool {
+        let context = subject::context_of(subject);
+        context != subject::DEFAULT_CONTEXT && !self.ids.contains_key(context)
+    }
+
     fn decide(&self, request: Request, authorize: Authorize) -> Result<Decision, Error> {
         let open = |subject: &str, action| {
             let subject = self.follow_alias(subject);
@@ -81,7 +89,11 @@ impl Registry {
             let scope = normalize(&subject.unwrap_or_default());
             let resource =
                 if subject::is_context(&scope) { Resource::Registry } else { Resource::Subject(&scope) };
-            require(authorize, resource, action).map(|()| scope)
+            require(authorize, resource, action)?;
+            if action == Action::Configure && self.is_in_new_context(&scope) {
+                require(authorize, Resource::Registry, action)?;
+            }
+            Ok::<_, Error>(scope)
         };
         Ok(match request {
             Request::Resolve(selector) => {
@@ -130,15 +142,16 @@ impl Registry {
             Request::Lookup { subject, schema, normalize, deleted, view } => {
                 let subject = open(&subject, Action::Read)?;
                 require_references(&subject, &schema, authorize)?;
-                let mut others = self.in_other_contexts(&subject);
-                others.retain(|other| {
-                    may_read(authorize, other) && require_references(other, &schema, authorize).is_ok()
-                });
+                let others = (self.in_other_contexts(&subject).into_iter())
+                    .filter(|other| may_read(authorize, other))
+                    .take(MAX_SEARCHED_CONTEXTS)
+                    .filter(|other| require_references(other, &schema, authorize).is_ok())
+                    .collect();
                 Task::Lookup { subject, others, input: *schema, normalize, deleted, view }.into()
             }
             Request::Register { subject, schema, normalize, view } => {
                 let subject = open(&subject, Action::Write)?;
-                if schema.imported_id().is_some() {
+                if schema.imported_id().is_some() || self.is_in_new_context(&subject) {
                     require(authorize, Resource::Registry, Action::Write)?;
                 }
                 require_references(&subject, &schema, authorize)?;

@@ -76,7 +76,7 @@ fn event() -> impl Strategy<Value = Event> {
 /// All that decides the responses of a registry.
 fn dump(registry: &Registry) -> Value {
     let versions: Vec<_> = registry.covered("").map(|found| found.info()).collect();
-    let configs: Vec<_> = registry.configs.iter().map(|(scope, stored)| (scope, &stored.fields)).collect();
+    let configs: Vec<_> = registry.configs.iter().map(|(scope, stored)| (scope, &stored.config)).collect();
     let ids: Vec<_> = (registry.ids.iter())
         .flat_map(|(context, ids)| (0..=ids.highest()).map(move |id| (context, id, ids.assignment(id))))
         .map(|(context, id, known)| (context, id, known.map(|known| known.fingerprint.to_string())))

@@ -1,3 +1,5 @@
+//! Tests of authorization, and of the JSON in which requests cross nodes.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::json;
@@ -81,4 +83,29 @@ fn requests_and_responses_survive_json() {
         let response = f.send(request);
         assert_eq!(serde_json::from_value::<Result<Response, Error>>(json!(response)).unwrap(), response);
     }
+}
+
+#[test]
+fn first_use_of_a_context_needs_a_right_on_the_registry() {
+    let mut f = fixture();
+    for (subject, expected) in [(":.c:s", Ok(())), (":.new:s", Err(40301))] {
+        let update = Box::new(ConfigUpdate::level(Level::None));
+        for request in [
+            register(subject, record("A")),
+            Request::SetConfig { subject: Some(subject.into()), update },
+            Request::SetMode { subject: Some(subject.into()), mode: Some(Mode::ReadWrite), force: false },
+        ] {
+            let step = f.registry.handle(request, &|resource, _| resource != Resource::Registry, NOW);
+            assert_eq!(f.complete(step).map(drop).map_err(|error| error.code()), expected, "{subject}");
+        }
+    }
+}
+
+#[test]
+fn array_in_place_of_a_scalar_is_rejected_before_it_is_read() {
+    for start in [r#"{"id":["#, r#"{"references":[{"version":["#, r#"{"metadata":{"properties":{"p":["#] {
+        let error = serde_json::from_str::<SchemaInput>(start).unwrap_err();
+        assert!(error.is_data(), "{error}");
+    }
+    assert_eq!(input(json!({"id": "7", "version": null})).id, Some(7));
 }

@@ -41,6 +41,9 @@ pub const MAX_LISTED_BYTES: usize = 32 << 20;
 /// finds only those with the same text.
 pub const MAX_SEARCHED_BYTES: usize = 4 << 20;
 
+/// The most other contexts in which a lookup seeks the schema of a subject without a context.
+pub const MAX_SEARCHED_CONTEXTS: usize = 32;
+
 /// The most schema text that one compatibility check compares, in bytes. Beyond it, the check rejects.
 pub const MAX_COMPARED_BYTES: usize = 64 << 20;
 

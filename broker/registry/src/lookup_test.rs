@@ -1,3 +1,5 @@
+//! Tests of the ways to find one schema.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::json;

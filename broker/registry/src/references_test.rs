@@ -1,3 +1,5 @@
+//! Tests of references and of their limits.
+
 use crate::fixture::*;
 use crate::limits::MAX_REFERENCE_DEPTH;
 use crate::*;

@@ -1,3 +1,5 @@
+//! Tests of ids, versions, inherited metadata and imports.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::json;

@@ -7,7 +7,6 @@ use crate::subject::{self, DEFAULT_CONTEXT, context_of};
 use crate::{Guid, Mode, Registry};
 use bytes::Bytes;
 use serde::Deserialize;
-use serde_json::{Map, Value};
 use std::sync::Arc;
 
 /// Why a record was not applied, or not fully. The caller reports it and continues with the next record.
@@ -125,9 +124,9 @@ impl Registry {
                 }
             },
             KeyType::Config => {
-                let fields: Map<String, Value> = serde_json::from_slice(value).map_err(corrupt)?;
                 let config = serde_json::from_slice(value).map_err(corrupt)?;
-                self.configs.insert(subject, Arc::new(StoredConfig { config, fields }));
+                self.configs
+                    .insert(subject, Arc::new(StoredConfig { config, value: Bytes::copy_from_slice(value) }));
             }
             KeyType::Mode => {
                 let ModeValue { mode } = serde_json::from_slice(value).map_err(corrupt)?;

@@ -1,3 +1,5 @@
+//! Tests of the format of the topic, and of the data of other registries.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::{Value, json};

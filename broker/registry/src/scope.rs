@@ -69,7 +69,8 @@ impl Registry {
 
     pub(crate) fn set_config(&self, scope: &str, update: &ConfigUpdate) -> Result<Decision, Error> {
         let stored = self.configs.get(scope);
-        let mut fields = stored.map(|stored| stored.fields.clone()).unwrap_or_default();
+        let mut fields =
+            stored.and_then(|stored| serde_json::from_slice(&stored.value).ok()).unwrap_or_default();
         let config = update.apply(&mut fields)?;
         subject::validate_scope(scope)?;
         self.require_writable(scope)?;

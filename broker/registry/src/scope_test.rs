@@ -1,3 +1,5 @@
+//! Tests of configs and modes.
+
 use crate::fixture::*;
 use crate::*;
 use serde_json::json;

@@ -6,7 +6,6 @@ use crate::subject::context_of;
 use crate::{Config, Guid, Level, Mode, SchemaInfo, Version};
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
-use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -63,10 +62,11 @@ impl Entry {
     }
 }
 
-/// A config with all fields of its record.
+/// A config with its record.
 pub(crate) struct StoredConfig {
     pub config: Config,
-    pub fields: Map<String, Value>,
+    /// The value of the record, which may have unknown fields. Only an update parses them.
+    pub value: Bytes,
 }
 
 /// An entry with its position.
