@@ -51,8 +51,9 @@ Person = dict[str, Any]
 
 
 def registry() -> SchemaRegistryClient:
-    """A client that has cached nothing."""
-    return SchemaRegistryClient({"url": ",".join(f"http://{node}" for node in BOOTSTRAP.split(","))})
+    """A client that has cached nothing. With retries, it would wait seconds for the killed node each time."""
+    urls = ",".join(f"http://{node}" for node in BOOTSTRAP.split(","))
+    return SchemaRegistryClient({"url": urls, "max.retries": 0})
 
 
 def people(version: str) -> list[Person]:

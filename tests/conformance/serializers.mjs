@@ -18,8 +18,8 @@ const schemas = JSON.parse(readFileSync(process.argv[3], 'utf8'))
 const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 50, maxRetryTime: 1000 } })
 const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
 
-// A client that has cached nothing.
-const registry = () => new confluent.SchemaRegistryClient({ baseURLs: brokers.map(node => `http://${node}`) })
+// A client that has cached nothing. With retries, it would wait seconds for the killed node each time.
+const registry = () => new confluent.SchemaRegistryClient({ baseURLs: brokers.map(node => `http://${node}`), maxRetries: 0 })
 
 const topicOf = format => `people-${format.toLowerCase()}`
 const subjectOf = format => `${topicOf(format)}-value`

@@ -8,7 +8,8 @@
 //! 3. sees an incompatible version rejected, with the name of the field;
 //! 4. consumes the records of both versions, with a registry client that has cached nothing.
 //!
-//! The programs do not retry: a request during the failover succeeds with the client's own settings.
+//! The registry clients do not retry. They only move on to the next node, which must serve the request even
+//! during the failover.
 
 use crate::broker::Broker;
 use crate::tools::{kcat, root, run, run_interactive};
@@ -27,6 +28,7 @@ pub fn run_with_registry_failover(mut program: Command) {
         let leader = metadata.split("partition 0, leader ").nth(1).and_then(|rest| rest.split(',').next());
         let leader: usize = leader.and_then(|id| id.parse().ok()).expect("_schemas has a leader");
         nodes[leader - 1].kill();
+        println!("  killed node {leader}");
         killed = Some(leader);
     });
     let logs = || nodes.iter().map(Broker::output).collect::<Vec<_>>().join("\n");
