@@ -82,6 +82,8 @@ pub enum Cause {
     ShortRow { cells: usize, columns: usize, header_line: u64 },
     #[error("the schema has no such field; its fields are {0}")]
     UnknownColumn(String),
+    #[error("no name in the header is a field of the schema; its fields are {0}")]
+    NoKnownColumn(String),
     #[error("the header has no column {0:?}")]
     MissingColumn(String),
     #[error("the row has both fields and a whole value, or two keys")]
@@ -102,6 +104,8 @@ pub enum Cause {
     LeadingZerosAfterNumbers(String),
     #[error("{0:?} may have lost digits in a spreadsheet: write the integer in full")]
     RoundedInteger(String),
+    #[error("{0:?} may count days since 1900, as in a spreadsheet, or since 1970: write it like 2024-01-31")]
+    SerialDate(String),
     #[error("the integer {0} would lose digits as a floating-point number")]
     InexactInteger(String),
 
@@ -124,9 +128,10 @@ impl Cause {
         match self {
             Cause::AmbiguousDelimiter(..) => Some("delimiter"),
             Cause::AmbiguousNumber(_) | Cause::CommaInNumber(_) | Cause::MixedDecimals(_) => Some("decimal"),
-            Cause::DelimiterNotInHeader { .. } | Cause::NumberInHeader(_) | Cause::UnnamedColumn { .. } => {
-                Some("header-line")
-            }
+            Cause::DelimiterNotInHeader { .. }
+            | Cause::NumberInHeader(_)
+            | Cause::NoKnownColumn(_)
+            | Cause::UnnamedColumn { .. } => Some("header-line"),
             Cause::LeadingZerosAfterNumbers(_) => Some("text-column"),
             _ => None,
         }

@@ -6,7 +6,8 @@ use super::rows::{Cell, Row};
 use super::text_mark::unmark;
 use crate::error::{Cause, ReadError, shorten};
 use crate::options::{Decimal, ReadOptions};
-use schema::{Field, FieldType, Format};
+use schema::{Field, FieldType, Format, Schema};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most field names that a message lists.
@@ -73,6 +74,8 @@ pub(super) struct Column {
     pub(super) name: String,
     pub(super) role: Role,
     pub(super) cell_type: CellType,
+    /// Whether the field is an Avro date or timestamp, which also accepts the digits of its number.
+    pub(super) is_date: bool,
 }
 
 pub(super) struct Header {
@@ -95,6 +98,7 @@ impl Header {
         let is_closed = fields.is_some() && format != Some(Format::Json);
         let fields = fields.unwrap_or_default();
         let names: Vec<Option<&str>> = row.iter().map(name).collect();
+        let dates = schema.map(date_fields).unwrap_or_default();
         let matcher = Matcher::new(&fields, &names);
         let text_columns: BTreeSet<&str> = options.text_columns.iter().map(String::as_str).collect();
         let (mut columns, mut ranks, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
@@ -105,7 +109,9 @@ impl Header {
             let (name, cell_type) = match index.zip(format) {
                 Some((index, format)) => (fields[index].name.as_str(), CellType::of(&fields[index], format)),
                 None if role == Role::Field && is_closed => {
-                    return Err(Cause::UnknownColumn(list(&fields)).in_field(cell.position, name));
+                    let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
+                    let cause = if has_match { Cause::UnknownColumn } else { Cause::NoKnownColumn };
+                    return Err(cause(list(&fields)).in_field(cell.position, name));
                 }
                 None if text_columns.contains(name) => (name, CellType::TEXT),
                 None => (name, CellType::ANY),
@@ -115,7 +121,7 @@ impl Header {
             {
                 return Err(Cause::DuplicateColumn(first).in_field(cell.position, name));
             }
-            columns.push(Column { name: name.to_owned(), role, cell_type });
+            columns.push(Column { name: name.to_owned(), role, cell_type, is_date: dates.contains(name) });
             ranks.push(index.unwrap_or(usize::MAX));
         }
         let has_whole_values = columns.iter().any(|column| matches!(column.role, Role::Value(_)));
@@ -136,6 +142,18 @@ impl Header {
     pub(super) fn line(&self) -> u64 {
         self.row[0].position.line
     }
+}
+
+/// The top-level fields of an Avro record that hold a date or a timestamp.
+fn date_fields(schema: &Schema) -> BTreeSet<String> {
+    let is_date = |branch: &Value| {
+        branch["logicalType"].as_str().is_some_and(|name| name == "date" || name.contains("timestamp"))
+    };
+    let has_date = |of: &Value| is_date(of) || of.as_array().is_some_and(|union| union.iter().any(is_date));
+    let text = if schema.format() == Format::Avro { schema.canonical() } else { "null" };
+    let record: Value = serde_json::from_str(text).unwrap_or_default();
+    let fields = record["fields"].as_array().into_iter().flatten().filter(|field| has_date(&field["type"]));
+    fields.filter_map(|field| field["name"].as_str()).map(str::to_owned).collect()
 }
 
 fn name(cell: &Cell) -> Option<&str> {

@@ -101,9 +101,12 @@ impl Table {
         let mut draft = Draft { line: start.line, key: Part::Null, value: Part::Null, headers: Vec::new() };
         let mut object = String::new();
         for &index in order.iter() {
-            let (Column { name, role, cell_type }, cell) = (&columns[index], &row[index]);
+            let (Column { name, role, cell_type, is_date }, cell) = (&columns[index], &row[index]);
             let at_cell = |cause: Cause| cause.at(cell.position);
             match *role {
+                Role::Field if *is_date && is_serial_date(&cell.text) => {
+                    return Err(at_cell(Cause::SerialDate(cell.text.clone())));
+                }
                 Role::Field if has_fields => {
                     if let Some(json) = cells.json(index, *cell_type, &cell.text).map_err(at_cell)? {
                         object.extend([
@@ -167,6 +170,11 @@ impl Table {
         }
         Ok(())
     }
+}
+
+/// Whether `text` may be a spreadsheet's number for a date. The writer's own numbers are negative or longer.
+fn is_serial_date(text: &str) -> bool {
+    (1..=6).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// The key or value in a cell that is not empty.

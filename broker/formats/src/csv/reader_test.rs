@@ -91,6 +91,7 @@ fn values_that_do_not_fit_are_rejected() {
         ("\"long\"", "9223372036854775808", "the value does not fit schema 7"),
         ("\"int\"", "2147483648", "the value does not fit schema 7"),
         ("\"double\"", "9007199254740993", "the integer 9007199254740993 would lose digits"),
+        (r#"["null",{"type":"int","logicalType":"date"}]"#, "45365", "\"45365\" may count days since 1900"),
         ("\"boolean\"", "maybe", "\"maybe\" is not true or false"),
         (r#"{"type":"array","items":"int"}"#, "[1", "invalid JSON"),
     ] {
@@ -102,6 +103,12 @@ fn values_that_do_not_fit_are_rejected() {
         );
     }
     let order = avro(ORDER);
+    assert_rejected(
+        Csv,
+        &order,
+        "Report\n",
+        "line 1, column 1 (\"Report\"): no name in the header is a field",
+    );
     assert_rejected(
         Csv,
         &order,

@@ -25,6 +25,9 @@ fn invalid_json_is_rejected_with_line_column_and_cause() {
     for (file, start) in [
         ("[{},\n {\"é\": x}]", "line 2, column 8: invalid JSON: expected value"),
         ("[{},]", "line 1, column 5: invalid JSON: trailing comma"),
+        ("{\"a\":1,}", "line 1, column 8: invalid JSON: trailing comma"),
+        ("// Orders\n{}", "line 1, column 1: invalid JSON: comments are not allowed"),
+        ("{\"a\":NaN}", "line 1, column 6: invalid JSON: NaN and Infinity"),
         ("[{} {}]", "line 1, column 5: invalid JSON: expected `,` or `]`"),
         ("[{}", "line 1, column 4: invalid JSON: the text ends inside the array"),
         ("[1]\n[2]", "line 2, column 1: invalid JSON: text follows the array"),

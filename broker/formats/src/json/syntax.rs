@@ -89,9 +89,28 @@ fn located(text: &str, error: &serde_json::Error) -> SyntaxError {
     let offset = if error.is_eof() { text.len() } else { (line_start + error.column()).saturating_sub(1) };
     let message = error.to_string();
     let message = message.rsplit_once(" at line ").map_or(message.as_str(), |(message, _)| message);
-    let message = message.replace("EOF while parsing", "the text ends inside");
+    let message = match text.split_at_checked(offset).and_then(|(before, rest)| usual_mistake(before, rest)) {
+        Some(mistake) => mistake.to_owned(),
+        None => message.replace("EOF while parsing", "the text ends inside"),
+    };
     let cause = if text.as_bytes().get(offset) == Some(&0) { Cause::Nul } else { Cause::Json(message) };
     (offset.min(text.len()), cause)
+}
+
+/// Names the syntax error at `rest`, if it comes from JavaScript, Python or Markdown.
+fn usual_mistake(before: &str, rest: &str) -> Option<&'static str> {
+    let starts = |texts: &[&str]| texts.iter().any(|text| rest.starts_with(text));
+    Some(match () {
+        () if starts(&["}", "]"]) && before.trim_end().ends_with(',') => "trailing comma",
+        () if starts(&["//", "/*", "#"]) => "comments are not allowed",
+        () if starts(&["```"]) => "remove the Markdown code fence",
+        () if starts(&["NaN", "Infinity"]) => "NaN and Infinity are not numbers: write them as strings",
+        () if starts(&["'", "\u{201c}"]) => "strings need straight double quotes",
+        () if rest.is_empty() && matches!(before.trim(), "[" | "{") => {
+            "the line or the file ends after an opening bracket"
+        }
+        () => return None,
+    })
 }
 
 /// One member of an object, or one element of an array, whose name is empty.
