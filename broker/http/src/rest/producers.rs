@@ -31,7 +31,7 @@ const BUFFER_BYTES_MAX: usize = 16 << 20;
 /// `batch.size`, unless the topic's `max.message.bytes` is lower.
 const BATCH_BYTES_MAX: usize = 128 << 10;
 /// The size of the records that one request may have unacknowledged.
-const WINDOW_BYTES_MAX: usize = 4 << 20;
+pub(super) const WINDOW_BYTES_MAX: usize = 4 << 20;
 /// An estimate of the memory that a record takes in addition to its key, value and headers.
 const RECORD_OVERHEAD_BYTES: usize = 200;
 

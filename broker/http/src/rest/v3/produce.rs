@@ -10,7 +10,7 @@ use super::splitter::Splitter;
 use crate::body::BodyStream;
 use crate::error::ApiError;
 use crate::response::{self, BodySender, JSON};
-use crate::rest::producers::{Producers, Sent, Target};
+use crate::rest::producers::{Producers, Sent, Target, WINDOW_BYTES_MAX, record_bytes};
 use crate::rest::timestamp::Millis;
 use crate::rest::yielder::Yielder;
 use crate::rest::{admin, error};
@@ -21,15 +21,15 @@ use axum::http::{HeaderMap, StatusCode};
 use bytes::Bytes;
 use serde::Serialize;
 use std::sync::Arc;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// Maximum number of records whose lines have not been written. At the limit, the body is not read.
 const PENDING_MAX: usize = 1_024;
 /// Maximum size of a response that is not streamed. At the limit, the rest of the body is not written.
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 
-/// A record that the producer has, or the reason why it does not.
-type Submitted = Result<(Sent, Report), ApiError>;
+/// A record that the producer has, with its part of the window, or the reason why the producer does not.
+type Submitted = Result<(Sent, Report, OwnedSemaphorePermit), ApiError>;
 
 #[derive(Serialize)]
 struct Report {
@@ -54,6 +54,8 @@ struct Submitter {
     converter: Converter,
     /// The target of the previous record.
     target: Option<Target>,
+    /// A permit for each byte that may be unacknowledged.
+    window: Arc<Semaphore>,
 }
 
 pub(super) async fn produce(
@@ -65,7 +67,8 @@ pub(super) async fn produce(
     admin::check_topic_name(cluster.topic())?;
     let session = cluster.session.clone();
     let converter = Converter::new(&session, cluster.topic());
-    let submitter = Submitter { cluster, producers: producers.clone(), converter, target: None };
+    let window = Arc::new(Semaphore::new(WINDOW_BYTES_MAX));
+    let submitter = Submitter { cluster, producers: producers.clone(), converter, target: None, window };
     let (queue, submitted) = mpsc::channel(PENDING_MAX);
     let lines = Lines { session: session.clone(), producers, submitted };
     if headers.contains_key(TRANSFER_ENCODING) {
@@ -129,6 +132,9 @@ impl Submitter {
 
     /// Fails if no later record could be written either, because the topic is missing or denied.
     async fn submit(&mut self, Prepared { mut record, key, value }: Prepared) -> Result<Submitted, ApiError> {
+        let permit =
+            self.window.clone().acquire_many_owned(record_bytes(&record).min(WINDOW_BYTES_MAX) as u32);
+        let permit = permit.await.expect("the semaphore is never closed");
         let Submitter { cluster, producers, .. } = self;
         let target =
             match producers.target(&cluster.session, &record.topic, record.partition.as_slice()).await {
@@ -155,7 +161,7 @@ impl Submitter {
         };
         let sent = target.send(record).await;
         self.target = Some(target);
-        Ok(Ok((sent, report)))
+        Ok(Ok((sent, report, permit)))
     }
 }
 
@@ -196,7 +202,7 @@ impl Lines {
 
     async fn next(&mut self) -> Option<(StatusCode, Vec<u8>)> {
         let report = match self.submitted.recv().await? {
-            Ok((sent, report)) => match self.producers.outcome(&self.session, sent).await {
+            Ok((sent, report, _permit)) => match self.producers.outcome(&self.session, sent).await {
                 Ok(delivered) => Ok(Report {
                     partition_id: delivered.partition,
                     offset: delivered.offset.unwrap_or(-1),
