@@ -13,7 +13,7 @@ use serde::de::IgnoredAny;
 
 /// Maximum size of the JSON text of one key or value that is converted. Conversion builds a tree, which takes
 /// many times that memory, and does not yield.
-pub(super) const CONVERTED_TEXT_BYTES_MAX: usize = 2 << 20;
+pub(super) const CONVERTED_TEXT_BYTES_MAX: usize = 1 << 20;
 
 const ANY_PADDING: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::STANDARD,

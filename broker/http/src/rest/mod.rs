@@ -13,6 +13,7 @@ mod embedded;
 mod error;
 mod json;
 mod media;
+mod memory;
 mod producers;
 mod reader;
 mod records;

@@ -4,6 +4,7 @@
 //! Dropping a producer from the pool does not affect the requests that hold it.
 
 use super::admin::{Admin, TOPIC_RESOURCE, check_topic_name};
+use super::memory::Memory;
 use super::{CLIENT_ID, error};
 use crate::error::ApiError;
 use crate::node::{Identity, Node};
@@ -309,19 +310,28 @@ pub(super) fn check_count(records: usize) -> Result<(), ApiError> {
 }
 
 /// The converted records of one request, within its limits.
-#[derive(Default)]
-pub(super) struct Converted {
+pub(super) struct Converted<'a> {
     pub records: Vec<Record>,
     bytes: usize,
+    /// Covers what the records take beyond the size of the body.
+    memory: &'a mut Memory,
+    body_bytes: usize,
 }
 
-impl Converted {
+impl<'a> Converted<'a> {
+    pub fn new(memory: &'a mut Memory, body_bytes: usize) -> Converted<'a> {
+        Converted { records: Vec::new(), bytes: 0, memory, body_bytes }
+    }
+
     pub fn push(&mut self, record: Record) -> Result<(), ApiError> {
         self.bytes += record.topic.len() + record_bytes(&record);
         if self.bytes > CONVERTED_BYTES_MAX {
             return Err(error::too_large(CONVERTED_BYTES_MAX, "bytes of records in one request"));
         }
         self.records.push(record);
+        self.memory.cover(
+            (self.bytes + self.records.len() * RECORD_OVERHEAD_BYTES).saturating_sub(self.body_bytes),
+        )?;
         check_count(self.records.len())
     }
 }

@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 
 /// Maximum number of schemas that one response keeps. At the limit it starts again with none.
 const CACHED_SCHEMAS_MAX: usize = 64;
+/// Maximum size of a Protobuf schema that a request parses to find its subject.
+const NAMED_PROTOBUF_BYTES_MAX: usize = 16 << 10;
 
 /// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,70 +72,83 @@ pub(super) struct WriterSchema {
 }
 
 /// Finds or registers the schema that a request names. The schema must be a version of its subject.
+///
+/// The registry parses the schema, after it has checked the ACLs and outside the tasks that serve requests.
 pub(super) async fn writer_schema(
     session: &Session,
     (topic, side): (&str, Side),
     naming: &Naming,
     source: &Source,
 ) -> Result<WriterSchema, ApiError> {
-    let by_id = async |id| {
-        let failed =
-            |cause| error::registry(format!("Error when fetching schema by id. schemaId = {id}"), &cause);
-        session.schema_by_id(id).await.map_err(failed)
-    };
-    let given = match source {
-        Source::Id(id) => Some(by_id(*id).await?),
-        Source::Text(format, text) => Some(
-            Schema::parse(*format, text, &[])
-                .map_err(|cause| ApiError::coded(42205, format!("Invalid schema: {cause}")))?,
-        ),
-        Source::Version(_) => None,
-    };
-    let record_name = || {
-        let name = given.as_ref().and_then(Schema::record_name);
-        name.ok_or_else(|| {
-            error::bad_request("the strategy needs schema_id or schema, of a type with a name")
-        })
-    };
     let subject = match naming {
         Naming::Subject(subject) => subject.clone(),
         Naming::TopicName => side.subject(topic),
-        Naming::RecordName => record_name()?.to_owned(),
-        Naming::TopicRecordName => format!("{topic}-{}", record_name()?),
+        Naming::RecordName => record_name(session, source).await?,
+        Naming::TopicRecordName => format!("{topic}-{}", record_name(session, source).await?),
     };
-    let (id, version) = find_version(session, &subject, source, given.as_ref()).await.map_err(|cause| {
-        let action =
-            if matches!(source, Source::Text(..)) { "registering schema" } else { "fetching schema version" };
+    let (id, version) = find_version(session, &subject, source).await.map_err(|cause| {
+        let action = match (source, &cause) {
+            (Source::Text(..), Error::InvalidSchema(_)) => return invalid_schema(cause),
+            (Source::Text(..), _) => "registering schema",
+            _ => "fetching schema version",
+        };
         error::registry(format!("Error when {action}. subject = {}", error::excerpt(&subject)), &cause)
     })?;
-    let schema = match given {
-        Some(schema) => schema,
-        None => by_id(id).await?,
+    Ok(WriterSchema { subject, id, version, schema: by_id(session, id).await? })
+}
+
+fn invalid_schema(cause: impl std::fmt::Display) -> ApiError {
+    ApiError::coded(42205, format!("Invalid schema: {cause}"))
+}
+
+async fn by_id(session: &Session, id: i32) -> Result<Schema, ApiError> {
+    let failed =
+        |cause| error::registry(format!("Error when fetching schema by id. schemaId = {id}"), &cause);
+    session.schema_by_id(id).await.map_err(failed)
+}
+
+async fn record_name(session: &Session, source: &Source) -> Result<String, ApiError> {
+    let name = match source {
+        Source::Id(id) => by_id(session, *id).await?.record_name().map(str::to_owned),
+        Source::Text(format, text) => name_in_text(*format, text)?,
+        Source::Version(_) => None,
     };
-    Ok(WriterSchema { subject, id, version, schema })
+    name.ok_or_else(|| error::bad_request("the strategy needs schema_id or schema, of a type with a name"))
+}
+
+/// The record name of a schema whose subject, and so whose ACL, is not known yet. It takes little time.
+fn name_in_text(format: Format, text: &str) -> Result<Option<String>, ApiError> {
+    #[derive(Default, serde::Deserialize)]
+    struct Names {
+        name: Option<String>,
+        namespace: Option<String>,
+        title: Option<String>,
+    }
+    let names = || serde_json::from_str::<Names>(text).unwrap_or_default();
+    Ok(match format {
+        Format::Avro => match names() {
+            Names { name: Some(name), namespace: Some(namespace), .. }
+                if !namespace.is_empty() && !name.contains('.') =>
+            {
+                Some(format!("{namespace}.{name}"))
+            }
+            names => names.name,
+        },
+        Format::Json => names().title,
+        Format::Protobuf if text.len() > NAMED_PROTOBUF_BYTES_MAX => {
+            return Err(error::too_large(
+                NAMED_PROTOBUF_BYTES_MAX,
+                "bytes in a Protobuf schema with this strategy",
+            ));
+        }
+        Format::Protobuf => {
+            Schema::parse(format, text, &[]).map_err(invalid_schema)?.record_name().map(str::to_owned)
+        }
+    })
 }
 
 /// The id and the version of a schema in a subject.
-async fn find_version(
-    session: &Session,
-    subject: &str,
-    source: &Source,
-    given: Option<&Schema>,
-) -> Result<(i32, i32), Error> {
-    // Most requests use the latest version, which the node has cached.
-    if let Some(latest) = session.latest_schema(subject).await? {
-        let is_latest = match source {
-            Source::Id(id) => *id == latest.id,
-            Source::Text(format, _) => {
-                *format == latest.schema.format()
-                    && given.map(Schema::canonical) == Some(latest.schema.canonical())
-            }
-            Source::Version(version) => [Version::Latest, Version::Number(latest.version)].contains(version),
-        };
-        if is_latest {
-            return Ok((latest.id, latest.version));
-        }
-    }
+async fn find_version(session: &Session, subject: &str, source: &Source) -> Result<(i32, i32), Error> {
     let found = match source {
         Source::Id(id) => {
             let request =
@@ -251,3 +266,7 @@ async fn fetch(session: &Session, key: SchemaKey) -> Result<Option<Schema>, Erro
     };
     session.schema_by_id(id).await.map(Some)
 }
+
+#[cfg(test)]
+#[path = "schemas_test.rs"]
+mod tests;

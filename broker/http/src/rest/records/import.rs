@@ -8,6 +8,7 @@ use crate::error::ApiError;
 use crate::extract::{Path, Query};
 use crate::response::{self, JSON};
 use crate::rest::embedded::CONVERTED_TEXT_BYTES_MAX;
+use crate::rest::memory::Memory;
 use crate::rest::producers::{self, Converted, Outcome, Producers, TopicConfigs};
 use crate::rest::schemas::Side;
 use crate::rest::yielder::Yielder;
@@ -32,6 +33,7 @@ pub(super) async fn import(
     Path(topic): Path<String>,
     Query(pairs): Query<Vec<(String, String)>>,
     headers: HeaderMap,
+    mut memory: Memory,
     body: RequestBody,
 ) -> Result<Response, ApiError> {
     let mut parameters = Parameters::new(pairs);
@@ -49,7 +51,8 @@ pub(super) async fn import(
     }
     let id = |schema: &Option<Registered>| schema.as_ref().map(|schema| schema.id);
     let (key_schema_id, value_schema_id) = (id(&options.key_schema), id(&options.value_schema));
-    let (records, lines) = convert(Reader::new(format, options), &body, (&topic, partition)).await?;
+    let (records, lines) =
+        convert(Reader::new(format, options), &body, &mut memory, (&topic, partition)).await?;
     let target = producers.target(&session, &topic, partition.as_slice()).await?;
     if let Some(configs) = target.topic.configs {
         records.iter().zip(&lines).try_for_each(|(record, line)| check(record, *line, configs))?;
@@ -107,9 +110,11 @@ pub(super) async fn latest_schema(
 async fn convert(
     mut reader: Reader,
     body: &[u8],
+    memory: &mut Memory,
     (topic, partition): (&str, Option<i32>),
 ) -> Result<(Vec<Record>, Vec<u64>), ApiError> {
-    let (mut converted, mut lines, mut yielder) = (Converted::default(), Vec::new(), Yielder::default());
+    let (mut converted, mut lines, mut yielder) =
+        (Converted::new(memory, body.len()), Vec::new(), Yielder::default());
     for piece in body.chunks(runtime::YIELD_BYTES).map(Some).chain([None]) {
         match piece {
             Some(piece) => reader.push(piece),

@@ -9,6 +9,7 @@ use crate::extract::Path;
 use crate::response;
 use crate::rest::embedded::Embedded;
 use crate::rest::json::{self, Cursor};
+use crate::rest::memory::Memory;
 use crate::rest::producers::{self, Converted, Outcome, Producers};
 use crate::rest::schemas::{self, Naming, Side, Source, WriterSchema};
 use crate::rest::yielder::Yielder;
@@ -67,9 +68,10 @@ pub(super) async fn to_topic(
     session: Session,
     Path(topic): Path<String>,
     headers: HeaderMap,
+    memory: Memory,
     body: RequestBody,
 ) -> Result<Response, ApiError> {
-    produce(&producers, &session, (&topic, None), &headers, &body).await
+    produce(&producers, &session, (&topic, None), &headers, memory, &body).await
 }
 
 pub(super) async fn to_partition(
@@ -77,9 +79,11 @@ pub(super) async fn to_partition(
     session: Session,
     Path((topic, partition)): Path<(String, String)>,
     headers: HeaderMap,
+    memory: Memory,
     body: RequestBody,
 ) -> Result<Response, ApiError> {
-    produce(&producers, &session, (&topic, Some(admin::path_number(&partition)?)), &headers, &body).await
+    produce(&producers, &session, (&topic, Some(admin::path_number(&partition)?)), &headers, memory, &body)
+        .await
 }
 
 async fn produce(
@@ -87,6 +91,7 @@ async fn produce(
     session: &Session,
     (topic, partition): (&str, Option<i32>),
     headers: &HeaderMap,
+    mut memory: Memory,
     body: &RequestBody,
 ) -> Result<Response, ApiError> {
     let format = Embedded::from_media_type(&media::content_type(headers)).ok_or_else(|| {
@@ -94,10 +99,10 @@ async fn produce(
         ApiError::coded(415, format!("HTTP 415 Unsupported Media Type: {hint}"))
     })?;
     let mut yielder = Yielder::default();
-    let request = parse(body, &mut yielder).await?;
+    let request = parse(body, &mut memory, &mut yielder).await?;
     let key_schema = writer_schema(session, (topic, Side::Key), format, request.key).await?;
     let value_schema = writer_schema(session, (topic, Side::Value), format, request.value).await?;
-    let mut converted = Converted::default();
+    let mut converted = Converted::new(&mut memory, body.len());
     for raw in request.records {
         let encode = |raw: Option<&str>, side, writer: &Option<WriterSchema>| {
             raw.map(|raw| format.encode((body.bytes(), raw), side, writer.as_ref())).transpose()
@@ -122,7 +127,11 @@ async fn produce(
     Ok(response::json(status, media::V2, &ProduceResponse { offsets, key_schema_id, value_schema_id }))
 }
 
-async fn parse<'a>(body: &'a [u8], yielder: &mut Yielder) -> Result<ProduceRequest<'a>, ApiError> {
+async fn parse<'a>(
+    body: &'a [u8],
+    memory: &mut Memory,
+    yielder: &mut Yielder,
+) -> Result<ProduceRequest<'a>, ApiError> {
     let (mut cursor, mut request) = (Cursor::new(body)?, ProduceRequest::default());
     if body.trim_ascii().is_empty() || !cursor.enter(b'{')? {
         return Err(error::empty_body());
@@ -136,6 +145,7 @@ async fn parse<'a>(body: &'a [u8], yielder: &mut Yielder) -> Result<ProduceReque
                     yielder.processed(record.bytes()).await;
                     request.records.push(record);
                     producers::check_count(request.records.len())?;
+                    memory.cover(size_of_val(request.records.as_slice()))?;
                 }
             }
             "key_schema_id" => request.key.id = cursor.scalar()?,

@@ -20,7 +20,6 @@ async fn invalid_request_gets_confluents_code_and_reaches_no_broker() {
         (media::V2_BINARY, r#"{"records":[{"value":{}}]}"#, 400),
         (media::V2_AVRO, r#"{"records":[{"key":1}]}"#, 42201),
         (media::V2_AVRO, r#"{"records":[{"value":1}]}"#, 42202),
-        (media::V2_AVRO, r#"{"value_schema":"{","records":[{"value":1}]}"#, 42205),
         ("text/plain", r#"{"records":[{"value":1}]}"#, 415),
     ];
     for (content_type, body, code) in cases {

@@ -10,6 +10,7 @@ use super::splitter::Splitter;
 use crate::body::BodyStream;
 use crate::error::ApiError;
 use crate::response::{self, BodySender, JSON};
+use crate::rest::memory::Memory;
 use crate::rest::producers::{Producers, Sent, Target, WINDOW_BYTES_MAX, record_bytes};
 use crate::rest::timestamp::Millis;
 use crate::rest::yielder::Yielder;
@@ -21,6 +22,7 @@ use axum::http::{HeaderMap, StatusCode};
 use bytes::Bytes;
 use serde::Serialize;
 use std::sync::Arc;
+use sync::Lease;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// Maximum number of records whose lines have not been written. At the limit, the body is not read.
@@ -28,8 +30,11 @@ const PENDING_MAX: usize = 1_024;
 /// Maximum size of a response that is not streamed. At the limit, the rest of the body is not written.
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 
-/// A record that the producer has, with its part of the window, or the reason why the producer does not.
-type Submitted = Result<(Sent, Report, OwnedSemaphorePermit), ApiError>;
+/// A record that the producer has, or the reason why it does not.
+type Submitted = Result<(Sent, Report, Held), ApiError>;
+
+/// A record's part of the window, and the memory that it takes beyond the size of its text.
+type Held = (OwnedSemaphorePermit, Option<Lease>);
 
 #[derive(Serialize)]
 struct Report {
@@ -56,19 +61,23 @@ struct Submitter {
     target: Option<Target>,
     /// A permit for each byte that may be unacknowledged.
     window: Arc<Semaphore>,
+    memory: Memory,
 }
 
 pub(super) async fn produce(
     State(producers): State<Producers>,
     cluster: Cluster,
     headers: HeaderMap,
+    memory: Memory,
+    response_memory: Memory,
     body: BodyStream,
 ) -> Reply {
     admin::check_topic_name(cluster.topic())?;
     let session = cluster.session.clone();
     let converter = Converter::new(&session, cluster.topic());
     let window = Arc::new(Semaphore::new(WINDOW_BYTES_MAX));
-    let submitter = Submitter { cluster, producers: producers.clone(), converter, target: None, window };
+    let submitter =
+        Submitter { cluster, producers: producers.clone(), converter, target: None, window, memory };
     let (queue, submitted) = mpsc::channel(PENDING_MAX);
     let lines = Lines { session: session.clone(), producers, submitted };
     if headers.contains_key(TRANSFER_ENCODING) {
@@ -83,7 +92,8 @@ pub(super) async fn produce(
         session.node().spawn("rest-produce-stream", Box::pin(stream));
         return Ok(response);
     }
-    let ((), (status, text)) = tokio::join!(biased; submitter.run(body, queue), lines.collect());
+    let ((), (status, text)) =
+        tokio::join!(biased; submitter.run(body, queue), lines.collect(response_memory));
     if text.is_empty() {
         return Err(error::empty_body());
     }
@@ -109,7 +119,7 @@ impl Submitter {
             while let Some(object) = splitter.next_object()? {
                 let Ok(slot) = queue.reserve().await else { return Ok(()) };
                 match self.converter.convert(&object).await {
-                    Ok(prepared) => slot.send(self.submit(prepared).await?),
+                    Ok(prepared) => slot.send(self.submit(prepared, object.len()).await?),
                     Err(error) => slot.send(Err(error)),
                 }
                 yielder.processed(object.len()).await;
@@ -130,8 +140,14 @@ impl Submitter {
         }
     }
 
-    /// Fails if no later record could be written either, because the topic is missing or denied.
-    async fn submit(&mut self, Prepared { mut record, key, value }: Prepared) -> Result<Submitted, ApiError> {
+    /// Fails if no later record could be written either, as for a missing or denied topic.
+    async fn submit(
+        &mut self,
+        Prepared { mut record, key, value }: Prepared,
+        text_bytes: usize,
+    ) -> Result<Submitted, ApiError> {
+        let growth = record_bytes(&record).saturating_sub(text_bytes);
+        let lease = (growth > 0).then(|| self.memory.take(growth)).transpose()?;
         let permit =
             self.window.clone().acquire_many_owned(record_bytes(&record).min(WINDOW_BYTES_MAX) as u32);
         let permit = permit.await.expect("the semaphore is never closed");
@@ -161,7 +177,7 @@ impl Submitter {
         };
         let sent = target.send(record).await;
         self.target = Some(target);
-        Ok(Ok((sent, report, permit)))
+        Ok(Ok((sent, report, (permit, lease))))
     }
 }
 
@@ -179,21 +195,24 @@ impl Lines {
         {}
     }
 
-    async fn collect(mut self) -> (StatusCode, Vec<u8>) {
-        let (mut failure, mut text) = (None, Vec::new());
-        let mut is_cut_off = false;
+    async fn collect(mut self, mut memory: Memory) -> (StatusCode, Vec<u8>) {
+        let (mut failure, mut text, mut limit) = (None, Vec::new(), Ok(()));
         while let Some((status, line)) = self.next().await {
             failure = failure.or(Some(status).filter(|status| !status.is_success()));
             text.extend(line);
-            if text.len() >= RESPONSE_BYTES_MAX && !is_cut_off {
+            limit = limit.and_then(|()| match text.len() < RESPONSE_BYTES_MAX {
+                true => memory.cover(text.len()),
+                false => Err(error::too_large(
+                    RESPONSE_BYTES_MAX,
+                    "bytes in the response, unless the request is chunked",
+                )),
+            });
+            if limit.is_err() {
                 // The records that were already submitted still get their lines.
                 self.submitted.close();
-                is_cut_off = true;
             }
         }
-        if is_cut_off {
-            let error =
-                error::too_large(RESPONSE_BYTES_MAX, "bytes in the response, unless the request is chunked");
+        if let Err(error) = limit {
             text.extend(line(&error));
             failure = failure.or(Some(error.status));
         }
@@ -202,7 +221,7 @@ impl Lines {
 
     async fn next(&mut self) -> Option<(StatusCode, Vec<u8>)> {
         let report = match self.submitted.recv().await? {
-            Ok((sent, report, _permit)) => match self.producers.outcome(&self.session, sent).await {
+            Ok((sent, report, _held)) => match self.producers.outcome(&self.session, sent).await {
                 Ok(delivered) => Ok(Report {
                     partition_id: delivered.partition,
                     offset: delivered.offset.unwrap_or(-1),

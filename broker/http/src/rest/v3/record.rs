@@ -10,10 +10,13 @@ use crate::session::Session;
 use ::registry::Version;
 use bytes::Bytes;
 use client::producer::Record;
+use model::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of headers in one record.
 const HEADERS_MAX: usize = 10_000;
+/// The time for which the records of a request reuse a schema, because a lookup asks the registry's leader.
+const SCHEMA_AGE_MAX: Duration = Duration::from_secs(1);
 
 /// A record, with the descriptions of its key and value for the response.
 pub(super) struct Prepared {
@@ -62,8 +65,8 @@ enum Encoding {
 pub(super) struct Converter {
     session: Session,
     topic: String,
-    /// The last schema of the keys and of the values, unless it was the latest version, which may change.
-    last: [Option<(Naming, Source, WriterSchema)>; 2],
+    /// The last schema of the keys and of the values, and the time until which it is reused.
+    last: [Option<(Naming, Source, WriterSchema, Instant)>; 2],
 }
 
 impl Converter {
@@ -125,12 +128,15 @@ impl Converter {
         naming: Naming,
         source: Source,
     ) -> Result<WriterSchema, ApiError> {
-        let last = &mut self.last[side as usize];
-        if let Some((.., writer)) = last.as_ref().filter(|last| last.0 == naming && last.1 == source) {
+        let (last, node) = (&mut self.last[side as usize], self.session.node());
+        let is_valid = |last: &&(Naming, Source, _, Instant)| {
+            last.0 == naming && last.1 == source && node.now() < last.3
+        };
+        if let Some((_, _, writer, _)) = last.as_ref().filter(is_valid) {
             return Ok(writer.clone());
         }
         let writer = schemas::writer_schema(&self.session, (&self.topic, side), &naming, &source).await?;
-        *last = (source != Source::Version(Version::Latest)).then(|| (naming, source, writer.clone()));
+        *last = Some((naming, source, writer.clone(), node.now() + SCHEMA_AGE_MAX));
         Ok(writer)
     }
 }
