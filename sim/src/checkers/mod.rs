@@ -14,6 +14,7 @@ pub(crate) mod groups;
 pub(crate) mod liveness;
 pub(crate) mod log;
 pub(crate) mod quorum;
+pub(crate) mod registry;
 pub(crate) mod replication;
 pub(crate) mod security;
 pub(crate) mod support;
@@ -344,6 +345,8 @@ impl Checkers {
             without_events(security::authentication::Authentication),
             without_events(security::security_changes::SecurityChanges::default()),
             without_events(security::security_progress::SecurityProgress),
+            without_events(registry::schema_ids::SchemaIds::default()),
+            without_events(registry::subject_versions::SubjectVersions::default()),
         ]);
         all
     }

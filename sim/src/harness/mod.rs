@@ -17,6 +17,7 @@ mod groups;
 mod liveness;
 mod lost_link;
 mod readback;
+mod registry;
 mod same_state;
 mod security;
 mod transactions;
@@ -177,6 +178,7 @@ impl Run {
         self.read_all(1).await?;
         self.wait_for_reassignments().await?;
         self.check_security(1).await;
+        self.read_registry(1).await?;
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
@@ -188,6 +190,7 @@ impl Run {
         self.compare_cluster(before, &readback::marker_name(2)).await;
         self.read_in_groups(2).await?;
         self.check_security(2).await;
+        self.read_registry(2).await?;
         self.expect_controlled_shutdown();
         self.stop_and_scrub().await?;
         self.start_brokers();

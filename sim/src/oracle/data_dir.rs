@@ -30,7 +30,7 @@ const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 /// Whether the partition in `dir` is compacted. Such a log may have gaps between batches, but not between
 /// segments.
 fn is_compacted(dir: &str) -> bool {
-    [OFFSETS, "__transaction_state-", COMPACTED].iter().any(|prefix| dir.starts_with(prefix))
+    [OFFSETS, "__transaction_state-", "_schemas-", COMPACTED].iter().any(|prefix| dir.starts_with(prefix))
 }
 
 /// A directory tree: path relative to its root, with `/`, and contents.

@@ -10,6 +10,7 @@ mod security;
 pub(crate) mod triggers;
 
 use crate::checkers::audits::Observation;
+use crate::checkers::registry;
 use crate::checkers::transactions::Observed;
 use crate::checkers::{
     Audited, Checkers, Finding, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
@@ -322,6 +323,12 @@ impl Recorder {
             }
         }
         self.audited(&Audited { client, began, what: Observation::Transactional(observed) });
+    }
+
+    /// Reports a response of the schema registry to a request that began at `began`.
+    pub(crate) fn registry(&self, client: &str, began: u64, observed: registry::Observed) {
+        (self.world.now_nanos(), &observed).hash(&mut self.lock().hasher);
+        self.audited(&Audited { client, began, what: Observation::Registry(observed) });
     }
 
     /// Records that the cluster has recovered from all faults, so that time limits apply again.

@@ -49,6 +49,8 @@ pub enum Audit {
     SecurityAdmin,
     /// Logs in and sends requests, with and without the rights for them.
     RestrictedUser,
+    /// Registers, reads and deletes schemas, and produces over HTTP to a topic that validates its keys.
+    Registry,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -71,6 +73,7 @@ pub(super) struct Audits {
     rejections: Option<Range>,
     security_admins: Option<Range>,
     restricted_users: Option<Range>,
+    registry_clients: Option<Range>,
 }
 
 impl Audits {
@@ -95,6 +98,7 @@ impl Audits {
             ("rejections", Audit::Rejections, self.rejections, Range(200, 1_000)),
             ("security", Audit::SecurityAdmin, self.security_admins, Range(50, 500)),
             (RESTRICTED, Audit::RestrictedUser, self.restricted_users, Range(20, 200)),
+            ("registry", Audit::Registry, self.registry_clients, Range(50, 500)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -139,6 +143,10 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
             ("offsets.topic.num.partitions", Range(3, 3)),
             ("transaction.state.log.num.partitions", Range(1, 3)),
         ],
+        // `_schemas` is compacted only once its segments roll.
+        Audit::Registry => {
+            &[("log.roll.ms", Range(1_000, 10_000)), ("log.cleaner.backoff.ms", Range(100, 1_000))]
+        }
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
         }
@@ -147,6 +155,10 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
     for (key, range) in configs {
         let value = range.sample_log(stream).to_string();
         scenario.knobs.configs.entry(key.to_string()).or_insert(value);
+    }
+    // Otherwise two brokers wait for a third for longer than most scenarios last.
+    if audit == Audit::Registry && scenario.topology.brokers.len() == 2 {
+        scenario.knobs.configs.entry("offsets.topic.replication.factor".into()).or_insert("2".into());
     }
     if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups | Audit::Transactions) {
         scenario.knobs.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
@@ -183,6 +195,7 @@ impl Scenario {
                     ("delete.retention.ms", "2000"),
                     ("min.cleanable.dirty.ratio", "0"),
                 ],
+                Audit::Registry => &[("confluent.key.schema.validation", "true")],
                 _ => return None,
             };
             let min_insync = replicas.min(2).to_string();

@@ -69,7 +69,7 @@ pub(crate) fn topics(response: &MetadataResponse) -> Vec<(String, i32)> {
         .iter()
         .filter(|topic| topic.error_code == 0)
         .filter_map(|topic| Some((topic.name.clone()?, topic.partitions.len() as i32)))
-        .filter(|(name, _)| !name.starts_with("__"))
+        .filter(|(name, _)| !name.starts_with('_'))
         .collect();
     topics.sort();
     topics

@@ -65,4 +65,6 @@ pub(crate) enum Observation {
     Transactional(super::transactions::Observed),
     /// A security client has sent or received something, or a security record was committed.
     Security(super::security::observed::Observed),
+    /// The schema registry has responded.
+    Registry(super::registry::Observed),
 }

@@ -12,6 +12,7 @@ mod producer_expiry;
 mod quotas;
 mod rebalances;
 mod recreation;
+mod registry;
 mod rejections;
 mod rounds;
 pub(crate) mod security;
@@ -22,6 +23,7 @@ pub(crate) use cluster_state::{Facts, cluster_state};
 pub(crate) use elections::{elect_preferred, misplaced_leader};
 pub(crate) use rebalances::group_with_members;
 pub(crate) use recreation::RECREATED;
+pub(crate) use registry::read_registry;
 
 use super::{Client, Session, code};
 use crate::checkers::audits::{Audited, Observation};
@@ -64,6 +66,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::Rejections => rejections::run(client).await,
         Audit::SecurityAdmin => security::admin::run(client).await,
         Audit::RestrictedUser => security::user::run(client, number).await,
+        Audit::Registry => registry::run(client, number).await,
         Audit::Cleanup => {}
     }
 }

@@ -1,0 +1,54 @@
+//! Invariant I80: an id names one schema for ever, also after a hard delete. Every node knows the id of a
+//! schema that is not deleted as soon as its registration has been acknowledged.
+
+use super::{Fields, Observed, observed};
+use crate::checkers::{Checker, Context, Report, Seen};
+use std::collections::BTreeMap;
+
+/// The state of the `schema_ids` checker.
+#[derive(Default)]
+pub(crate) struct SchemaIds {
+    schemas: BTreeMap<i64, Fields>,
+    /// When each id was first seen in a subject from which no client deletes.
+    kept_since: BTreeMap<i64, u64>,
+}
+
+impl Checker for SchemaIds {
+    fn name(&self) -> &'static str {
+        "schema_ids"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I80"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Some((client, began, observed)) = observed(seen) else { return };
+        match observed {
+            Observed::Registered { is_kept, id, schema, .. } => {
+                self.add(*id, schema, is_kept.then_some(context.now), report);
+            }
+            Observed::ById { id, schema: Some(schema) } => self.add(*id, schema, None, report),
+            Observed::ById { id, schema: None } => {
+                if self.kept_since.get(id).is_some_and(|since| *since < began) {
+                    report.violation(format!("{client} was told that schema {id} does not exist"));
+                }
+            }
+            Observed::Listed { versions, .. } => {
+                versions.iter().for_each(|it| self.add(it.id, &it.schema, Some(context.now), report));
+            }
+        }
+    }
+}
+
+impl SchemaIds {
+    fn add(&mut self, id: i64, schema: &Fields, kept_since: Option<u64>, report: &mut Report) {
+        let first = self.schemas.entry(id).or_insert_with(|| schema.clone());
+        if first != schema {
+            report.violation(format!("id {id} names both {first:?} and {schema:?}"));
+        }
+        if let Some(since) = kept_since {
+            self.kept_since.entry(id).or_insert(since);
+        }
+    }
+}
