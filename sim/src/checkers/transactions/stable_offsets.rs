@@ -121,8 +121,8 @@ impl StableOffsets {
     }
 }
 
-/// The offsets of a batch and of its producer's next marker, if that marker ends a later transaction. A marker
-/// has the epoch of its batches, or the next one.
+/// The offsets of a batch and of its producer's next marker, if that marker ends a later transaction. A
+/// marker has the epoch of its batches, or the next one.
 fn foreign_marker(log: &Log) -> Option<(i64, i64)> {
     let mut open = BTreeMap::new();
     log.batches.iter().find_map(|batch| match batch.kind {
