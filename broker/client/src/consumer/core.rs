@@ -318,7 +318,7 @@ impl Core {
                 break;
             }
             if bytes >= self.poll_bytes_max {
-                // The next poll finishes this partition's data, so that only one batch is decompressed at a time.
+                // The next poll finishes this partition first, so only one batch is decompressed at a time.
                 self.last_served = if self.positions[&key].has_fetched() { previous } else { Some(key) };
                 break;
             }
