@@ -1,4 +1,4 @@
-//! State that the parts of one connection share, such as a TLS session, or a count of connections.
+//! State that tasks share for moments: the TLS session of a connection's halves, a count, a cache or a pool.
 
 use std::sync::Mutex;
 
