@@ -1,5 +1,5 @@
 //! Invariant I81: the versions of a subject are numbered from 1, never change, and have different schemas.
-//! Each can read the data of the one before it. A list has every version that a client saw before the request.
+//! Each can read the data of the one before it. A list has every version that was seen before its request.
 
 use super::{Fields, Observed, Version, observed};
 use crate::checkers::{Checker, Context, Report, Seen};
