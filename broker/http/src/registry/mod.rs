@@ -146,7 +146,8 @@ pub(crate) fn routes() -> RouteSet {
     let (path, summary) = ("/contexts/{context}", "Delete an empty context");
     add(&mut routes, Method::DELETE, path, summary, requests::delete_context, Shape::Whole).status(204);
 
-    let facts: [(_, _, fn(&Session) -> Value); 4] = [
+    type Fact = fn(&Session) -> Value;
+    let facts: [(_, _, Fact); 4] = [
         ("/schemas/types", "List the schema types", |_| json!(["JSON", "PROTOBUF", "AVRO"])),
         ("/contexts/{context}/schemas/types", "List the schema types", |_| {
             json!(["JSON", "PROTOBUF", "AVRO"])
