@@ -105,7 +105,7 @@ fn cell<T>(runs: &[T], figure: impl Fn(&T) -> f64) -> String {
 /// The verdicts, and the figures for lookups, starts and producers.
 fn tables(Figures { lookups, starts, json, avro }: &Figures) -> [Vec<Line>; 4] {
     let head = |columns: &[&str]| vec![columns.iter().map(|column| column.to_string()).collect::<Line>()];
-    let mut verdicts = head(&targets::HEAD);
+    let mut verdicts = head(targets::HEAD);
     let mut latencies = head(&["row", "requests", "p50, ms", "p99, ms", "p99.9, ms", "max, ms"]);
     for (row, Lookups { uncached, open_loop }) in ["lookup-leader", "lookup-other"].into_iter().zip(lookups) {
         verdicts.push(targets::line(row, "p99, ms", Limit::Below(2.0), percentile(open_loop, 0.99)));

@@ -1,4 +1,5 @@
 //! Calls the routes as a client does, with a real registry behind them.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use crate::fixture::{Fixture, MockNode};
 use crate::{BoxFuture, Identity, RegistryService, SubjectSchema};
