@@ -1,4 +1,5 @@
 //! Runs the checks of the REST API against three nodes. librdkafka checks what REST wrote, and the reverse.
+// Runs Python.
 #![allow(clippy::disallowed_types)]
 
 use std::process::Command;
