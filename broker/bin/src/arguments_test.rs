@@ -8,7 +8,7 @@ fn commands(text: &str) -> Vec<Vec<&str>> {
     let code = text.lines().filter(|line| line.starts_with("  "));
     // Two spaces separate a command from its description.
     let typed = code.filter_map(|line| line.trim_start().split("  ").next());
-    typed.flat_map(|line| line.split(['|', ';'])).filter_map(command).collect()
+    typed.flat_map(|line| line.split(['|', ';', '<'])).filter_map(command).collect()
 }
 
 /// The words from `tidemark` on, if it is the program being run. The system user has the same name.

@@ -39,7 +39,7 @@ fn dev_and_build_dependencies_are_checked() {
 
 #[test]
 fn a_core_has_no_runtime_and_no_io() {
-    for library in ["tokio", "rand", "tracing", "serde", "madsim", "tempfile"] {
+    for library in ["tokio", "rand", "tracing", "hyper", "madsim", "tempfile"] {
         assert!(
             rejected("tidemark-controller", json!({"name": library, "kind": null, "features": []})),
             "{library}"

@@ -33,10 +33,12 @@ pub(crate) const KIND: i8 = denial::LOGGERS;
 const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
-/// The logger names, sorted after the root: the binary, this crate, its modules that log, and the audit log.
+/// The logger names, sorted after the root: the binary, HTTP, this crate, its modules that log, and the audit
+/// log.
 const NAMES: &[&str] = &[
     ROOT,
     "tidemark",
+    "tidemark_http",
     "tidemark_server",
     "tidemark_server.broker",
     "tidemark_server.cluster",
@@ -45,6 +47,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.handlers",
     "tidemark_server.kraft",
     "tidemark_server.network",
+    "tidemark_server.registry",
     "tidemark_server.replication",
     "tidemark_server.security",
     "tidemark_server.security.audit",
