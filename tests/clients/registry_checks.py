@@ -16,7 +16,13 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from checks import DEADLINE_S, check, equal, main, topic, until
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka import admin as rd
 from confluent_kafka.cimpl import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
@@ -271,7 +277,7 @@ def subjects_follow_topic_acls(_: str) -> None:
     nodes = os.environ["SASL_PLAINTEXT"].split(",")
     login = {"sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "admin", "sasl.password": "admin-secret"}
     secured = {"bootstrap.servers": os.environ["SASL_SSL"], "security.protocol": "SASL_SSL", "ssl.ca.location": "ca.crt"}
-    admin = rd.AdminClient(login | secured)
+    admin = rd.AdminClient({**login, **secured})
     literal, allow = rd.ResourcePatternType.LITERAL, rd.AclPermissionType.ALLOW
     acls = [
         rd.AclBinding(rd.ResourceType.TOPIC, name, literal, "User:alice", "*", rd.AclOperation.WRITE, allow)
