@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// The aborted transactions of one partition in one Fetch response.
 #[derive(Debug, Default)]
-pub(super) struct AbortedTransactions {
+pub struct AbortedTransactions {
     /// The first offset and producer of each transaction that starts after the batches read so far.
     ahead: BTreeSet<(i64, ProducerId)>,
     /// The producers whose aborted transaction has started, and whose marker has not been read yet.
@@ -21,13 +21,13 @@ pub(super) struct AbortedTransactions {
 
 impl AbortedTransactions {
     /// Takes the first offset and producer of each transaction, in any order.
-    pub(super) fn new(listed: impl IntoIterator<Item = (i64, ProducerId)>) -> AbortedTransactions {
+    pub fn new(listed: impl IntoIterator<Item = (i64, ProducerId)>) -> AbortedTransactions {
         AbortedTransactions { ahead: listed.into_iter().collect(), current: BTreeSet::new() }
     }
 
     /// Returns whether a batch belongs to an aborted transaction. The caller passes every batch of the
     /// response, in order.
-    pub(super) fn check(
+    pub fn check(
         &mut self,
         header: &BatchHeader,
         batch: &Bytes,

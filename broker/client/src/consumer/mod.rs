@@ -23,6 +23,7 @@ mod position;
 mod reading;
 mod requests;
 
+pub use aborted::AbortedTransactions;
 pub use config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, IsolationLevel, Progress, Reset, Start};
 pub use handle::Consumer;
 pub use reading::Consumed;
