@@ -1,13 +1,37 @@
-//! The admin client: lists, describes, creates and deletes topics. Submodules manage SCRAM users and ACLs.
+//! The admin client: lists, describes, creates and deletes topics. Submodules add the other calls.
 //!
 //! Any broker accepts these requests and forwards changes to the active controller. A broker that does not
 //! know whether a change was made returns NOT_CONTROLLER, and the client retries. On a retry, "topic already
 //! exists" (create) and "unknown topic" (delete) count as success.
+//!
+//! A call that concerns many partitions or groups returns one result for each. The client batches its
+//! requests per broker and sends them concurrently, so a dead broker fails only its own entries. Calls for
+//! groups need Kafka 3.0 or later.
 
 mod acls;
+mod brokers;
+mod configs;
+mod group_offsets;
+mod groups;
+mod lag;
+mod partitions;
+mod peers;
+mod planner;
+mod reassignments;
+mod routing;
 mod users;
 
 pub use acls::AclFilter;
+pub use brokers::{
+    BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
+};
+pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
+pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
+pub use groups::{GroupDescription, GroupList, GroupListing, GroupMember, PerGroup};
+pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
+pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
+pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
+pub use reassignments::{CopyProgress, Election, Reassignment};
 pub use users::ScramUser;
 
 use crate::cluster::ClusterConfig;
@@ -22,9 +46,13 @@ use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
 };
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
+use protocol::messages::metadata::{
+    MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic,
+};
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::fmt::Display;
 
 /// Kafka's config resource type for a topic.
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
@@ -37,6 +65,9 @@ pub struct Admin<R: Runtime> {
     link: Link<R>,
     config: ClusterConfig,
     security: Security,
+    peers: peers::Peers<R>,
+    /// The cached coordinator of each group.
+    coordinators: BTreeMap<String, i32>,
 }
 
 /// The current state of a topic.
@@ -50,6 +81,18 @@ pub struct TopicDescription {
     pub internal: bool,
     /// The partitions, in ascending order.
     pub partitions: Vec<PartitionDescription>,
+}
+
+impl TopicDescription {
+    /// The partition with this index.
+    pub fn partition(&self, index: i32) -> Option<&PartitionDescription> {
+        self.partitions.binary_search_by_key(&index, |at| at.index).ok().map(|found| &self.partitions[found])
+    }
+
+    /// The names of all partitions.
+    pub fn topic_partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
+        self.partitions.iter().map(|at| TopicPartition::new(&self.name, at.index))
+    }
 }
 
 /// The current state of a partition.
@@ -121,22 +164,24 @@ impl<R: Runtime> Admin<R> {
     /// [`AdminError::Refused`].
     pub async fn connect_secured(
         runtime: R,
-        config: ClusterConfig,
+        mut config: ClusterConfig,
         security: Security,
     ) -> Result<Admin<R>, AdminError> {
-        let mut last_error = String::new();
-        for endpoint in &config.bootstrap {
-            let deadline = runtime.now() + config.setup_timeout;
-            match Link::open_secured(&runtime, endpoint, &config.client_id, &security, deadline).await {
-                Ok(link) => return Ok(Admin { runtime, link, config, security }),
-                Err(SecuredLinkError::Rejected(why)) => {
-                    let words = Some(format!("{endpoint}: {why}"));
-                    return Err(AdminError::Refused { code: why.code(), words });
+        let mut last_error = AdminError::Unreachable(String::new());
+        for index in 0..config.bootstrap.len() {
+            let endpoint = &config.bootstrap[index];
+            match open_link(&runtime, endpoint, &config.client_id, &security, config.setup_timeout).await {
+                Ok(link) => {
+                    // Further connections start with the server that has responded.
+                    config.bootstrap.rotate_left(index);
+                    let (peers, coordinators) = (peers::Peers::new(), BTreeMap::new());
+                    return Ok(Admin { runtime, link, config, security, peers, coordinators });
                 }
-                Err(why) => last_error = format!("{endpoint}: {why}"),
+                Err(error @ AdminError::Refused { .. }) => return Err(error),
+                Err(error) => last_error = error,
             }
         }
-        Err(AdminError::Unreachable(last_error))
+        Err(last_error)
     }
 
     /// Describes all topics, sorted by name.
@@ -186,15 +231,26 @@ impl<R: Runtime> Admin<R> {
         topics: Option<Vec<MetadataRequestTopic>>,
         create: bool,
     ) -> Result<Vec<TopicDescription>, AdminError> {
-        let request =
-            MetadataRequest { topics, allow_auto_topic_creation: create, ..MetadataRequest::default() };
-        let response = self.call(&request).await?;
-        check(response.error_code, None)?;
+        let response = self.metadata(topics, create).await?;
         let topics: Result<Vec<TopicDescription>, AdminError> =
             response.topics.into_iter().filter(|topic| topic.name.is_some()).map(description).collect();
         let mut topics = topics?;
         topics.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(topics)
+    }
+
+    /// Requests the metadata of some topics or of all, and remembers the brokers' endpoints.
+    pub(crate) async fn metadata(
+        &mut self,
+        topics: Option<Vec<MetadataRequestTopic>>,
+        create: bool,
+    ) -> Result<MetadataResponse, AdminError> {
+        let request =
+            MetadataRequest { topics, allow_auto_topic_creation: create, ..MetadataRequest::default() };
+        let response = self.call(&request).await?;
+        check(response.error_code, None)?;
+        self.peers.update(&response);
+        Ok(response)
     }
 
     /// Returns the configs that are set on the topic itself, without inherited defaults.
@@ -280,16 +336,15 @@ impl<R: Runtime> Admin<R> {
         }
     }
 
-    /// Opens a separate connection to one specific broker.
-    pub(crate) async fn connect_to(&self, endpoint: Endpoint) -> Result<Admin<R>, AdminError> {
-        let config = ClusterConfig { bootstrap: vec![endpoint], ..self.config.clone() };
-        Admin::connect_secured(self.runtime.clone(), config, self.security.clone()).await
-    }
-
-    /// Opens another connection to the cluster, with `timeout` as its request timeout.
-    pub(crate) async fn connect_with_timeout(&self, timeout: Duration) -> Result<Admin<R>, AdminError> {
-        let config = ClusterConfig { request_timeout: timeout, ..self.config.clone() };
-        Admin::connect_secured(self.runtime.clone(), config, self.security.clone()).await
+    /// Opens another client with the same settings, for calls that run concurrently with this client's.
+    pub fn connect_again(&self) -> impl Future<Output = Result<Admin<R>, AdminError>> + use<R> {
+        let (runtime, config, security) = (self.runtime.clone(), self.config.clone(), self.security.clone());
+        let connect_timeout = self.peers.connect_timeout;
+        async move {
+            let mut admin = Admin::connect_secured(runtime, config, security).await?;
+            admin.peers.connect_timeout = connect_timeout;
+            Ok(admin)
+        }
     }
 
     pub(crate) async fn call<Q: Request>(&mut self, request: &Q) -> Result<Q::Response, AdminError> {
@@ -305,6 +360,22 @@ impl<R: Runtime> Admin<R> {
         let pause = self.config.backoff.most;
         Retries { count: 0, pause, deadline: self.runtime.now() + self.config.request_timeout }
     }
+}
+
+async fn open_link<R: Runtime>(
+    runtime: &R,
+    endpoint: &Endpoint,
+    client_id: &str,
+    security: &Security,
+    timeout: Duration,
+) -> Result<Link<R>, AdminError> {
+    let opened = Link::open_secured(runtime, endpoint, client_id, security, runtime.now() + timeout).await;
+    opened.map_err(|error| match error {
+        SecuredLinkError::Rejected(why) => {
+            AdminError::Refused { code: why.code(), words: Some(format!("{endpoint}: {why}")) }
+        }
+        why => AdminError::Unreachable(format!("{endpoint}: {why}")),
+    })
 }
 
 /// The number of retries so far, and the deadline for further ones.
@@ -368,6 +439,19 @@ pub(crate) fn is_denial(code: ErrorCode) -> bool {
 }
 
 impl AdminError {
+    /// The error code, if a broker rejected the request.
+    pub fn code(&self) -> Option<ErrorCode> {
+        match self {
+            AdminError::Refused { code, .. } => Some(*code),
+            AdminError::Unreachable(_) | AdminError::Failed(_) => None,
+        }
+    }
+
+    /// Whether the error means that the group does not exist.
+    pub fn is_unknown_group(&self) -> bool {
+        self.code() == Some(ErrorCode::GroupIdNotFound)
+    }
+
     /// Whether the error means that the topic does not exist.
     pub fn is_unknown_topic(&self) -> bool {
         matches!(self, AdminError::Refused { code: ErrorCode::UnknownTopicOrPartition, .. })
@@ -385,6 +469,19 @@ impl AdminError {
 
     fn is_not_controller(&self) -> bool {
         matches!(self, AdminError::Refused { code: ErrorCode::NotController, .. })
+    }
+
+    /// Names the subject of a rejection in its message.
+    fn about(self, subject: impl Display) -> AdminError {
+        let AdminError::Refused { code, words } = self else { return self };
+        let words = format!("{subject}: {}", words.as_deref().unwrap_or(code.description()));
+        AdminError::Refused { code, words: Some(words) }
+    }
+
+    /// The error for an entry that is missing from a response.
+    fn omitted() -> AdminError {
+        let words = Some("the broker's response has no result for it".to_owned());
+        AdminError::Refused { code: ErrorCode::UnknownServerError, words }
     }
 
     fn rejected(code: ErrorCode) -> AdminError {

@@ -8,7 +8,7 @@
 //!  └─ TransactionalProducer                      producer/transaction/manager is pure
 //! Consumer      positions, validation, resets    consumer/position is pure
 //! Member        a consumer in a group            group/membership is pure: joins and revokes partitions
-//! admin         topics, SCRAM users and ACLs
+//! admin         topics, groups, configs, reassignments, SCRAM users and ACLs
 //! status        the state of brokers, partitions and groups
 //!  └─ Cluster  one connection per broker, responses as events
 //!       └─ Metadata   pure: partition leaders and the refresh schedule

@@ -186,7 +186,7 @@ impl<R: Runtime> Link<R> {
     }
 }
 
-fn api_versions_request() -> ApiVersionsRequest {
+pub(crate) fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest {
         client_software_name: SOFTWARE.into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),

@@ -3,13 +3,15 @@
 use super::*;
 use crate::cluster::ClusterConfig;
 use crate::mock_runtime::{self, MockHost, MockRuntime};
-use model::time::Instant;
+use model::time::{Duration, Instant};
 use protocol::ApiKey;
 use protocol::messages::describe_configs::{
     DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
 };
-use protocol::messages::describe_quorum::{AnsweredTopicData, DescribeQuorumResponse};
-use protocol::messages::metadata::{MetadataResponsePartition, MetadataResponseTopic};
+use protocol::messages::describe_quorum::{
+    AnsweredPartitionData, AnsweredTopicData, DescribeQuorumResponse, ReplicaState,
+};
+use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
 
 const HOST: &str = "10.0.0.1:9092";
 
@@ -59,7 +61,7 @@ fn lagging_controllers_are_reported() {
 #[test]
 fn missing_controller_is_reported_after_short_timeout() {
     let observed = observed(&[(ApiKey::Metadata, 7), (ApiKey::DescribeQuorum, 1)], None);
-    assert_eq!(observed, (None, vec![], QUORUM_TIMEOUT));
+    assert_eq!(observed, (None, vec![], Duration::from_secs(3)));
 }
 
 #[test]

@@ -1,0 +1,263 @@
+//! Describes the brokers, their log directories, the controller quorum and the feature levels.
+
+use super::{Admin, AdminError, TopicDescription, TopicPartition, check};
+use crate::endpoint::Endpoint;
+use crate::error::CallError;
+use model::time::Duration;
+use protocol::messages::describe_cluster::DescribeClusterRequest;
+use protocol::messages::describe_log_dirs::{
+    DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse,
+};
+use protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
+};
+use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use runtime::Runtime;
+use std::collections::BTreeMap;
+
+/// The topic whose leader is the active controller.
+const METADATA_TOPIC: &str = "__cluster_metadata";
+/// The timeout for DescribeQuorum. It is longer than a controller election takes.
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
+/// A voter counts as caught up if it was caught up within this many milliseconds. Voters fetch twice a
+/// second.
+const CAUGHT_UP_MS: i64 = 5_000;
+
+/// A registered broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BrokerDescription {
+    /// The broker ID.
+    pub id: i32,
+    /// The advertised endpoint, if it is valid.
+    pub endpoint: Option<Endpoint>,
+    /// The broker's `broker.rack`.
+    pub rack: Option<String>,
+    /// Whether the controller has fenced the broker, which is then offline.
+    pub is_fenced: bool,
+}
+
+/// A log directory of one broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogDir {
+    /// The directory's path.
+    pub path: String,
+    /// The size of its file system.
+    pub total_bytes: Option<u64>,
+    /// The free space of its file system.
+    pub usable_bytes: Option<u64>,
+    /// The replicas in the directory, sorted.
+    pub replicas: Vec<ReplicaLog>,
+}
+
+/// The log of one replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplicaLog {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The size of the log's segments.
+    pub bytes: u64,
+    /// The number of offsets by which the log end is below the high watermark.
+    pub offset_lag: i64,
+}
+
+/// The log directories of each live broker.
+pub type LogDirsByBroker = BTreeMap<i32, Result<Vec<LogDir>, AdminError>>;
+
+/// The controller quorum, as the active controller sees it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct QuorumDescription {
+    /// The active controller.
+    pub leader: Option<i32>,
+    /// The leader epoch.
+    pub epoch: i32,
+    /// The high watermark of the metadata log.
+    pub high_watermark: i64,
+    /// The controllers.
+    pub voters: Vec<QuorumReplica>,
+    /// The brokers that fetch the metadata log and do not vote.
+    pub observers: Vec<QuorumReplica>,
+}
+
+/// A replica of the metadata log. Times are on the active controller's clock, since the Unix epoch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QuorumReplica {
+    /// The node ID.
+    pub id: i32,
+    /// The log end offset, or -1 if it is unknown.
+    pub log_end_offset: i64,
+    /// The time of its last fetch.
+    pub last_fetch_ms: Option<i64>,
+    /// The last time at which it had the leader's whole log.
+    pub last_caught_up_ms: Option<i64>,
+}
+
+impl QuorumDescription {
+    /// The voters that lag behind the active controller or are offline.
+    pub fn lagging_voters(&self) -> Vec<i32> {
+        let caught_up = |voter: &QuorumReplica| voter.last_caught_up_ms.unwrap_or(-1);
+        // The leader is always caught up, so the highest timestamp is the current time on its clock.
+        let now = self.voters.iter().map(caught_up).max().unwrap_or_default();
+        self.voters
+            .iter()
+            .filter(|voter| caught_up(voter) < now - CAUGHT_UP_MS)
+            .map(|voter| voter.id)
+            .collect()
+    }
+}
+
+/// A feature with levels (KIP-584), such as `metadata.version`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Feature {
+    /// The feature's name.
+    pub name: String,
+    /// The lowest level that the connected broker supports.
+    pub min_level: i16,
+    /// The highest level that the connected broker supports.
+    pub max_level: i16,
+    /// The level that the cluster uses, or 0 if the feature is off.
+    pub finalized_level: i16,
+}
+
+impl<R: Runtime> Admin<R> {
+    /// The registered brokers, sorted by ID. A cluster older than Kafka 4.0 does not report fenced brokers.
+    pub async fn brokers(&mut self) -> Result<Vec<BrokerDescription>, AdminError> {
+        let version = self.link.version::<DescribeClusterRequest>(i16::MAX);
+        let include_fenced_brokers = version.is_some_and(|version| version >= 2);
+        let response =
+            self.call(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
+        check(response.error_code, response.error_message)?;
+        let brokers = response.brokers.into_iter().map(|broker| BrokerDescription {
+            id: broker.broker_id,
+            endpoint: Endpoint::from_response(&broker.host, broker.port),
+            rack: broker.rack,
+            is_fenced: broker.is_fenced,
+        });
+        let mut brokers: Vec<BrokerDescription> = brokers.collect();
+        brokers.sort_by_key(|broker| broker.id);
+        Ok(brokers)
+    }
+
+    /// The log directories of each live broker, with the replicas of one topic or of all topics.
+    pub async fn log_dirs(
+        &mut self,
+        topic: Option<&TopicDescription>,
+    ) -> Result<LogDirsByBroker, AdminError> {
+        let topics = topic.map(|topic| {
+            let partitions = topic.partitions.iter().map(|partition| partition.index).collect();
+            vec![DescribableLogDirTopic { topic: topic.name.clone(), partitions }]
+        });
+        self.log_dirs_of(topics).await
+    }
+
+    pub(super) async fn log_dirs_of(
+        &mut self,
+        topics: Option<Vec<DescribableLogDirTopic>>,
+    ) -> Result<LogDirsByBroker, AdminError> {
+        let responses = self.call_all_brokers(&DescribeLogDirsRequest { topics }).await?;
+        Ok(responses.into_iter().map(|(broker, response)| (broker, response.and_then(log_dirs))).collect())
+    }
+
+    /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
+    /// the same connection, so the request uses a separate connection and times out after three seconds.
+    pub fn quorum(&self) -> impl Future<Output = Result<QuorumDescription, AdminError>> + use<R> {
+        let connecting = self.connect_again();
+        async move { connecting.await?.into_quorum().await }
+    }
+
+    async fn into_quorum(mut self) -> Result<QuorumDescription, AdminError> {
+        self.config.request_timeout = QUORUM_TIMEOUT;
+        let partitions = vec![RequestedPartitionData { partition_index: 0 }];
+        let topics = vec![RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions }];
+        let response = self.call(&DescribeQuorumRequest { topics }).await?;
+        check(response.error_code, response.error_message)?;
+        let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
+        let partition = partition.ok_or_else(AdminError::omitted)?;
+        check(partition.error_code, partition.error_message)?;
+        Ok(QuorumDescription {
+            leader: Some(partition.leader_id).filter(|leader| *leader >= 0),
+            epoch: partition.leader_epoch,
+            high_watermark: partition.high_watermark,
+            voters: partition.current_voters.iter().map(quorum_replica).collect(),
+            observers: partition.observers.iter().map(quorum_replica).collect(),
+        })
+    }
+
+    /// The features that the connected broker supports, sorted by name.
+    pub async fn features(&mut self) -> Result<Vec<Feature>, AdminError> {
+        let response = self.call(&crate::link::api_versions_request()).await?;
+        check(response.error_code, None)?;
+        let finalized: BTreeMap<String, i16> = response
+            .finalized_features
+            .into_iter()
+            .map(|level| (level.name, level.max_version_level))
+            .collect();
+        let features = response.supported_features.into_iter().map(|supported| Feature {
+            finalized_level: finalized.get(&supported.name).copied().unwrap_or(0),
+            name: supported.name,
+            min_level: supported.min_version,
+            max_level: supported.max_version,
+        });
+        let mut features: Vec<Feature> = features.collect();
+        features.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(features)
+    }
+
+    /// Sets a feature's finalized level. `allow_downgrade` allows a lower level if no metadata is lost.
+    pub async fn update_feature(
+        &mut self,
+        name: &str,
+        level: i16,
+        allow_downgrade: bool,
+    ) -> Result<(), AdminError> {
+        if self.link.version::<UpdateFeaturesRequest>(i16::MAX) == Some(0) {
+            return Err(AdminError::Failed(CallError::Unspoken));
+        }
+        let update = FeatureUpdateKey {
+            feature: name.to_owned(),
+            max_version_level: level,
+            // Kafka's UPGRADE and SAFE_DOWNGRADE.
+            upgrade_type: if allow_downgrade { 2 } else { 1 },
+            ..Default::default()
+        };
+        let timeout_ms = self.timeout_ms();
+        let request =
+            UpdateFeaturesRequest { timeout_ms, feature_updates: vec![update], validate_only: false };
+        let (response, _) = self.call_controller(&request, |response| response.error_code).await?;
+        check(response.error_code, response.error_message)?;
+        response.results.into_iter().try_for_each(|result| check(result.error_code, result.error_message))
+    }
+}
+
+fn quorum_replica(state: &ReplicaState) -> QuorumReplica {
+    let known = |timestamp: i64| (timestamp >= 0).then_some(timestamp);
+    QuorumReplica {
+        id: state.replica_id,
+        log_end_offset: state.log_end_offset,
+        last_fetch_ms: known(state.last_fetch_timestamp),
+        last_caught_up_ms: known(state.last_caught_up_timestamp),
+    }
+}
+
+fn log_dirs(response: DescribeLogDirsResponse) -> Result<Vec<LogDir>, AdminError> {
+    check(response.error_code, None)?;
+    let mut directories = Vec::new();
+    // A failed directory reports no replicas and no sizes.
+    for directory in response.results {
+        let mut replicas = Vec::new();
+        for topic in directory.topics {
+            replicas.extend(topic.partitions.iter().map(|log| ReplicaLog {
+                partition: TopicPartition::new(&topic.name, log.partition_index),
+                bytes: log.partition_size.max(0).unsigned_abs(),
+                offset_lag: log.offset_lag,
+            }));
+        }
+        replicas.sort_by(|a, b| a.partition.cmp(&b.partition));
+        directories.push(LogDir {
+            path: directory.log_dir,
+            total_bytes: directory.total_bytes.try_into().ok(),
+            usable_bytes: directory.usable_bytes.try_into().ok(),
+            replicas,
+        });
+    }
+    Ok(directories)
+}

@@ -1,0 +1,283 @@
+//! Describes and changes the configs of topics, brokers, loggers and groups.
+
+use super::routing::KEYS_PER_REQUEST;
+use super::{Admin, AdminError, TOPIC_RESOURCE, check};
+use protocol::Request;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+};
+use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// Something that has configs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ConfigResource {
+    /// A topic.
+    Topic(String),
+    /// One broker.
+    Broker(i32),
+    /// The dynamic defaults of all brokers.
+    BrokerDefaults,
+    /// The log levels of one broker.
+    BrokerLoggers(i32),
+    /// A group.
+    Group(String),
+}
+
+impl ConfigResource {
+    /// Kafka's resource type and name.
+    fn on_wire(&self) -> (i8, String) {
+        match self {
+            ConfigResource::Topic(name) => (TOPIC_RESOURCE, name.clone()),
+            ConfigResource::Broker(id) => (4, id.to_string()),
+            ConfigResource::BrokerDefaults => (4, String::new()),
+            ConfigResource::BrokerLoggers(id) => (8, id.to_string()),
+            ConfigResource::Group(name) => (32, name.clone()),
+        }
+    }
+
+    /// The only broker that accepts requests for this resource, if there is one.
+    fn broker(&self) -> Option<i32> {
+        match self {
+            ConfigResource::Broker(id) | ConfigResource::BrokerLoggers(id) => Some(*id),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for ConfigResource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ConfigResource::Topic(name) => write!(f, "topic {name}"),
+            ConfigResource::Broker(id) => write!(f, "broker {id}"),
+            ConfigResource::BrokerDefaults => f.write_str("the broker defaults"),
+            ConfigResource::BrokerLoggers(id) => write!(f, "the loggers of broker {id}"),
+            ConfigResource::Group(name) => write!(f, "group {name}"),
+        }
+    }
+}
+
+/// The origin of a config's value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConfigSource {
+    /// It is set on the topic.
+    Topic,
+    /// It is set dynamically on the broker.
+    Broker,
+    /// It is set dynamically for all brokers.
+    BrokerDefaults,
+    /// It is in the broker's startup settings.
+    Static,
+    /// It is the built-in default.
+    Default,
+    /// It is a log level.
+    BrokerLogger,
+    /// It is set on the group.
+    Group,
+    /// The broker reported a source that this client does not know.
+    Unknown,
+}
+
+impl ConfigSource {
+    fn from_wire(source: i8) -> ConfigSource {
+        match source {
+            1 => ConfigSource::Topic,
+            2 => ConfigSource::Broker,
+            3 => ConfigSource::BrokerDefaults,
+            4 => ConfigSource::Static,
+            5 => ConfigSource::Default,
+            6 => ConfigSource::BrokerLogger,
+            8 => ConfigSource::Group,
+            _ => ConfigSource::Unknown,
+        }
+    }
+
+    /// A short name in lower case, for output.
+    pub fn name(self) -> &'static str {
+        match self {
+            ConfigSource::Topic => "topic",
+            ConfigSource::Broker => "broker",
+            ConfigSource::BrokerDefaults => "broker-defaults",
+            ConfigSource::Static => "static",
+            ConfigSource::Default => "default",
+            ConfigSource::BrokerLogger => "logger",
+            ConfigSource::Group => "group",
+            ConfigSource::Unknown => "unknown",
+        }
+    }
+}
+
+/// A config and its current value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfigEntry {
+    /// The config's name.
+    pub name: String,
+    /// The value, or `None` if it is unset or sensitive.
+    pub value: Option<String>,
+    /// The origin of the value.
+    pub source: ConfigSource,
+    /// Whether a change needs a restart.
+    pub is_read_only: bool,
+    /// Whether the broker hides the value.
+    pub is_sensitive: bool,
+    /// The broker's description of the config.
+    pub documentation: Option<String>,
+}
+
+impl ConfigEntry {
+    /// Whether the value is set on `resource` itself, so that deleting the config there changes it.
+    pub fn is_set_on(&self, resource: &ConfigResource) -> bool {
+        self.source
+            == match resource {
+                ConfigResource::Topic(_) => ConfigSource::Topic,
+                ConfigResource::Broker(_) => ConfigSource::Broker,
+                ConfigResource::BrokerDefaults => ConfigSource::BrokerDefaults,
+                ConfigResource::BrokerLoggers(_) => ConfigSource::BrokerLogger,
+                ConfigResource::Group(_) => ConfigSource::Group,
+            }
+    }
+}
+
+/// A change of one config. Its fields are the config's name and a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ConfigChange {
+    /// Sets the value.
+    Set(String, String),
+    /// Returns to the inherited value.
+    Delete(String),
+    /// Adds items to a list.
+    Append(String, String),
+    /// Removes items from a list.
+    Subtract(String, String),
+}
+
+impl ConfigChange {
+    fn on_wire(&self) -> AlterableConfig {
+        let (config_operation, name, value) = match self {
+            ConfigChange::Set(name, value) => (0, name, Some(value)),
+            ConfigChange::Delete(name) => (1, name, None),
+            ConfigChange::Append(name, value) => (2, name, Some(value)),
+            ConfigChange::Subtract(name, value) => (3, name, Some(value)),
+        };
+        AlterableConfig { name: name.clone(), config_operation, value: value.cloned() }
+    }
+}
+
+impl<R: Runtime> Admin<R> {
+    /// All configs of a resource, sorted by name.
+    pub async fn describe_configs(
+        &mut self,
+        resource: &ConfigResource,
+    ) -> Result<Vec<ConfigEntry>, AdminError> {
+        let (resource_type, resource_name) = resource.on_wire();
+        let request = DescribeConfigsRequest {
+            resources: vec![DescribeConfigsResource {
+                resource_type,
+                resource_name,
+                configuration_keys: None,
+            }],
+            include_synonyms: false,
+            include_documentation: true,
+        };
+        let response = match resource.broker() {
+            Some(broker) => self.call_broker(broker, request).await?,
+            None => self.call(&request).await?,
+        };
+        let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
+        check(result.error_code, result.error_message)?;
+        let entries = result.configs.into_iter().map(|config| ConfigEntry {
+            name: config.name,
+            value: config.value,
+            source: ConfigSource::from_wire(config.config_source),
+            is_read_only: config.read_only,
+            is_sensitive: config.is_sensitive,
+            documentation: config.documentation,
+        });
+        let mut entries: Vec<ConfigEntry> = entries.collect();
+        entries.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(entries)
+    }
+
+    /// The values of a few configs for many topics, by topic and key. A topic that the broker does not
+    /// describe is left out.
+    pub async fn topic_config_values(
+        &mut self,
+        topics: &[String],
+        keys: &[&str],
+    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, AdminError> {
+        let keys: Vec<String> = keys.iter().map(ToString::to_string).collect();
+        let mut values = BTreeMap::new();
+        for batch in topics.chunks(KEYS_PER_REQUEST) {
+            let resource = |name: &String| DescribeConfigsResource {
+                resource_type: TOPIC_RESOURCE,
+                resource_name: name.clone(),
+                configuration_keys: Some(keys.clone()),
+            };
+            let resources = batch.iter().map(resource).collect();
+            let response = self.call(&DescribeConfigsRequest { resources, ..Default::default() }).await?;
+            for topic in response.results.into_iter().filter(|topic| topic.error_code == 0) {
+                let configs =
+                    topic.configs.into_iter().filter_map(|config| Some((config.name, config.value?)));
+                values.insert(topic.resource_name, configs.collect());
+            }
+        }
+        Ok(values)
+    }
+
+    /// Applies all changes to a resource, or none. With `validate_only`, the broker only checks them.
+    pub async fn alter_configs(
+        &mut self,
+        resource: &ConfigResource,
+        changes: &[ConfigChange],
+        validate_only: bool,
+    ) -> Result<(), AdminError> {
+        let request =
+            IncrementalAlterConfigsRequest { resources: vec![altered(resource, changes)], validate_only };
+        let Some(broker) = resource.broker() else {
+            return check_altered(self.call_controller(&request, first_error_code).await?.0);
+        };
+        let mut retries = self.retries();
+        loop {
+            match check_altered(self.call_broker(broker, request.clone()).await?) {
+                Err(error) if error.is_not_controller() && retries.wait_for_next(&self.runtime).await => {}
+                result => return result,
+            }
+        }
+    }
+
+    /// Changes the configs of many topics in batches, and stops at the first error.
+    pub(super) async fn alter_topic_configs(
+        &mut self,
+        changes: &[(ConfigResource, Vec<ConfigChange>)],
+    ) -> Result<(), AdminError> {
+        for batch in changes.chunks(KEYS_PER_REQUEST) {
+            let resources = batch.iter().map(|(resource, changes)| altered(resource, changes)).collect();
+            let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+            check_altered(self.call_controller(&request, first_error_code).await?.0)?;
+        }
+        Ok(())
+    }
+
+    async fn call_broker<Q: Request>(&mut self, broker: i32, request: Q) -> Result<Q::Response, AdminError> {
+        self.call_brokers(vec![(broker, request)]).await.pop().expect("each request has a result")
+    }
+}
+
+fn altered(resource: &ConfigResource, changes: &[ConfigChange]) -> AlterConfigsResource {
+    let (resource_type, resource_name) = resource.on_wire();
+    let configs = changes.iter().map(ConfigChange::on_wire).collect();
+    AlterConfigsResource { resource_type, resource_name, configs }
+}
+
+fn first_error_code(response: &IncrementalAlterConfigsResponse) -> i16 {
+    response.responses.iter().map(|result| result.error_code).find(|code| *code != 0).unwrap_or(0)
+}
+
+fn check_altered(response: IncrementalAlterConfigsResponse) -> Result<(), AdminError> {
+    if response.responses.is_empty() {
+        return Err(AdminError::omitted());
+    }
+    response.responses.into_iter().try_for_each(|result| check(result.error_code, result.error_message))
+}

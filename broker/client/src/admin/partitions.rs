@@ -1,0 +1,210 @@
+//! Adds partitions, lists their offsets and deletes their records.
+
+use super::routing::{Batched, Parsed, by_topic};
+use super::{Admin, AdminError, TopicDescription, check, description};
+use model::Uuid;
+use protocol::ErrorCode;
+use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
+};
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+};
+use protocol::messages::metadata::MetadataRequestTopic;
+use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// A partition, identified by its topic's name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TopicPartition {
+    /// The topic name.
+    pub topic: String,
+    /// The partition index.
+    pub partition: i32,
+}
+
+impl TopicPartition {
+    /// Names a partition.
+    pub fn new(topic: impl Into<String>, partition: i32) -> TopicPartition {
+        TopicPartition { topic: topic.into(), partition }
+    }
+}
+
+impl fmt::Display for TopicPartition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic, self.partition)
+    }
+}
+
+/// One result for each partition of a call.
+pub type PerPartition<T> = BTreeMap<TopicPartition, Result<T, AdminError>>;
+
+/// The offset that [`Admin::list_offsets`] looks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetSpec {
+    /// The log start offset.
+    Earliest,
+    /// The high watermark.
+    Latest,
+    /// The last stable offset.
+    LastStable,
+    /// The record with the highest timestamp.
+    MaxTimestamp,
+    /// The first record at or after a time, in milliseconds since the Unix epoch.
+    Timestamp(i64),
+}
+
+/// An offset that a leader has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ListedOffset {
+    /// The offset.
+    pub offset: i64,
+    /// The record's timestamp, if the search was by time.
+    pub timestamp_ms: Option<i64>,
+}
+
+/// The offsets that a consumer can read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OffsetRange {
+    /// The log start offset.
+    pub start: i64,
+    /// The high watermark. It is not below `start`.
+    pub end: i64,
+}
+
+impl<R: Runtime> Admin<R> {
+    /// Describes several topics with one request.
+    pub async fn topics_named(
+        &mut self,
+        names: &[String],
+    ) -> Result<BTreeMap<String, Result<TopicDescription, AdminError>>, AdminError> {
+        let topic = |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
+        let requested = names.iter().map(topic).collect();
+        let topics = self.metadata(Some(requested), false).await?.topics.into_iter();
+        Ok(topics.filter_map(|topic| Some((topic.name.clone()?, description(topic)))).collect())
+    }
+
+    /// Raises a topic's partition count to `total`.
+    pub async fn add_partitions(&mut self, topic: &str, total: i32) -> Result<(), AdminError> {
+        let request = CreatePartitionsRequest {
+            topics: vec![CreatePartitionsTopic { name: topic.to_owned(), count: total, assignments: None }],
+            timeout_ms: self.timeout_ms(),
+            validate_only: false,
+        };
+        let (response, was_repeated) = self
+            .call_controller(&request, |response| {
+                response.results.first().map_or(0, |topic| topic.error_code)
+            })
+            .await?;
+        let result = response.results.into_iter().next().ok_or_else(AdminError::omitted)?;
+        if was_repeated
+            && ErrorCode::from_code(result.error_code) == ErrorCode::InvalidPartitions
+            && usize::try_from(total) == Ok(self.topic(topic).await?.partitions.len())
+        {
+            return Ok(());
+        }
+        check(result.error_code, result.error_message)
+    }
+
+    /// Looks up one offset in each partition. The result is `None` if no record matches a search by time.
+    pub async fn list_offsets(
+        &mut self,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+    ) -> Result<PerPartition<Option<ListedOffset>>, AdminError> {
+        self.list_offsets_in(partitions.iter().cloned().collect(), None, spec).await
+    }
+
+    /// Like [`Admin::list_offsets`], with the topics that the caller has just described, sorted by name.
+    pub(super) async fn list_offsets_in(
+        &mut self,
+        partitions: BTreeSet<TopicPartition>,
+        known: Option<&[TopicDescription]>,
+        spec: OffsetSpec,
+    ) -> Result<PerPartition<Option<ListedOffset>>, AdminError> {
+        let timestamp = match spec {
+            OffsetSpec::Latest | OffsetSpec::LastStable => -1,
+            OffsetSpec::Earliest => -2,
+            OffsetSpec::MaxTimestamp => -3,
+            OffsetSpec::Timestamp(ms) => ms.max(0),
+        };
+        let timeout_ms = self.timeout_ms();
+        let build = |partitions: &[TopicPartition]| ListOffsetsRequest {
+            replica_id: -1,
+            isolation_level: i8::from(spec == OffsetSpec::LastStable),
+            topics: by_topic(
+                partitions,
+                |at| ListOffsetsPartition { partition_index: at.partition, timestamp, ..Default::default() },
+                |name, partitions| ListOffsetsTopic { name, partitions },
+            ),
+            timeout_ms,
+        };
+        let call = Batched { newest_version: i16::MAX, build: &build, parse: &listed_offsets };
+        self.call_leaders(partitions, known, &call).await
+    }
+
+    /// The log start offset and the high watermark of each partition.
+    pub async fn offset_ranges(
+        &mut self,
+        partitions: &[TopicPartition],
+    ) -> Result<PerPartition<OffsetRange>, AdminError> {
+        let starts = self.list_offsets(partitions, OffsetSpec::Earliest).await?;
+        let ends = self.list_offsets(partitions, OffsetSpec::Latest).await?;
+        let offset = |listed: Result<Option<ListedOffset>, AdminError>| {
+            listed?.map(|listed| listed.offset).ok_or_else(AdminError::omitted)
+        };
+        // Both maps have the same keys.
+        let ranges = starts.into_iter().zip(ends.into_values()).map(|((partition, start), end)| {
+            let range =
+                offset(start).and_then(|start| Ok(OffsetRange { start, end: offset(end)?.max(start) }));
+            (partition, range)
+        });
+        Ok(ranges.collect())
+    }
+
+    /// Deletes each partition's records before an offset, or all records for -1. Returns the new log start
+    /// offsets.
+    pub async fn delete_records(
+        &mut self,
+        before: &BTreeMap<TopicPartition, i64>,
+    ) -> Result<PerPartition<i64>, AdminError> {
+        // The leader responds at its timeout, which must come before the client's.
+        let timeout_ms = self.timeout_ms() / 2;
+        let build = |partitions: &[TopicPartition]| DeleteRecordsRequest {
+            topics: by_topic(
+                partitions,
+                |at| DeleteRecordsPartition { partition_index: at.partition, offset: before[at] },
+                |name, partitions| DeleteRecordsTopic { name, partitions },
+            ),
+            timeout_ms,
+        };
+        let call = Batched { newest_version: i16::MAX, build: &build, parse: &log_start_offsets };
+        self.call_leaders(before.keys().cloned().collect(), None, &call).await
+    }
+}
+
+fn listed_offsets(response: ListOffsetsResponse) -> Parsed<TopicPartition, Option<ListedOffset>> {
+    let mut parsed = Vec::new();
+    for topic in response.topics {
+        for at in topic.partitions {
+            let timestamp_ms = (at.timestamp >= 0).then_some(at.timestamp);
+            let listed = (at.offset >= 0).then_some(ListedOffset { offset: at.offset, timestamp_ms });
+            let partition = TopicPartition::new(&topic.name, at.partition_index);
+            parsed.push((partition, check(at.error_code, None).map(|()| listed)));
+        }
+    }
+    parsed
+}
+
+fn log_start_offsets(response: DeleteRecordsResponse) -> Parsed<TopicPartition, i64> {
+    let mut parsed = Vec::new();
+    for topic in response.topics {
+        for at in topic.partitions {
+            let partition = TopicPartition::new(&topic.name, at.partition_index);
+            parsed.push((partition, check(at.error_code, None).map(|()| at.low_watermark)));
+        }
+    }
+    parsed
+}
