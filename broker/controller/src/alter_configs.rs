@@ -146,7 +146,10 @@ fn alter(
         ResourceKind::Group if resource.name.is_empty() => {
             return invalid("Default group resources are not allowed.");
         }
-        ResourceKind::Group => config::check_own(kind.scope(), &after).map_err(misconfigured)?,
+        ResourceKind::Group => {
+            let below = image.layers_below(settings.node, &settings.fixed);
+            Layers { own: &after, ..below }.check_group().map_err(misconfigured)?
+        }
         ResourceKind::ClientMetrics if resource.name.is_empty() => {
             return invalid("Subscription name can't be empty");
         }

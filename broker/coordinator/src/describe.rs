@@ -41,7 +41,7 @@ impl Group {
             };
             offsets.extend(partitions.iter().map(to_entry));
         }
-        GroupSummary { group: self.id.clone(), members: self.members.len(), offsets }
+        GroupSummary { group: self.id.clone(), members: self.member_count(), offsets }
     }
 
     /// The group's ListGroups entry, if it matches the request's filters.
@@ -49,12 +49,15 @@ impl Group {
         let wanted = |names: &[String], name: &str| {
             names.is_empty() || names.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(name))
         };
-        let state = self.state.name();
-        (wanted(&list.states, state) && wanted(&list.types, CLASSIC)).then(|| Listed {
+        let (group_type, protocol_type, state) = match self.kind.get() {
+            Some(group) => (group.group_type(), group.protocol_type(), group.state_name()),
+            None => (CLASSIC, self.protocol_type.as_str(), self.state.name()),
+        };
+        (wanted(&list.states, state) && wanted(&list.types, group_type)).then(|| Listed {
             group: self.id.clone(),
-            protocol_type: self.protocol_type.clone(),
+            protocol_type: protocol_type.to_owned(),
             state,
-            group_type: CLASSIC,
+            group_type,
         })
     }
 }

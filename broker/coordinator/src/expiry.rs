@@ -77,8 +77,8 @@ impl Group {
         for key in expired {
             self.append(GroupRecord::Offset(key, None), context);
         }
-        let is_unused =
-            matches!(self.state, State::Empty) && self.pending.is_empty() && !self.persisted.has_offsets();
+        let is_empty = self.member_count() == 0 && self.pending.is_empty();
+        let is_unused = is_empty && self.stores_offsets() && !self.persisted.has_offsets();
         if is_unused {
             self.tombstone(context);
         }
@@ -120,7 +120,8 @@ impl Group {
     /// The topics whose offsets do not expire.
     fn retained_topics(&self) -> Subscribed {
         match self.state {
-            State::Empty => Subscribed::To(Default::default()),
+            // A group of another kind is an empty classic group too.
+            State::Empty => self.subscribed(),
             State::Stable if self.uses_consumer_protocol() => self.subscribed(),
             _ => Subscribed::Unknown,
         }

@@ -1,7 +1,9 @@
 //! All groups of one `__consumer_offsets` partition. Routes requests and timers to the right group.
 
 use crate::classic::group::Group;
+use crate::cluster::{ClusterView, EmptyCluster};
 use crate::expiry::ExpiryScan;
+use crate::kind::CommitKind;
 use crate::memory::Memory;
 use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
@@ -15,11 +17,13 @@ use crate::{
 use model::{Instant, ProducerId, Timestamp, TopicId, Uuid};
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The group coordinator for one partition of `__consumer_offsets`. See the [crate] documentation.
 #[derive(Clone, Debug)]
 pub struct Groups {
     pub(crate) settings: Settings,
+    cluster: Arc<dyn ClusterView>,
     pub(crate) by_id: GroupMap,
     timers: Timers,
     expiry_scan: ExpiryScan,
@@ -27,6 +31,8 @@ pub struct Groups {
     pub(crate) memory: Memory,
     /// The transactions that have offsets and no marker yet. Size limit: [`Memory`].
     pub(crate) transactions: BTreeMap<ProducerId, OpenTransaction>,
+    /// Number of replayed records that could not be decoded.
+    unreadable_records: usize,
 }
 
 /// Groups by group ID.
@@ -37,13 +43,25 @@ impl Groups {
     pub fn new(settings: Settings) -> Groups {
         Groups {
             settings,
+            cluster: Arc::new(EmptyCluster::default()),
             by_id: GroupMap::new(),
             timers: Timers::default(),
             expiry_scan: ExpiryScan::default(),
             uncommitted: Uncommitted::default(),
             memory: Memory::default(),
             transactions: BTreeMap::new(),
+            unreadable_records: 0,
         }
+    }
+
+    /// Sets the cluster metadata for the following calls. Set it before [`Groups::loaded`].
+    pub fn set_cluster(&mut self, cluster: Arc<dyn ClusterView>) {
+        self.cluster = cluster;
+    }
+
+    /// Number of records that [`Groups::replay`] skipped because it could not decode them.
+    pub fn unreadable_records(&self) -> usize {
+        self.unreadable_records
     }
 
     /// Applies a record from the log during loading. Records generated later are applied as they are
@@ -53,7 +71,12 @@ impl Groups {
         let Some(id) = group_of(record) else { return };
         let group = self.by_id.entry(id.to_owned()).or_insert_with(|| Group::new(id));
         group.persisted.replay(record);
-        if group.persisted.is_empty() {
+        self.unreadable_records += usize::from(group.kind.replay(record).is_err());
+        if group.kind.get().is_some() && group.persisted.generation().is_some() {
+            // Compaction has removed the tombstone of the classic group.
+            group.persisted.replay(&GroupRecord::Group(group.key(), None));
+        }
+        if group.has_no_records() {
             self.by_id.remove(id);
         }
     }
@@ -69,12 +92,13 @@ impl Groups {
 
     /// Finishes loading after the whole log was replayed, and starts a session for each persisted member.
     pub fn loaded(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
-        let mut context =
-            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        let (by_id, expiry_scan, mut context) = self.step(now, wall);
         expiry_scan.begin(&context);
         for group in by_id.values_mut() {
-            group.resume(&mut context);
+            match group.kind.get_mut() {
+                Some(group) => group.resume(&mut context),
+                None => group.resume(&mut context),
+            }
             context.memory.recount(group);
             group.assert_invariants();
         }
@@ -91,10 +115,8 @@ impl Groups {
         wall: Timestamp,
         random_uuid: Uuid,
     ) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
-        assert!(expiry_scan.next.is_some(), "requests arrive only after the groups are loaded");
-        let mut context =
-            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        assert!(self.is_loaded(), "requests arrive only after the groups are loaded");
+        let (by_id, _, mut context) = self.step(now, wall);
         let changed = match &request {
             GroupRequest::Join(join) => Some(join.group.clone()),
             GroupRequest::Sync(sync) => Some(sync.who.group.clone()),
@@ -111,12 +133,13 @@ impl Groups {
     /// Runs expired timers and the expiry scan. Call it at [`Groups::next_deadline`], after handling the
     /// requests that have arrived.
     pub fn tick(&mut self, now: Instant, wall: Timestamp) -> Effects {
-        let Groups { settings, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
-        let mut context =
-            StepContext { settings, timers, uncommitted, memory, now, wall, effects: Effects::default() };
+        let (by_id, expiry_scan, mut context) = self.step(now, wall);
         while let Some(key) = context.timers.pop_due(now) {
             let group = by_id.get_mut(&key.group).expect("a deleted group has no timers");
-            group.on_timer(key, &mut context);
+            match group.kind.get_mut() {
+                Some(group) => group.on_timer(key, &mut context),
+                None => group.on_timer(key, &mut context),
+            }
             context.memory.recount(group);
             group.assert_invariants();
         }
@@ -157,6 +180,17 @@ impl Groups {
         topics.into_iter().map(|(topic, id)| (topic.to_owned(), id)).collect()
     }
 
+    /// Splits the state for one request or timer tick.
+    fn step(&mut self, now: Instant, wall: Timestamp) -> (&mut GroupMap, &mut ExpiryScan, StepContext<'_>) {
+        let Groups { settings, cluster, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
+        let (cluster, effects) = (&**cluster, Effects::default());
+        (
+            by_id,
+            expiry_scan,
+            StepContext { settings, cluster, timers, uncommitted, memory, now, wall, effects },
+        )
+    }
+
     /// Whether [`Groups::loaded`] has been called.
     pub(crate) fn is_loaded(&self) -> bool {
         self.expiry_scan.next.is_some()
@@ -175,7 +209,7 @@ fn group_of(record: &GroupRecord) -> Option<&str> {
         GroupRecord::Group(key, _) => Some(&key.group),
         GroupRecord::Offset(key, _) => Some(&key.group),
         GroupRecord::LegacyOffset(key, _) => Some(&key.group),
-        GroupRecord::Other { .. } => None,
+        GroupRecord::Other { .. } => record.other_group(),
     }
 }
 
@@ -226,7 +260,11 @@ fn dispatch(
             context.respond_after_commit(token, GroupResponse::Left(left));
         }
         GroupRequest::Commit(commit) => {
-            let committed = commit_offsets(by_id, &commit, context);
+            let committed = commit_offsets(by_id, &commit, CommitKind::Current, context);
+            context.respond_after_commit(token, GroupResponse::Committed(committed));
+        }
+        GroupRequest::ClassicCommit(commit) => {
+            let committed = commit_offsets(by_id, &commit, CommitKind::Classic, context);
             context.respond_after_commit(token, GroupResponse::Committed(committed));
         }
         GroupRequest::Fetch(fetch) => fetch_offsets(by_id, token, &fetch, context),
@@ -241,7 +279,8 @@ fn dispatch(
         }
         GroupRequest::Describe(id) => {
             // Respond immediately, so that an operator can inspect groups while the log cannot commit.
-            let described = by_id.get(&id).map(Group::describe).ok_or(GroupError::GroupIdNotFound);
+            let classic = by_id.get(&id).filter(|group| group.kind.get().is_none());
+            let described = classic.map(Group::describe).ok_or(GroupError::GroupIdNotFound);
             context.respond(token, GroupResponse::Described(described));
         }
         GroupRequest::List(list) => {
@@ -276,6 +315,15 @@ fn join_group(by_id: &mut GroupMap, token: Token, join: &Join, random_uuid: Uuid
     if !join.group.is_empty() && !timeouts.contains(&join.session_timeout_ms) {
         return context.reject_join(token, GroupError::InvalidSessionTimeout, join.member.clone());
     }
+    if let Some(group) = by_id.get_mut(&join.group).filter(|group| group.kind.get().is_some()) {
+        if group.member_count() > 0 || !group.stores_offsets() {
+            return context.reject_join(token, GroupError::InconsistentGroupProtocol, String::new());
+        }
+        if !join.member.is_empty() {
+            return context.reject_join(token, GroupError::UnknownMemberId, join.member.clone());
+        }
+        group.reset_kind(context);
+    }
     let is_new = !join.group.is_empty() && join.member.is_empty() && !by_id.contains_key(&join.group);
     if is_new {
         by_id.insert(join.group.clone(), Group { creator: join.client.clone(), ..Group::new(&join.group) });
@@ -309,11 +357,12 @@ fn leave_group(
 fn commit_offsets(
     by_id: &mut GroupMap,
     commit: &Commit,
+    kind: CommitKind,
     context: &mut StepContext,
 ) -> Vec<Result<(), GroupError>> {
     if commit.generation < 0 && !by_id.contains_key(&commit.group) {
         let mut group = Group::new(&commit.group);
-        let results = group.commit(commit, context);
+        let results = group.commit(commit, kind, context);
         // A commit that stores nothing creates no group, so rejected requests use no memory.
         if !group.persisted.is_empty() {
             by_id.insert(commit.group.clone(), group);
@@ -321,7 +370,7 @@ fn commit_offsets(
         return results;
     }
     match by_id.get_mut(&commit.group) {
-        Some(group) => group.commit(commit, context),
+        Some(group) => group.commit(commit, kind, context),
         None => vec![Err(GroupError::GroupIdNotFound); commit.offsets.len()],
     }
 }
@@ -330,6 +379,11 @@ fn commit_offsets(
 /// does not require stable offsets. Otherwise responds with the latest offsets once their records are
 /// committed. A group that does not exist has no offsets.
 fn fetch_offsets(by_id: &GroupMap, token: Token, fetch: &FetchOffsets, context: &mut StepContext) {
+    if let Some(Err(error)) =
+        by_id.get(&fetch.group).and_then(|group| Some(group.kind.get()?.check_fetch(fetch)))
+    {
+        return context.respond(token, GroupResponse::Offsets(Err(error)));
+    }
     let empty = PersistedGroup::default();
     let persisted = by_id.get(&fetch.group).map_or(&empty, |group| &group.persisted);
     let before = context.uncommitted.before(&fetch.group).filter(|_| !fetch.stable);

@@ -20,10 +20,12 @@
 //! ```
 
 mod classic;
+mod cluster;
 mod deprecated;
 mod describe;
 mod expiry;
 mod groups;
+mod kind;
 mod memory;
 mod messages;
 mod offsets;
@@ -36,6 +38,7 @@ pub mod transaction;
 mod txn_offsets;
 mod uncommitted;
 
+pub use cluster::{ClusterView, TopicMetadata, metadata_hash};
 pub use groups::Groups;
 pub use messages::*;
 pub use settings::Settings;
@@ -46,6 +49,10 @@ pub use deprecated::*;
 #[cfg(test)]
 #[path = "consumer_fixture_test.rs"]
 mod consumer;
+
+#[cfg(test)]
+#[path = "cluster_fixture_test.rs"]
+mod cluster_fixture;
 
 #[cfg(test)]
 #[path = "fixture_test.rs"]

@@ -108,6 +108,7 @@ impl Group {
         // Each member and each pending id has a timer, which repeats the group's id.
         let timers = (self.members.len() + self.pending.len()) * self.id.len();
         let members = self.members.bytes() + 2 * pending + self.pending.len() * MEMBER_BYTES + timers;
+        let members = members + self.kind.get().map_or(0, |group| group.metadata_bytes());
         if members == 0 && self.persisted.has_offsets() {
             return 0;
         }

@@ -55,6 +55,8 @@ pub enum GroupRequest {
     Leave(Leave),
     /// OffsetCommit.
     Commit(Commit),
+    /// OffsetCommit before version 9, which only the members of the classic protocol may use.
+    ClassicCommit(Commit),
     /// OffsetFetch.
     Fetch(FetchOffsets),
     /// OffsetDelete.
@@ -143,6 +145,36 @@ pub enum GroupError {
     UnknownTopicOrPartition,
     /// GROUP_MAX_SIZE_REACHED: the broker's limit on group metadata does not admit the request.
     MetadataLimitReached,
+    /// FENCED_MEMBER_EPOCH: the member must give up its partitions and rejoin.
+    FencedMemberEpoch,
+    /// STALE_MEMBER_EPOCH: the member must retry with the epoch from its next heartbeat.
+    StaleMemberEpoch,
+    /// UNRELEASED_INSTANCE_ID: the static member that has the instance ID has not left.
+    UnreleasedInstanceId,
+    /// UNSUPPORTED_ASSIGNOR.
+    UnsupportedAssignor,
+    /// INVALID_REGULAR_EXPRESSION.
+    InvalidRegularExpression,
+    /// INVALID_REQUEST.
+    InvalidRequest,
+    /// UNSUPPORTED_VERSION.
+    UnsupportedVersion,
+}
+
+/// An error with a message for the client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rejection {
+    /// The error.
+    pub error: GroupError,
+    /// The explanation.
+    pub message: String,
+}
+
+impl GroupError {
+    /// Adds a message for the client.
+    pub fn because(self, message: impl Into<String>) -> Rejection {
+        Rejection { error: self, message: message.into() }
+    }
 }
 
 /// A JoinGroup request.
@@ -346,7 +378,7 @@ pub struct Listed {
     pub protocol_type: String,
     /// The state: `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`.
     pub state: &'static str,
-    /// The group type, always `classic`.
+    /// The group type, for example `classic`.
     pub group_type: &'static str,
 }
 

@@ -2,6 +2,7 @@
 
 use crate::classic::group::{Group, State};
 use crate::classic::subscription;
+use crate::kind::CommitKind;
 use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
 use crate::step_context::StepContext;
@@ -23,9 +24,10 @@ impl Group {
     pub(crate) fn commit(
         &mut self,
         commit: &Commit,
+        kind: CommitKind,
         context: &mut StepContext,
     ) -> Vec<Result<(), GroupError>> {
-        if let Err(error) = self.check_commit(commit) {
+        if let Err(error) = self.check_commit(commit, kind) {
             return vec![Err(error); commit.offsets.len()];
         }
         if self.members.get(&commit.member).is_some() {
@@ -40,7 +42,10 @@ impl Group {
         commit.offsets.iter().map(|offset| self.commit_one(offset, expire_timestamp, context)).collect()
     }
 
-    fn check_commit(&self, commit: &Commit) -> Result<(), GroupError> {
+    fn check_commit(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {
+        if let Some(group) = self.kind.get() {
+            return group.check_commit(commit, kind);
+        }
         if let State::Empty = self.state
             && commit.generation < 0
         {
@@ -84,6 +89,9 @@ impl Group {
         delete: &DeleteOffsets,
         context: &mut StepContext,
     ) -> Result<Vec<Result<(), GroupError>>, GroupError> {
+        if !self.stores_offsets() {
+            return Err(GroupError::GroupIdNotFound);
+        }
         if !matches!(self.state, State::Empty) && !self.uses_consumer_protocol() {
             return Err(GroupError::NonEmptyGroup);
         }
@@ -133,6 +141,9 @@ impl Group {
 
     /// The topics that the members subscribe to.
     pub(crate) fn subscribed(&self) -> Subscribed {
+        if let Some(group) = self.kind.get() {
+            return group.subscribed();
+        }
         if !self.uses_consumer_protocol() || matches!(self.state, State::Empty) {
             return Subscribed::To(BTreeSet::new());
         }

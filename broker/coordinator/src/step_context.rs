@@ -1,15 +1,20 @@
 //! The context for handling one request or timer tick: shared coordinator state, the time, and the effects so
 //! far.
 
+use crate::cluster::ClusterView;
 use crate::memory::Memory;
+use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
 use crate::timers::Timers;
 use crate::uncommitted::Uncommitted;
 use crate::{Effects, GroupError, GroupResponse, JoinGroupError, OutgoingResponse, Token, When};
 use model::{Instant, Timestamp};
+use records::group::GroupRecord;
 
+#[allow(dead_code, reason = "only groups that are not classic use the cluster")]
 pub(crate) struct StepContext<'a> {
     pub(crate) settings: &'a Settings,
+    pub(crate) cluster: &'a dyn ClusterView,
     pub(crate) timers: &'a mut Timers,
     pub(crate) uncommitted: &'a mut Uncommitted,
     pub(crate) memory: &'a mut Memory,
@@ -20,6 +25,13 @@ pub(crate) struct StepContext<'a> {
 }
 
 impl StepContext<'_> {
+    /// Queues a record that is not an offset for appending. The caller applies it to its own state.
+    #[allow(dead_code, reason = "only groups that are not classic append this way")]
+    pub(crate) fn append(&mut self, record: GroupRecord) {
+        self.uncommitted.track(&record, &PersistedGroup::default());
+        self.effects.records.push(record);
+    }
+
     /// Responds immediately.
     pub(crate) fn respond(&mut self, token: Token, response: GroupResponse) {
         self.effects.answers.push(OutgoingResponse { token, when: When::Now, answer: response });

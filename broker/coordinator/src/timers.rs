@@ -105,7 +105,7 @@ impl Timers {
 }
 
 impl TimerKey {
-    fn new(group: &str, member: &str) -> TimerKey {
+    pub(crate) fn new(group: &str, member: &str) -> TimerKey {
         TimerKey { group: group.to_owned(), member: member.to_owned() }
     }
 }

@@ -5,6 +5,7 @@
 //! caller replays the records once the log has them, before it handles any other kind of request.
 
 use crate::classic::group::{Group, State};
+use crate::kind::CommitKind;
 use crate::offsets::{COMMIT_BYTES_MAX, commit_bytes, is_metadata_too_large, offset_value};
 use crate::{Commit, GroupError, Groups, Member, Offsets};
 use model::{PartitionIndex, ProducerId, Timestamp};
@@ -126,7 +127,7 @@ impl Groups {
             let before = found.persisted.offset(&key.topic, partition).cloned();
             let took_effect = found.persisted.replay_marker(producer, &key, commits);
             // After loading the group may have members, so the expiry scan removes it.
-            if !is_loaded && found.persisted.is_empty() {
+            if !is_loaded && found.has_no_records() {
                 self.by_id.remove(&key.group);
             }
             if took_effect {
@@ -143,6 +144,9 @@ impl Group {
     /// Fences a former member (KIP-447). Unlike OffsetCommit, a request that names no member is accepted in
     /// every state, because versions 0 to 2 cannot name one.
     fn check_txn_member(&self, commit: &Commit) -> Result<(), GroupError> {
+        if let Some(group) = self.kind.get() {
+            return group.check_commit(commit, CommitKind::Transactional);
+        }
         let names_member = !commit.member.is_empty() || commit.instance.is_some();
         if commit.generation < 0 && (matches!(self.state, State::Empty) || !names_member) {
             return Ok(());

@@ -20,6 +20,7 @@ mod connections;
 mod documentation;
 mod dynamic;
 mod entry;
+mod group_bounds;
 mod group_table;
 mod http;
 mod ignored;

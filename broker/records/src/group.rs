@@ -2,7 +2,7 @@
 //!
 //! A key is an int16 type followed by its fields. A value is an int16 version followed by its fields. A
 //! record without a value is a tombstone. The three types of the classic protocol are decoded. The types of
-//! KIP-848, 932 and 1071 are kept as raw bytes, because a log that Kafka wrote may contain them.
+//! KIP-848, 932 and 1071 stay raw bytes here, and the module of each kind of group decodes its own.
 //!
 //! Tidemark writes the same versions as Kafka 4.3: GroupMetadataValue 3 and OffsetCommitValue 4. An offset
 //! with its own expiry time uses version 1, the only one with that field.
@@ -164,6 +164,35 @@ impl GroupRecord {
             GroupRecord::Group(..) => 2,
             GroupRecord::Other { kind, .. } => *kind,
         }
+    }
+
+    /// The group ID in an [`Other`](GroupRecord::Other) record. The keys of all of Kafka's types start with
+    /// it.
+    pub fn other_group(&self) -> Option<&str> {
+        let GroupRecord::Other { key, .. } = self else { return None };
+        let (length, rest) = key.split_first_chunk()?;
+        std::str::from_utf8(rest.get(..usize::try_from(i16::from_be_bytes(*length)).ok()?)?).ok()
+    }
+
+    /// Encodes an [`Other`](GroupRecord::Other) record of type `kind`, with a value of version 0. Fails only
+    /// if a string of the key exceeds 32767 bytes.
+    pub fn other<K: Message, V: Message>(
+        kind: i16,
+        key: &K,
+        value: Option<&V>,
+    ) -> Result<GroupRecord, EncodeError> {
+        let (key, value) = encode(kind, key, value.map(|value| (0, value)))?;
+        Ok(GroupRecord::Other { kind, key: key.slice(2..), value })
+    }
+
+    /// Decodes the key and value of an [`Other`](GroupRecord::Other) record. The result shares no memory with
+    /// the input.
+    pub fn decode_other<K: Message, V: Message>(
+        key: &Bytes,
+        value: Option<&Bytes>,
+    ) -> Result<(K, Option<V>), GroupRecordError> {
+        let value = value.map(|value| versioned(Bytes::copy_from_slice(value)));
+        Ok((body(Reader::new(key.clone()), KEY_VERSION)?, value.transpose()?))
     }
 
     /// Decodes the key and value of a log record. Trailing bytes are an error. A record of a known type

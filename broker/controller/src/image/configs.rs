@@ -70,6 +70,11 @@ impl ConfigResource {
         ConfigResource { kind: ResourceKind::Topic, name: Arc::from(name) }
     }
 
+    /// A group.
+    pub fn group(id: &str) -> ConfigResource {
+        ConfigResource { kind: ResourceKind::Group, name: Arc::from(id) }
+    }
+
     /// One broker.
     pub fn broker(id: BrokerId) -> ConfigResource {
         ConfigResource { kind: ResourceKind::Broker, name: Arc::from(id.to_string()) }

@@ -18,6 +18,7 @@
 //! later, unfinished generation have to rejoin.
 
 use super::members::{JoinParameters, Member, Members};
+use crate::kind::GroupKind;
 use crate::persisted_group::PersistedGroup;
 use crate::step_context::StepContext;
 use crate::timers::{GroupTimer, TimerKey};
@@ -70,12 +71,14 @@ pub(crate) struct PendingMember {
     pub(crate) timer: GroupTimer,
 }
 
-/// A classic consumer group.
+/// A group: its offsets, its kind, and the state of the classic protocol.
 #[derive(Clone, Debug)]
 pub(crate) struct Group {
     pub(crate) id: String,
     /// The persisted state, which is all that a new coordinator would know.
     pub(crate) persisted: PersistedGroup,
+    /// Unless the kind is classic, the fields below are those of an empty group.
+    pub(crate) kind: GroupKind,
     pub(crate) state: State,
     /// For example `consumer` or `connect`. Empty for a group that only commits offsets.
     pub(crate) protocol_type: String,
@@ -105,6 +108,7 @@ impl Group {
         Group {
             id: id.to_owned(),
             persisted: PersistedGroup::default(),
+            kind: GroupKind::Classic,
             state: State::Empty,
             protocol_type: String::new(),
             generation: 0,

@@ -1,6 +1,6 @@
 //! LeaveGroup and DeleteGroups.
 
-use super::group::{Group, State};
+use super::group::Group;
 use crate::step_context::StepContext;
 use crate::{GroupError, Leave};
 use records::group::{GroupRecord, OffsetCommitKey};
@@ -44,7 +44,9 @@ impl Group {
 
     /// Deletes the group and its offsets, including pending ones. Fails unless the group is empty.
     pub(crate) fn delete(&mut self, context: &mut StepContext) -> Result<(), GroupError> {
-        let State::Empty = self.state else { return Err(GroupError::NonEmptyGroup) };
+        if self.member_count() > 0 {
+            return Err(GroupError::NonEmptyGroup);
+        }
         let partitions = self.persisted.partitions().into_iter();
         let keys: Vec<OffsetCommitKey> =
             partitions.map(|(topic, partition)| self.offset_key(topic, partition)).collect();
@@ -58,12 +60,7 @@ impl Group {
     /// Writes the tombstone of a group without members or offsets, and clears its timers. The caller must
     /// then drop the group.
     pub(crate) fn tombstone(&mut self, context: &mut StepContext) {
-        if self.persisted.generation().is_some() {
-            self.append(GroupRecord::Group(self.key(), None), context);
-        }
-        for (id, mut pending) in std::mem::take(&mut self.pending) {
-            context.timers.clear(&mut pending.timer, &self.id, &id);
-        }
+        self.reset_kind(context);
         assert!(self.persisted.is_empty(), "a deleted group has no persisted state");
     }
 }

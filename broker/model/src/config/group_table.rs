@@ -1,6 +1,6 @@
 //! The tables of Kafka 4.3's group configs and client metrics configs, each sorted by name.
 //!
-//! In Kafka, broker configs set the bounds of group configs. Here the bounds are fixed at Kafka's defaults.
+//! The bounds of group configs are Kafka's defaults. Broker configs can replace them (`group_bounds.rs`).
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
 

@@ -1,5 +1,6 @@
 //! Adapts the group coordinator core (`coordinator::Groups`) to the coordinator runtime.
 
+use super::cluster_view::ClusterViews;
 use super::deleted_topics;
 use super::loader::{self, GroupLoader};
 use super::memory::{GroupMemory, Sender, Share};
@@ -23,6 +24,7 @@ pub(super) struct GroupCoordinator<R> {
     partition: PartitionKey,
     settings: Settings,
     image: Arc<Snapshot<ClusterImage>>,
+    views: ClusterViews,
     memory: Arc<GroupMemory>,
     /// Deleted topics whose offsets the groups still hold. Size limit: the topics that have existed.
     deleted_topics: Topics,
@@ -41,14 +43,15 @@ impl<R: Runtime> GroupCoordinator<R> {
         rt: R,
         partition: PartitionKey,
         settings: Settings,
-        image: Arc<Snapshot<ClusterImage>>,
+        views: ClusterViews,
         memory: Arc<GroupMemory>,
     ) -> GroupCoordinator<R> {
         GroupCoordinator {
             rt,
             partition,
             settings,
-            image,
+            image: views.image.clone(),
+            views,
             memory,
             deleted_topics: Topics::new(),
             next_topic_check: Instant(0),
@@ -75,6 +78,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     fn loaded(&mut self, loader: GroupLoader, time: Time) -> (GroupState, Output<CoordinatorResponse>) {
         let mut state = GroupState { groups: loader.finish(), memory: Share::new(self.memory.clone()) };
         self.check_topics(&state.groups, time.now);
+        state.groups.set_cluster(self.views.latest());
         let effects = state.groups.loaded(time.now, time.wall);
         state.memory.update(&mut state.groups);
         (state, output(effects))
@@ -114,6 +118,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         token: Token,
         time: Time,
     ) -> Output<CoordinatorResponse> {
+        state.groups.set_cluster(self.views.latest());
         if time.now >= self.next_topic_check {
             self.check_topics(&state.groups, time.now);
         }

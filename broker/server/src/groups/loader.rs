@@ -22,6 +22,9 @@ impl GroupLoader {
 
     /// Returns the groups after the last batch.
     pub(super) fn finish(self) -> Groups {
+        if let count @ 1.. = self.groups.unreadable_records() {
+            error!(partition = %self.partition, count, "skipped group records that cannot be decoded");
+        }
         self.groups
     }
 }

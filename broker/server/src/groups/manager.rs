@@ -1,5 +1,6 @@
 //! The handle to this broker's group coordinators, and the task that starts and stops them.
 
+use super::cluster_view::ClusterViews;
 use super::coordinator::GroupCoordinator;
 use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
@@ -70,6 +71,7 @@ struct Manager<R> {
     calendar: RetentionClock,
     shards: Shards,
     image: Arc<Snapshot<ClusterImage>>,
+    views: ClusterViews,
     previous_image: Option<Arc<ClusterImage>>,
     coordinators: Coordinators,
 }
@@ -85,12 +87,18 @@ pub fn start<R: Runtime>(
 ) -> Coordinators {
     let memory = Arc::new(GroupMemory::new(settings.group_metadata_bytes_max as usize));
     let coordinators = Coordinators { memory, router: Arc::new(Router::new(OFFSETS_TOPIC)) };
+    let views = ClusterViews {
+        image: image.clone(),
+        node: settings.node_id,
+        fixed: Arc::new(settings.given.clone()),
+    };
     let mut manager = Manager {
         rt: rt.clone(),
         settings: settings.clone(),
         calendar,
         shards,
         image,
+        views,
         previous_image: None,
         coordinators: coordinators.clone(),
     };
@@ -127,12 +135,12 @@ impl<R: Runtime> Manager<R> {
         let groups = &self.settings.groups;
         let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");
         let log = OffsetsLog::new(self.shards.clone(), partition, epoch, compression);
-        let (image, memory) = (self.image.clone(), self.coordinators.memory.clone());
+        let (views, memory) = (self.views.clone(), self.coordinators.memory.clone());
         let coordinator = GroupCoordinator::new(
             self.rt.clone(),
             partition,
             super::settings(groups, self.calendar),
-            image,
+            views,
             memory,
         );
         let commit_timeout = Duration::from_millis(groups.commit_timeout_ms);

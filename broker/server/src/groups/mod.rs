@@ -3,6 +3,7 @@
 //! `coordinator::Groups` is the state machine, and `coordinator_runtime` runs it. An instance knows what its
 //! partition's log contains, and which members have sent requests since it loaded the log.
 
+mod cluster_view;
 mod coordinator;
 mod deleted_topics;
 mod loader;
