@@ -37,6 +37,8 @@ pub(crate) struct Fixture {
     pub(crate) waiting: BTreeSet<Token>,
     /// The highest generation in any JoinGroup response of this coordinator.
     pub(crate) latest_generation: i32,
+    /// The rebalances that were reported.
+    pub(crate) rebalances: Vec<crate::Rebalance>,
     next_token: u64,
 }
 
@@ -55,6 +57,7 @@ impl Fixture {
             responses: BTreeMap::new(),
             waiting: BTreeSet::new(),
             latest_generation: -1,
+            rebalances: Vec::new(),
             next_token: 0,
         };
         fixture.fail_over(0);
@@ -257,6 +260,7 @@ impl Fixture {
     }
 
     fn apply_effects(&mut self, effects: Effects) {
+        self.rebalances.extend(effects.rebalances);
         for record in effects.records {
             if let GroupRecord::Group(_, None) = record {
                 // A deleted group restarts its generation numbers.

@@ -31,6 +31,7 @@ mod messages;
 mod offsets;
 mod pending_offsets;
 mod persisted_group;
+mod rebalance;
 mod settings;
 mod step_context;
 mod timers;
@@ -41,6 +42,7 @@ mod uncommitted;
 pub use cluster::{ClusterView, TopicMetadata, metadata_hash};
 pub use groups::Groups;
 pub use messages::*;
+pub use rebalance::{Rebalance, RebalanceCause};
 pub use settings::Settings;
 pub use txn_offsets::TxnCommitDecision;
 

@@ -117,6 +117,10 @@ impl Node for MockNode {
     fn registry(&self) -> &dyn RegistryService {
         &*self.registry
     }
+
+    fn inspection(&self) -> &dyn crate::inspection::Inspection {
+        unreachable!("no route of this crate inspects the cluster")
+    }
 }
 
 pub(crate) fn duplex(stream: DuplexStream) -> Duplex {

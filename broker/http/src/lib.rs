@@ -17,6 +17,7 @@ mod extract;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
+pub mod inspection;
 mod monitoring;
 mod node;
 mod openapi;

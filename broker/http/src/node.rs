@@ -1,5 +1,6 @@
 //! What this crate needs from the node that it runs on.
 
+use crate::inspection::Inspection;
 use crate::monitoring::Readiness;
 use crate::registry_service::RegistryService;
 use model::security::KafkaPrincipal;
@@ -80,6 +81,9 @@ pub trait Node: Send + Sync + 'static {
 
     /// The schema registry.
     fn registry(&self) -> &dyn RegistryService;
+
+    /// What only the nodes know, for the console.
+    fn inspection(&self) -> &dyn Inspection;
 }
 
 /// The values of the `WWW-Authenticate` headers of a 401 response.

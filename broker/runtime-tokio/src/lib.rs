@@ -46,7 +46,7 @@ pub use threads::{Threads, descriptors_max};
 
 use counters::Counts;
 use model::time::Instant;
-use runtime::{Aborted, Event, Loggers, Runtime, RuntimeMetrics, Task};
+use runtime::{Aborted, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
@@ -184,6 +184,10 @@ impl Runtime for TokioRuntime {
             answered: counts.latencies(),
             process: process_stats::read(*started_ms),
         }
+    }
+
+    fn latencies(&self) -> Option<Vec<LatencyHistogram>> {
+        Some(self.shared.counts.latencies())
     }
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {

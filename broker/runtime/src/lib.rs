@@ -102,6 +102,12 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// The current metrics of the process.
     fn figures(&self) -> RuntimeMetrics;
 
+    /// The request latencies of [`Runtime::figures`] without the cost of the rest, or `None` if the runtime
+    /// keeps none.
+    fn latencies(&self) -> Option<Vec<LatencyHistogram>> {
+        None
+    }
+
     /// The process's loggers, or `None` if it has no log output.
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         None

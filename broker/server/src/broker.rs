@@ -10,6 +10,7 @@ use crate::cluster::producer_id_manager;
 use crate::cluster::producer_id_manager::ProducerIds;
 use crate::cluster::remote_offsets::EndOffsetLookup;
 use crate::context::{Context, RuntimeAdapter, TaskHandles};
+use crate::diagnostics::Diagnostics;
 use crate::error::StartError;
 use crate::handlers::ListenerType;
 use crate::handlers::write_markers;
@@ -151,8 +152,11 @@ impl<R: Runtime> Broker<R> {
             crate::kraft::open(&rt, &settings, &meta, &inspection, &node_security, &checkpoints).await;
         let recovered = recovered.map_err(|error| StartError::Metadata(error.0))?;
         let replicas = recovered.replicas.clone();
-        let (committed, images) = committed_image::channel(ClusterImage::new(meta.cluster.clone()));
         let local_replicas = LocalReplicas::start(&rt, &settings, &shards, &checkpoints, &dir_failure);
+        let diagnostics = Diagnostics::new(rt.clone(), local_replicas.traffic.totals.clone());
+        let timeline = diagnostics.timeline.clone();
+        let (committed, images) =
+            committed_image::channel(ClusterImage::new(meta.cluster.clone()), timeline.clone());
         let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
         let (published, request_settings) = (publisher.published(), publisher.request_settings());
         let (news, transaction_news) = (publisher.image_changed(), publisher.image_changed());
@@ -169,7 +173,8 @@ impl<R: Runtime> Broker<R> {
         }
         let (ids, id_requests) = ProducerIds::new();
         let (calendar, image) = (checkpoints.retention_clock(), published.clone());
-        let coordinators = crate::groups::start(&rt, &settings, calendar, shards.clone(), image, news);
+        let coordinators =
+            crate::groups::start(&rt, &settings, calendar, shards.clone(), image, news, timeline);
         let transactions =
             TransactionManager::new(published.clone(), transaction_news, ids.clone(), node_security.clone());
         let windows = Windows {
@@ -185,6 +190,7 @@ impl<R: Runtime> Broker<R> {
             forwarder: Forwarder::start(&rt, &replicas, &handle),
             producer_ids: ids,
             registry,
+            diagnostics,
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(&rt, windows),
             remote_offsets: EndOffsetLookup::start(&rt, &settings, node_security.clone(), published.clone()),
@@ -298,6 +304,7 @@ impl<R: Runtime> Broker<R> {
             );
             broker.join(lifecycle, others).await?;
             broker.context.open();
+            crate::inspection::sampler::start(&broker.rt, &broker.context);
         }
         let epoch = *broker.epoch.load();
         broker.rt.observe(Event::Started { broker: settings.node_id, epoch });

@@ -6,6 +6,7 @@
 use crate::cluster::forwarding::Forwarder;
 use crate::cluster::producer_id_manager::ProducerIds;
 use crate::cluster::remote_offsets::EndOffsetLookup;
+use crate::diagnostics::Diagnostics;
 use crate::groups::Coordinators;
 use crate::kraft;
 use crate::kraft::QuorumMembers;
@@ -75,6 +76,8 @@ pub struct Context {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
+    /// What this node records for the console.
+    pub diagnostics: Diagnostics,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
     /// The secured listeners, and what their logins share.
@@ -130,6 +133,8 @@ pub struct TaskHandles {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
+    /// What this node records for the console.
+    pub diagnostics: Diagnostics,
 }
 
 impl Context {
@@ -155,6 +160,7 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
+            diagnostics,
         } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
         let pools = Pools::new(&settings, bytes as usize);
@@ -180,6 +186,7 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
+            diagnostics,
             image,
             request_settings,
             logins,

@@ -8,6 +8,7 @@
 //! startup_checks.rs     the checks that reject a start before anything is written
 //! network/              acceptors, connection limits, framing, the connection task
 //! handlers/             the API table, the dispatcher, one file per API
+//! inspection/           the console's queries of history, replicas, connections and the timeline
 //! metrics/              Prometheus metrics
 //! context.rs            the handles that a request handler may use
 //! registry/             the schema registry: its coordinator, cache, ACLs and connections to other brokers
@@ -21,6 +22,7 @@
 //! shard/                the tasks that own partitions: append, fsync, fetch, purgatory, cleanup
 //! storage/              the log directory: format, checkpoints, deletion, disk failures
 //! quotas/               token buckets and quota accounting
+//! diagnostics/          what a node records for the console: samples, connections, the timeline
 //! support/              memory pools, descriptor budget, timers, counters, the client to other nodes
 //! error.rs              StartError
 //! ```
@@ -31,9 +33,11 @@ mod broker;
 mod cluster;
 mod context;
 mod coordinator_runtime;
+mod diagnostics;
 mod error;
 mod groups;
 mod handlers;
+mod inspection;
 mod kraft;
 mod metrics;
 mod network;

@@ -8,6 +8,7 @@ const SOURCE: &str = "broker/server/src/";
 const LAYERS: &[&str] = &[
     "error",
     "support",
+    "diagnostics",
     "quotas",
     "storage",
     "shard",
@@ -21,6 +22,7 @@ const LAYERS: &[&str] = &[
     "registry",
     "context",
     "metrics",
+    "inspection",
     "handlers",
     "network",
     "startup_checks",

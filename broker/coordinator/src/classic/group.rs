@@ -22,7 +22,7 @@ use crate::kind::GroupKind;
 use crate::persisted_group::PersistedGroup;
 use crate::step_context::StepContext;
 use crate::timers::{GroupTimer, TimerKey};
-use crate::{Client, GroupError, GroupResponse, Joined, Token};
+use crate::{Client, GroupError, GroupResponse, Joined, RebalanceCause, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Timestamp};
@@ -161,6 +161,7 @@ impl Group {
         self.state = State::Stable;
         if self.members.len() > context.settings.size_max {
             // `group.max.size` was lowered. The members that rejoin last are rejected.
+            self.report(RebalanceCause::TooLarge, "", context);
             self.prepare(context);
         }
     }
@@ -239,6 +240,7 @@ impl Group {
     /// Starts the next generation, without the dynamic members that did not rejoin in time.
     fn complete(&mut self, context: &mut StepContext) {
         for id in self.members.late() {
+            self.report(RebalanceCause::RebalanceTimeout, &id, context);
             self.remove(&id, context);
         }
         if self.members.is_empty() {
@@ -321,6 +323,7 @@ impl Group {
             State::PreparingRebalance { .. } => self.complete(context),
             State::CompletingRebalance | State::Stable => {
                 for id in std::mem::take(&mut self.unsynced) {
+                    self.report(RebalanceCause::SyncTimeout, &id, context);
                     self.remove(&id, context);
                 }
                 self.prepare(context);
@@ -342,6 +345,7 @@ impl Group {
         }
         // A member with a delayed request gets a new session with the response.
         if self.members.get(id).is_some_and(|member| !member.has_delayed_request()) {
+            self.report(RebalanceCause::SessionTimeout, id, context);
             self.remove(id, context);
             self.rebalance(context);
         }

@@ -9,7 +9,7 @@ use super::group::{Group, State};
 use super::members::{JoinParameters, Member, millis};
 use crate::memory::{GROUP_BYTES, MEMBER_BYTES};
 use crate::step_context::StepContext;
-use crate::{GroupError, GroupResponse, Join, Joined, Token};
+use crate::{GroupError, GroupResponse, Join, Joined, RebalanceCause, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Timestamp, Uuid};
@@ -153,6 +153,9 @@ impl Group {
         if keeps_generation {
             return context.respond(token, GroupResponse::Joined(Ok(self.join_response(&id, false))));
         }
+        let cause =
+            if is_unchanged { RebalanceCause::LeaderRejoined } else { RebalanceCause::MetadataChanged };
+        self.report(cause, &id, context);
         self.members.update(&id, terms);
         self.delay_response(token, &id, context);
         self.rebalance(context);
@@ -178,6 +181,7 @@ impl Group {
         member.new = true;
         context.timers.set(&mut member.session, &self.id, &id, context.now + NEW_MEMBER_WAIT_MAX);
         self.members.insert(id.clone(), member);
+        self.report(RebalanceCause::Joined, &id, context);
         self.delay_response(token, &id, context);
         self.rebalance(context);
     }
@@ -207,6 +211,7 @@ impl Group {
         let stays = matches!(self.state, State::Stable)
             && self.protocol.as_ref() == Some(&self.members.select_protocol());
         if !(stays && self.rewrite(old, &id, context)) {
+            self.report(RebalanceCause::Replaced, &id, context);
             self.delay_response(token, &id, context);
             return self.rebalance(context);
         }

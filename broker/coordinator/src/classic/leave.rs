@@ -2,7 +2,7 @@
 
 use super::group::Group;
 use crate::step_context::StepContext;
-use crate::{GroupError, Leave};
+use crate::{GroupError, Leave, RebalanceCause};
 use records::group::{GroupRecord, OffsetCommitKey};
 
 impl Group {
@@ -30,7 +30,9 @@ impl Group {
         if id.is_empty() {
             // An administrator removes a static member by its instance ID alone.
             let id = instance.and_then(|instance| self.members.by_instance(instance)).cloned();
-            self.remove(&id.ok_or(GroupError::UnknownMemberId)?, context);
+            let id = id.ok_or(GroupError::UnknownMemberId)?;
+            self.report(RebalanceCause::Removed, &id, context);
+            self.remove(&id, context);
             return Ok(());
         }
         if let Some(mut pending) = self.pending.remove(id) {
@@ -38,6 +40,7 @@ impl Group {
             return Ok(());
         }
         self.members.check(id, instance)?;
+        self.report(RebalanceCause::Left, id, context);
         self.remove(id, context);
         Ok(())
     }

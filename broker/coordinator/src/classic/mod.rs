@@ -4,5 +4,6 @@ pub(crate) mod group;
 pub(crate) mod join;
 pub(crate) mod leave;
 pub(crate) mod members;
+mod rebalance_report;
 pub(crate) mod subscription;
 pub(crate) mod sync;

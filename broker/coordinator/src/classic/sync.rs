@@ -5,7 +5,7 @@
 
 use super::group::{Group, State};
 use crate::step_context::StepContext;
-use crate::{GroupError, GroupResponse, Member, Sync, Synced, Token};
+use crate::{GroupError, GroupResponse, Member, RebalanceCause, Sync, Synced, Token};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -61,6 +61,11 @@ impl Group {
         let assigned =
             |id: &str| assignments.get(id).map_or_else(Bytes::new, |bytes| Bytes::copy_from_slice(bytes));
         if let Err(error) = self.persist_generation(context.wall, assigned, context) {
+            self.report(
+                RebalanceCause::AssignmentRejected,
+                self.leader.as_deref().unwrap_or_default(),
+                context,
+            );
             self.fail_delayed_syncs(error, context);
             return self.rebalance(context);
         }

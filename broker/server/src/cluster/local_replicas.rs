@@ -315,7 +315,7 @@ impl<R: Runtime> LocalReplicas<R> {
             };
             let (done, opened) = oneshot::channel();
             let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
-            let traffic = self.traffic.get_or_create(key.topic);
+            let traffic = self.traffic.get_or_create(key.topic, &topic);
             let assignment =
                 AssignReplica { partition: *key, topic, role, has_others, config, traffic, done };
             self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;

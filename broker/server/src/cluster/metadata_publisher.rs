@@ -5,6 +5,7 @@
 //! records lie between them. Opening a log can be slow, so the quorum runs in a separate task.
 
 use super::local_replicas::{LocalReplicas, ShardStopped};
+use crate::diagnostics::timeline::TimelineRecorder;
 use crate::kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
@@ -43,6 +44,7 @@ pub struct MetadataPublisher<R: Runtime> {
     /// Pending waits, by offset and arrival order. Size limit: the requests in progress.
     waiting: BTreeMap<(Offset, u64), oneshot::Sender<()>>,
     next_wait_id: u64,
+    timeline: Arc<TimelineRecorder>,
 }
 
 impl<R: Runtime> MetadataPublisher<R> {
@@ -53,7 +55,7 @@ impl<R: Runtime> MetadataPublisher<R> {
         local_replicas: LocalReplicas<R>,
         images: CommittedImages,
     ) -> MetadataPublisher<R> {
-        let CommittedImages { messages, latest: committed } = images;
+        let CommittedImages { messages, latest: committed, timeline } = images;
         let empty = ClusterImage::clone(&committed.load());
         let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &local_replicas.settings)));
         MetadataPublisher {
@@ -70,6 +72,7 @@ impl<R: Runtime> MetadataPublisher<R> {
             applied: Offset::ZERO,
             waiting: BTreeMap::new(),
             next_wait_id: 0,
+            timeline,
         }
     }
 
@@ -132,6 +135,10 @@ impl<R: Runtime> MetadataPublisher<R> {
     async fn apply(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let known = image.broker(self.me).map(|broker| broker.epoch);
         let registered = self.epoch.is_some() && known == self.epoch;
+        // Earlier records are history that this broker replays at its start.
+        if self.caught_up {
+            self.timeline.metadata_changed(&self.published.load(), image);
+        }
         self.caught_up |= registered;
         if self.caught_up {
             self.local_replicas.apply_image(image).await?;

@@ -8,6 +8,7 @@ use super::request::{CoordinatorResponse, Request, TxnCommit};
 use crate::coordinator_runtime::{
     Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
+use crate::diagnostics::timeline::TimelineRecorder;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
 use bytes::Bytes;
 use controller::ClusterImage;
@@ -26,6 +27,7 @@ pub(super) struct GroupCoordinator<R> {
     image: Arc<Snapshot<ClusterImage>>,
     views: ClusterViews,
     memory: Arc<GroupMemory>,
+    timeline: Arc<TimelineRecorder>,
     /// Deleted topics whose offsets the groups still hold. Size limit: the topics that have existed.
     deleted_topics: Topics,
     /// The time of the next search for offsets of deleted topics.
@@ -45,6 +47,7 @@ impl<R: Runtime> GroupCoordinator<R> {
         settings: Settings,
         views: ClusterViews,
         memory: Arc<GroupMemory>,
+        timeline: Arc<TimelineRecorder>,
     ) -> GroupCoordinator<R> {
         GroupCoordinator {
             rt,
@@ -53,6 +56,7 @@ impl<R: Runtime> GroupCoordinator<R> {
             image: views.image.clone(),
             views,
             memory,
+            timeline,
             deleted_topics: Topics::new(),
             next_topic_check: Instant(0),
         }
@@ -81,7 +85,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.set_cluster(self.views.latest());
         let effects = state.groups.loaded(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        (state, output(effects))
+        (state, output(effects, &self.timeline))
     }
 
     fn defer(&mut self, request: Request) -> Option<Request> {
@@ -153,7 +157,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             state.memory.update(&mut state.groups);
             state.memory.report(&sender, &effects, time.now);
         }
-        let mut output = output(effects);
+        let mut output = output(effects, &self.timeline);
         for (_, _, response) in &mut output.responses {
             if let (Some(group), GroupResponse::Offsets(Ok(offsets))) = (&stable_group, &response.body) {
                 response.unstable = state.groups.unstable(group, offsets);
@@ -194,7 +198,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<CoordinatorResponse> {
         let effects = state.groups.tick(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        output(effects)
+        output(effects, &self.timeline)
     }
 
     fn committed(&mut self, state: &mut GroupState, records: usize) {
@@ -229,7 +233,8 @@ fn encode(record: &GroupRecord) -> (Bytes, Option<Bytes>) {
     record.encode().expect("the core generates only records that it can encode")
 }
 
-fn output(effects: Effects) -> Output<CoordinatorResponse> {
+fn output(effects: Effects, timeline: &TimelineRecorder) -> Output<CoordinatorResponse> {
+    effects.rebalances.into_iter().for_each(|rebalance| timeline.rebalanced(rebalance));
     let responses = effects.answers.into_iter().map(|response_result| {
         let release = match response_result.when {
             When::Now => Release::Now,

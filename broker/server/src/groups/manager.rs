@@ -7,6 +7,7 @@ use super::memory::GroupMemory;
 use super::request::{CoordinatorResponse, Request, TxnCommit};
 use super::{OFFSETS_TOPIC, partition_of};
 use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
+use crate::diagnostics::timeline::TimelineRecorder;
 use crate::shard::handle::Shards;
 use ::coordinator::{GroupRequest, Topics};
 use controller::ClusterImage;
@@ -74,6 +75,7 @@ struct Manager<R> {
     views: ClusterViews,
     previous_image: Option<Arc<ClusterImage>>,
     coordinators: Coordinators,
+    timeline: Arc<TimelineRecorder>,
 }
 
 /// Starts the task. `image_changed` wakes it whenever `image` has a new value.
@@ -84,6 +86,7 @@ pub fn start<R: Runtime>(
     shards: Shards,
     image: Arc<Snapshot<ClusterImage>>,
     image_changed: Arc<Notify>,
+    timeline: Arc<TimelineRecorder>,
 ) -> Coordinators {
     let memory = Arc::new(GroupMemory::new(settings.group_metadata_bytes_max as usize));
     let coordinators = Coordinators { memory, router: Arc::new(Router::new(OFFSETS_TOPIC)) };
@@ -101,6 +104,7 @@ pub fn start<R: Runtime>(
         views,
         previous_image: None,
         coordinators: coordinators.clone(),
+        timeline,
     };
     rt.spawn_detached("groups", async move {
         loop {
@@ -142,6 +146,7 @@ impl<R: Runtime> Manager<R> {
             super::settings(groups, self.calendar),
             views,
             memory,
+            self.timeline.clone(),
         );
         let commit_timeout = Duration::from_millis(groups.commit_timeout_ms);
         let event_loop = EventLoop::new(self.rt.clone(), coordinator, log, commit_timeout);

@@ -8,7 +8,7 @@ use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
-use super::{admin, bind_session, controller, data, envelope, group, security, transaction};
+use super::{admin, bind_session, controller, data, envelope, group, inspect, security, transaction};
 use model::security::AclOperation::*;
 use protocol::ApiKey;
 use protocol::messages::*;
@@ -196,6 +196,11 @@ const APIS: &[ApiSpec] = &[
 pub(super) static BIND_SESSION: ApiSpec =
     api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
         .on_broker(Stateful(stateful!(bind_session::handle)));
+
+/// The console's query of another node, also inside an Envelope. All listeners serve it as a broker does.
+pub(super) static INSPECT: ApiSpec =
+    api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
+        .on_broker(Local(handler!(inspect::apply)));
 
 /// One more than the highest API key in Kafka, rounded up.
 const KEYS: usize = 128;

@@ -2,6 +2,7 @@
 
 use super::common::ListenerType;
 use super::parsed_request::Origin;
+use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::common::client_quota::RequestMeter;
 use crate::handlers::data::{fetch, produce};
 use crate::quotas::THROTTLE_MAX;
@@ -9,7 +10,8 @@ use crate::support::principal::Principal;
 use crate::support::request_memory::Reservation;
 use model::time::Duration;
 use model::{BrokerId, Instant};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 /// The state that one connection keeps between its requests.
 pub struct ConnectionState {
@@ -33,6 +35,8 @@ pub struct ConnectionState {
     pub(super) is_controller_client: bool,
     /// The memory of the current request.
     pub memory: Reservation,
+    /// What the console shows of the connection.
+    pub stats: Arc<ConnectionStats>,
 }
 
 impl ConnectionState {
@@ -50,12 +54,14 @@ impl ConnectionState {
             is_follower: false,
             is_controller_client: false,
             memory: Reservation::default(),
+            stats: Arc::new(ConnectionStats::new(SocketAddr::new(peer, 0), listener)),
         }
     }
 
     /// Sets the principal of the following requests, after a login. A bound connection keeps its principal.
     pub fn set_principal(&mut self, principal: Principal) {
         if !self.is_bound {
+            self.stats.activity.with(|activity| activity.principal = principal.clone());
             self.origin.principal = principal;
         }
     }
@@ -65,6 +71,10 @@ impl ConnectionState {
     pub(super) fn bind(&mut self, origin: Origin) -> bool {
         let is_free = !self.is_bound && !self.is_follower;
         if is_free {
+            self.stats.activity.with(|activity| {
+                (activity.principal, activity.listener) = (origin.principal.clone(), origin.listener);
+                activity.address = SocketAddr::new(origin.peer, 0);
+            });
             (self.origin, self.is_bound) = (origin, true);
         }
         is_free

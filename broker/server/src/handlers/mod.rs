@@ -19,6 +19,7 @@ mod data;
 mod envelope;
 mod forward;
 mod group;
+mod inspect;
 mod keystore_changes;
 mod parsed_request;
 pub(crate) mod registry;
@@ -89,7 +90,7 @@ fn dispatch<'a>(
     let request = parsed.into_request(connection.origin.clone(), access, arrived);
     // A client that sends too new a version of ApiVersions needs the response to find a common version.
     if api.key == ApiKey::ApiVersions {
-        let response = api_versions::respond(context, listener_type, &request.context, request.body);
+        let response = api_versions::respond(context, connection, &request.context, request.body);
         return Ok(Box::pin(ready(Ok(Outcome::Ready(response)))));
     }
     if !versions.accepts(version) {

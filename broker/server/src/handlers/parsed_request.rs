@@ -2,8 +2,9 @@
 
 use super::api_spec::{ApiSpec, PendingMemory};
 use super::common::{ListenerType, RequestContext, RequestError};
-use super::{api_table, bind_session};
+use super::{api_table, bind_session, inspect};
 use crate::context::Context;
+use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::controller::broker_heartbeat;
 use crate::security::Access;
 use crate::support::principal::Principal;
@@ -74,8 +75,24 @@ impl ParsedRequest {
 
     /// The row of a request that only Tidemark's brokers send, if this is one.
     pub(super) fn unadvertised_api(&self, listener_type: ListenerType) -> Option<&'static ApiSpec> {
-        let is_envelope = self.api == ApiKey::Envelope as i16 && listener_type == ListenerType::Broker;
-        (is_envelope && bind_session::is_in(self.version, &self.body)).then_some(&api_table::BIND_SESSION)
+        if self.api != ApiKey::Envelope as i16 {
+            None
+        } else if listener_type == ListenerType::Broker && bind_session::is_in(self.version, &self.body) {
+            Some(&api_table::BIND_SESSION)
+        } else {
+            inspect::is_in(self.version, &self.body).then_some(&api_table::INSPECT)
+        }
+    }
+
+    /// Counts the request in its connection's statistics.
+    pub fn count(&self, stats: &ConnectionStats, is_follower: bool, arrived: Instant) {
+        let client_id = self.header.client_id.as_deref().unwrap_or_default();
+        // The frame does not include its length prefix.
+        let bytes = size_of::<i32>() + self.frame.len();
+        stats.activity.with(|activity| {
+            activity.received((self.api, self.version), client_id, bytes, arrived);
+            activity.is_follower = is_follower;
+        });
     }
 
     /// The memory pool of the request on this type of listener.

@@ -1,6 +1,7 @@
 //! The channel on which the KRaft driver passes committed images to the metadata publisher
 //! (`cluster::metadata_publisher`).
 
+use crate::diagnostics::timeline::TimelineRecorder;
 use controller::ClusterImage;
 use model::{BrokerEpoch, Offset};
 use std::sync::Arc;
@@ -27,6 +28,8 @@ pub(crate) enum PublisherMessage {
 pub struct PublisherHandle {
     messages: mpsc::Sender<PublisherMessage>,
     committed: Arc<Snapshot<ClusterImage>>,
+    /// Takes the causes that an image does not show.
+    pub(super) timeline: Arc<TimelineRecorder>,
 }
 
 impl PublisherHandle {
@@ -68,11 +71,14 @@ pub struct CommittedImages {
     pub messages: mpsc::Receiver<PublisherMessage>,
     /// The latest committed image.
     pub latest: Arc<Snapshot<ClusterImage>>,
+    /// Takes the changes between images.
+    pub timeline: Arc<TimelineRecorder>,
 }
 
 /// Creates the channel. Its first image is `empty`.
-pub fn channel(empty: ClusterImage) -> (PublisherHandle, CommittedImages) {
+pub fn channel(empty: ClusterImage, timeline: Arc<TimelineRecorder>) -> (PublisherHandle, CommittedImages) {
     let (sender, messages) = mpsc::channel(INBOX_MAX);
     let latest = Arc::new(Snapshot::new(empty));
-    (PublisherHandle { messages: sender, committed: latest.clone() }, CommittedImages { messages, latest })
+    let handle = PublisherHandle { messages: sender, committed: latest.clone(), timeline: timeline.clone() };
+    (handle, CommittedImages { messages, latest, timeline })
 }

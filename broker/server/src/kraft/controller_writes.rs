@@ -212,6 +212,7 @@ impl<R: Runtime> KraftDriver<R> {
             match due {
                 TimedAction::Fenced(id, epoch) => {
                     warn!(%id, "fenced a broker: its session has expired");
+                    self.applied.timeline.fenced(id, FencingReason::Silent);
                     self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
                 }
                 TimedAction::Balanced(leaders) => info!(leaders, "elected preferred leaders"),

@@ -275,5 +275,6 @@ impl<R: Runtime> KraftDriver<R> {
             self.activation.push_back(decision);
         }
         info!(%epoch, records = %self.log.end(), "became the active controller");
+        self.applied.timeline.elected(self.settings.node_id, epoch);
     }
 }

@@ -124,6 +124,8 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     (listener_type, mut session): (ListenerType, Option<Box<Session>>),
     mut connection: ConnectionState,
 ) -> Option<Box<HttpConnection>> {
+    let _registration = (listener_type == ListenerType::Broker)
+        .then(|| context.diagnostics.connections.register(connection.stats.clone(), peer.port(), rt.now()));
     let (reader, writer) = stream.into_split();
     let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
     let mut reader =
@@ -137,6 +139,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         context: context.clone(),
         peer: client.clone(),
         history,
+        stats: connection.stats.clone(),
         idle_max,
     };
     let mut responder_task = rt.spawn("answers", responder.run(responses));
@@ -257,6 +260,7 @@ async fn read_requests<R: Runtime, S: AsyncRead + Unpin>(
     let mut class = Class::New;
     loop {
         if let Some(until) = connection.muted_until.take() {
+            connection.stats.activity.with(|activity| activity.muted(rt.now(), until));
             tokio::select! { biased;
                 () = &mut closing => return CloseReason::Closing,
                 () = queue.closed() => return CloseReason::Unwritable,
@@ -294,6 +298,7 @@ async fn read_requests<R: Runtime, S: AsyncRead + Unpin>(
             Ok(parsed) => parsed,
             Err(why) => return CloseReason::Malformed(why),
         };
+        parsed.count(&connection.stats, connection.is_follower, arrived);
         let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
         let mut pending_bytes = parsed.retained_bytes();
         let kib = pending_kib(pending_bytes).max(least);

@@ -6,6 +6,7 @@
 use super::progress::{Peer, Progress};
 use super::vectored_write::Unwritten;
 use crate::context::Context;
+use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::{EncodedResponse, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use model::Instant;
@@ -56,6 +57,7 @@ pub(crate) struct Responder<R: Runtime, S: Stream> {
     pub peer: Peer,
     /// Published for the connection's fetches.
     pub history: Arc<Snapshot<ReadHistory>>,
+    pub stats: Arc<ConnectionStats>,
     /// How long one response may take: `connections.max.idle.ms`.
     pub idle_max: Duration,
 }
@@ -121,8 +123,9 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
     /// any other long response is charged here.
     async fn write(&mut self, mut rest: Unwritten, mut lease: Option<Lease>, is_node: bool) -> bool {
-        let Responder { rt, writer, context, peer, history, idle_max } = self;
+        let Responder { rt, writer, context, peer, history, stats, idle_max } = self;
         let bytes = rest.bytes();
+        stats.bytes_out.add(bytes as u64);
         match &mut lease {
             Some(lease) => lease.resize(bytes),
             None if bytes > UNPOOLED_BYTES => {

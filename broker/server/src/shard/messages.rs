@@ -15,6 +15,7 @@ use crate::shard::fetch::messages::{DelayFetch, Fetch};
 use crate::shard::fetch::offset_messages::ListOffsets;
 use crate::shard::replica::messages::{AssignReplica, IsrChangeResult, RemoveReplica, ReplicatedData};
 use crate::support::topic_stats::TopicStats;
+use http::inspection::ReplicaLog;
 use model::config::{CleanerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, Instant, LogEnd, Offset, PartitionKey};
 use std::collections::BTreeMap;
@@ -42,6 +43,8 @@ pub enum Message {
     DescribeProducers(DescribeProducers),
     /// Report the size and offsets of the open logs.
     GetLogStats(oneshot::Sender<Vec<LogStats>>),
+    /// Describe one replica, if its log is open.
+    DescribeReplica(PartitionKey, oneshot::Sender<Option<ReplicaLog>>),
     /// List the logs that may need compaction.
     ListDirtyLogs(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.

@@ -306,6 +306,9 @@ impl<R: Runtime> Shard<R> {
                 // The caller may have stopped waiting.
                 let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
             }
+            Message::DescribeReplica(key, reply) => {
+                let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
+            }
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));

@@ -17,3 +17,7 @@ pub(crate) mod request_memory;
 #[path = "image_fixture_test.rs"]
 pub(crate) mod test_image;
 pub(crate) mod topic_stats;
+
+#[cfg(test)]
+#[path = "cluster_fixture_test.rs"]
+pub(crate) mod test_cluster;

@@ -22,14 +22,32 @@ pub struct TopicStats {
     pub replication_bytes_in: Counter,
     /// Bytes sent to followers.
     pub replication_bytes_out: Counter,
+    /// The broker's totals, to which this topic adds. `None` for an internal topic.
+    totals: Option<Arc<ClientTraffic>>,
+}
+
+/// The traffic of producers and consumers, summed over a broker's topics, including deleted ones.
+#[derive(Debug, Default)]
+pub struct ClientTraffic {
+    /// Records appended as the leader.
+    pub messages_in: Counter,
+    /// Bytes appended as the leader.
+    pub bytes_in: Counter,
+    /// Bytes sent to consumers.
+    pub bytes_out: Counter,
 }
 
 impl TopicStats {
     /// Counts batches appended as the leader.
     pub fn appended(&self, batches: &[AppendBatch]) {
         let messages = |batch: &AppendBatch| batch.header.next_offset().0 - batch.header.base_offset.0;
-        self.messages_in.add(batches.iter().map(messages).sum::<i64>().unsigned_abs());
-        self.bytes_in.add(bytes(batches));
+        let (messages, bytes) = (batches.iter().map(messages).sum::<i64>().unsigned_abs(), bytes(batches));
+        self.messages_in.add(messages);
+        self.bytes_in.add(bytes);
+        if let Some(totals) = &self.totals {
+            totals.messages_in.add(messages);
+            totals.bytes_in.add(bytes);
+        }
     }
 
     /// Counts batches appended as a follower.
@@ -41,20 +59,28 @@ impl TopicStats {
     pub fn served(&self, bytes: usize, is_to_follower: bool) {
         let out = if is_to_follower { &self.replication_bytes_out } else { &self.bytes_out };
         out.add(bytes as u64);
+        if let Some(totals) = self.totals.as_ref().filter(|_| !is_to_follower && bytes > 0) {
+            totals.bytes_out.add(bytes as u64);
+        }
     }
 }
 
 /// The counters of each topic. They exist while any partition of the topic refers to them, so they never
 /// reset while the topic is on this broker.
 #[derive(Debug, Default)]
-pub struct TopicStatsRegistry(BTreeMap<TopicId, Weak<TopicStats>>);
+pub struct TopicStatsRegistry {
+    topics: BTreeMap<TopicId, Weak<TopicStats>>,
+    /// The sum over the topics whose names do not start with `__`.
+    pub totals: Arc<ClientTraffic>,
+}
 
 impl TopicStatsRegistry {
     /// Returns the topic's counters, creating them if necessary.
-    pub fn get_or_create(&mut self, topic: TopicId) -> Arc<TopicStats> {
-        let known = self.0.entry(topic).or_default();
+    pub fn get_or_create(&mut self, topic: TopicId, name: &str) -> Arc<TopicStats> {
+        let known = self.topics.entry(topic).or_default();
         known.upgrade().unwrap_or_else(|| {
-            let new: Arc<TopicStats> = Arc::default();
+            let totals = (!name.starts_with("__")).then(|| self.totals.clone());
+            let new = Arc::new(TopicStats { totals, ..TopicStats::default() });
             *known = Arc::downgrade(&new);
             new
         })
@@ -62,7 +88,7 @@ impl TopicStatsRegistry {
 
     /// Removes the topics that no partition refers to.
     pub fn sweep(&mut self) {
-        self.0.retain(|_, traffic| traffic.strong_count() > 0);
+        self.topics.retain(|_, traffic| traffic.strong_count() > 0);
     }
 }
 

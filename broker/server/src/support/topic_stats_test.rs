@@ -34,17 +34,32 @@ fn client_and_replication_traffic_are_counted_separately() {
 fn counters_live_while_a_partition_refers_to_them() {
     let (topic, other) = (TopicId(Uuid([1; 16])), TopicId(Uuid([2; 16])));
     let mut topics = TopicStatsRegistry::default();
-    let first = topics.get_or_create(topic);
+    let first = topics.get_or_create(topic, "a");
     first.served(3, false);
-    let second = topics.get_or_create(topic);
+    let second = topics.get_or_create(topic, "a");
     drop(first);
     topics.sweep();
     assert_eq!(
-        (topics.get_or_create(topic).bytes_out.get(), topics.get_or_create(other).bytes_out.get()),
+        (topics.get_or_create(topic, "a").bytes_out.get(), topics.get_or_create(other, "b").bytes_out.get()),
         (3, 0)
     );
     drop(second);
     topics.sweep();
-    assert!(topics.0.is_empty());
-    assert_eq!(topics.get_or_create(topic).bytes_out.get(), 0);
+    assert!(topics.topics.is_empty());
+    assert_eq!(topics.get_or_create(topic, "a").bytes_out.get(), 0);
+}
+
+#[test]
+fn totals_outlive_topics_and_exclude_internal_topics_and_followers() {
+    let mut topics = TopicStatsRegistry::default();
+    for (id, name) in [(1, "a"), (2, "b"), (3, "__consumer_offsets")] {
+        let topic = topics.get_or_create(TopicId(Uuid([id; 16])), name);
+        topic.appended(&[batch(0, 2)]);
+        topic.replicated(&[batch(0, 2)]);
+        topic.served(3, false);
+        topic.served(100, true);
+    }
+    topics.sweep();
+    let ClientTraffic { messages_in, bytes_in, bytes_out } = &*topics.totals;
+    assert_eq!((messages_in.get(), bytes_in.get(), bytes_out.get()), (4, 2 * bytes(&[batch(0, 2)]), 6));
 }

@@ -8,7 +8,8 @@
 //! * From version 3 on, the client's software name and version must consist of letters, digits, `-` and `.`.
 
 use crate::context::Context;
-use crate::handlers::common::{ListenerType, RequestContext, ResponseResult, decode, encode};
+use crate::handlers::ConnectionState;
+use crate::handlers::common::{RequestContext, ResponseResult, decode, encode};
 use bytes::Bytes;
 use controller::features;
 use protocol::messages::api_versions::{
@@ -18,11 +19,11 @@ use protocol::{ApiKey, ErrorCode};
 
 pub(crate) fn respond(
     context: &Context,
-    listener_type: ListenerType,
+    connection: &ConnectionState,
     request_ctx: &RequestContext,
     body: Bytes,
 ) -> ResponseResult {
-    let supported_apis = listener_type.supported_apis();
+    let supported_apis = request_ctx.listener_type.supported_apis();
     let range = supported_apis
         .iter()
         .find(|range| range.key == ApiKey::ApiVersions)
@@ -38,6 +39,8 @@ pub(crate) fn respond(
         let response = ApiVersionsResponse { error_code: code as i16, ..ApiVersionsResponse::default() };
         return encode(request_ctx, &response, Vec::new());
     }
+    let (name, version) = (&request.client_software_name, &request.client_software_version);
+    connection.stats.activity.with(|activity| activity.set_software(name, version));
     let supported_feature = |(name, range): (String, controller::FeatureRange)| SupportedFeatureKey {
         name,
         min_version: range.min,

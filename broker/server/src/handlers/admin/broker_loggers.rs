@@ -45,6 +45,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.coordinator_runtime",
     "tidemark_server.groups",
     "tidemark_server.handlers",
+    "tidemark_server.inspection",
     "tidemark_server.kraft",
     "tidemark_server.network",
     "tidemark_server.registry",

@@ -44,7 +44,12 @@ pub(in crate::handlers) fn apply(context: &Arc<Context>, request: Request) -> Re
     })))
 }
 
-fn check_sender(context: &Context, request_ctx: &RequestContext, incarnation: Uuid) -> Result<(), ErrorCode> {
+/// Checks that the sender is a broker of this cluster.
+pub(in crate::handlers) fn check_sender(
+    context: &Context,
+    request_ctx: &RequestContext,
+    incarnation: Uuid,
+) -> Result<(), ErrorCode> {
     if request_ctx.listener_name(context) != context.settings.inter_broker_listener
         || !request_ctx.access().authorize_cluster(AclOperation::ClusterAction)
     {
@@ -59,7 +64,7 @@ fn check_sender(context: &Context, request_ctx: &RequestContext, incarnation: Uu
 }
 
 /// The client in the envelope, or `None` for the sender's own request.
-fn caller(envelope: &EnvelopeRequest) -> Result<Option<Caller>, ErrorCode> {
+pub(in crate::handlers) fn caller(envelope: &EnvelopeRequest) -> Result<Option<Caller>, ErrorCode> {
     let Some(principal) = envelope.request_principal.clone() else { return Ok(None) };
     let bytes = &envelope.client_host_address[..];
     let address =

@@ -469,6 +469,7 @@ impl<R: Runtime> Probe<R> {
         match decided.await {
             Ok(committed) if committed.value => {
                 warn!(%id, ?sign, "fenced a broker: it failed a liveness probe");
+                self.metadata.applied.timeline.fenced(id, sign);
                 self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign });
                 ProbeOutcome::Fenced
             }

@@ -77,8 +77,8 @@ impl HttpServer {
             idle_max: super::connection::idle_max(context),
         };
         let running = Arc::new(Semaphore::new(0));
-        let sessions = Sessions::new(rt.clone(), context.clone(), security, permits, force_close);
-        let node = HttpNode::new(rt.clone(), context.clone(), sessions, running.clone());
+        let sessions = Sessions::new(rt.clone(), context.clone(), security.clone(), permits, force_close);
+        let node = HttpNode::new(rt.clone(), context.clone(), sessions, security, running.clone());
         HttpServer {
             context: context.clone(),
             service: Arc::new(Service::new(Arc::new(node), config)),

@@ -3,6 +3,9 @@
 use super::registry::HttpRegistry;
 use super::sessions::Sessions;
 use crate::context::Context;
+use crate::inspection::Inspector;
+use crate::support::node_security::NodeSecurity;
+use http::inspection::Inspection;
 use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService};
 use model::time::Duration;
 use model::{BrokerId, Instant};
@@ -14,18 +17,26 @@ use tokio::sync::Semaphore;
 /// The API key that represents HTTP in events and metrics.
 const NO_API: i16 = -1;
 
-pub(super) struct HttpNode<R> {
+pub(super) struct HttpNode<R: Runtime> {
     rt: R,
     context: Arc<Context>,
     sessions: Arc<Sessions<R>>,
     registry: HttpRegistry,
+    inspector: Inspector<R>,
     running: Arc<Semaphore>,
 }
 
-impl<R> HttpNode<R> {
+impl<R: Runtime> HttpNode<R> {
     /// `running` is closed when the node begins to shut down.
-    pub(super) fn new(rt: R, context: Arc<Context>, sessions: Sessions<R>, running: Arc<Semaphore>) -> Self {
+    pub(super) fn new(
+        rt: R,
+        context: Arc<Context>,
+        sessions: Sessions<R>,
+        security: NodeSecurity,
+        running: Arc<Semaphore>,
+    ) -> Self {
         HttpNode {
+            inspector: Inspector::new(rt.clone(), context.clone(), security),
             rt,
             registry: HttpRegistry(context.clone()),
             context,
@@ -99,5 +110,9 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn registry(&self) -> &dyn RegistryService {
         &self.registry
+    }
+
+    fn inspection(&self) -> &dyn Inspection {
+        &self.inspector
     }
 }

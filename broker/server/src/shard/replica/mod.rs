@@ -1,6 +1,7 @@
 //! The life of a replica: opening and closing its log, its role, follower appends and the ISR.
 
 pub(crate) mod close;
+mod describe;
 pub(crate) mod follower;
 pub(crate) mod isr;
 pub(crate) mod messages;

@@ -1,0 +1,59 @@
+//! What the nodes know and the Kafka protocol does not carry: recent history, the state of each replica, the
+//! open connections, and the causes of leader changes and rebalances.
+//!
+//! The nodes send each other these types as JSON.
+
+mod connections;
+mod history;
+mod replicas;
+mod timeline;
+
+pub use connections::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
+pub use history::{History, HistoryPoint};
+pub use replicas::{EpochStart, PartitionReplicas, Replica, ReplicaLog, ReplicaState};
+pub use timeline::{
+    Change, EventKind, FenceCause, GroupMember, PartitionCause, RebalanceCause, Timeline, TimelineEvent,
+    TimelineQuery,
+};
+
+use crate::node::{BoxFuture, Identity};
+
+/// The result of an [`Inspection`] method.
+pub type Inspected<'a, T> = BoxFuture<'a, Result<T, InspectionError>>;
+
+/// Inspects the cluster under the ACLs of `identity`. Each method queries the nodes concurrently and merges
+/// their responses. A node that does not respond in time is named in the result.
+pub trait Inspection: Send + Sync {
+    /// Throughput, latency and lag over the last hour. Needs Describe on the cluster.
+    fn history<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, History>;
+
+    /// The replicas of a partition. Needs Describe on the topic.
+    fn replicas<'a>(
+        &'a self,
+        identity: &'a Identity,
+        topic: &'a str,
+        partition: i32,
+    ) -> Inspected<'a, PartitionReplicas>;
+
+    /// The brokers' open Kafka connections. Needs Describe on the cluster.
+    fn connections<'a>(
+        &'a self,
+        identity: &'a Identity,
+        query: ConnectionQuery,
+    ) -> Inspected<'a, Connections>;
+
+    /// Recent changes and their causes. An event needs Describe on its topic or group, or else on the
+    /// cluster. Other events are left out.
+    fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline>;
+}
+
+/// Why an inspection has no result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InspectionError {
+    /// The principal lacks Describe on a resource of this type: `cluster`, `topic` or `group`.
+    #[error("This needs the Describe permission on the {0}.")]
+    Denied(&'static str),
+    /// The topic or the partition does not exist.
+    #[error("The partition does not exist.")]
+    UnknownPartition,
+}

@@ -1,0 +1,151 @@
+//! The calls of `http::inspection`: which nodes each one queries.
+
+use super::authorization::{Subject, authorize};
+use super::messages::{Query, Reply};
+use super::peers::{Peers, TIMEOUT};
+use super::{connections, history, replicas, respond, timeline};
+use crate::context::Context;
+use crate::registry::Caller;
+use crate::security::Access;
+use crate::support::node_security::NodeSecurity;
+use crate::support::principal::Principal;
+use http::Identity;
+use http::inspection::{
+    ConnectionQuery, Connections, History, Inspected, Inspection, InspectionError, PartitionReplicas,
+    Timeline, TimelineQuery,
+};
+use model::{BrokerId, PartitionIndex};
+use protocol::ApiKey;
+use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// Maximum calls in progress, each of which has a connection to every node. Further calls wait.
+const CALLS_MAX: usize = 16;
+
+/// Inspects the cluster for the HTTP clients of this broker.
+pub(crate) struct Inspector<R: Runtime> {
+    context: Arc<Context>,
+    peers: Arc<Peers<R>>,
+    calls: Semaphore,
+}
+
+/// The client of an authorized call.
+struct Authorized {
+    caller: Caller,
+    access: Access,
+}
+
+/// The parts of a result, by node.
+struct Parts<T> {
+    replies: BTreeMap<i32, T>,
+    /// The nodes that gave no reply, in ascending order.
+    silent: Vec<i32>,
+}
+
+impl<R: Runtime> Inspector<R> {
+    pub(crate) fn new(rt: R, context: Arc<Context>, security: NodeSecurity) -> Inspector<R> {
+        let peers = Arc::new(Peers::new(rt, context.clone(), security));
+        Inspector { context, peers, calls: Semaphore::new(CALLS_MAX) }
+    }
+
+    fn authorize(&self, identity: &Identity, subject: Subject<'_>) -> Result<Authorized, InspectionError> {
+        let principal = Principal::new(identity.principal.clone(), false);
+        let principal = principal.expect("an identity is made from a principal");
+        let access = self.context.authorizer.access(&principal, identity.address, ApiKey::DescribeCluster);
+        authorize(&access, subject)?;
+        Ok(Authorized { caller: Caller { principal, address: identity.address }, access })
+    }
+
+    fn brokers(&self) -> BTreeSet<BrokerId> {
+        self.context.image().brokers().map(|broker| broker.id).collect()
+    }
+
+    /// Sends `query` to `nodes` concurrently. `part` returns `None` for a reply of the wrong kind.
+    async fn gather<T>(
+        &self,
+        client: &Authorized,
+        nodes: BTreeSet<BrokerId>,
+        query: Query,
+        part: fn(Reply) -> Option<T>,
+    ) -> Parts<T> {
+        let _call = self.calls.acquire().await.expect("the semaphore is never closed");
+        let (context, me) = (&*self.context, self.context.settings.node_id);
+        let others = nodes.iter().filter(|node| **node != me);
+        let calls: Vec<_> =
+            others.map(|node| (node.0, self.peers.call(*node, &client.caller, &query))).collect();
+        let mut replies = BTreeMap::new();
+        if nodes.contains(&me) {
+            // A shard does not respond while its disk hangs.
+            tokio::select! { biased;
+                reply = respond(context, &client.access, &query) => replies.extend(part(reply).map(|it| (me.0, it))),
+                () = context.sleep_until(context.now() + TIMEOUT) => {}
+            }
+        }
+        for (node, call) in calls {
+            replies.extend(call.await.and_then(part).map(|it| (node, it)));
+        }
+        let silent = nodes.iter().map(|node| node.0).filter(|node| !replies.contains_key(node)).collect();
+        Parts { replies, silent }
+    }
+}
+
+impl<R: Runtime> Inspection for Inspector<R> {
+    fn history<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, History> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::History)?;
+            let part = |reply| if let Reply::History(samples) = reply { Some(samples) } else { None };
+            let Parts { replies, silent } = self.gather(&client, self.brokers(), Query::History, part).await;
+            Ok(History { silent, ..history::merge(&replies.into_values().collect::<Vec<_>>()) })
+        })
+    }
+
+    fn replicas<'a>(
+        &'a self,
+        identity: &'a Identity,
+        topic: &'a str,
+        partition: i32,
+    ) -> Inspected<'a, PartitionReplicas> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::Replicas(topic))?;
+            let image = self.context.image();
+            let topic = image.topic_named(topic).ok_or(InspectionError::UnknownPartition)?;
+            let state =
+                topic.partition(PartitionIndex(partition)).ok_or(InspectionError::UnknownPartition)?;
+            let query = Query::Replica { topic_id: topic.id.0.0, partition };
+            let part = |reply| if let Reply::Replica(log) = reply { Some(log) } else { None };
+            let logs = self.gather(&client, state.replicas.iter().copied().collect(), query, part).await;
+            Ok(replicas::merge(&image, topic, state, logs.replies))
+        })
+    }
+
+    fn connections<'a>(
+        &'a self,
+        identity: &'a Identity,
+        query: ConnectionQuery,
+    ) -> Inspected<'a, Connections> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::Connections)?;
+            let mut nodes = self.brokers();
+            let brokers = nodes.iter().map(|node| node.0).collect();
+            nodes.retain(|node| query.node.is_none_or(|only| only == node.0));
+            let part = |reply| if let Reply::Connections(part) = reply { Some(part) } else { None };
+            let Parts { replies, silent } =
+                self.gather(&client, nodes, Query::Connections(query.clone()), part).await;
+            Ok(Connections { brokers, silent, ..connections::merge(replies.into_values(), &query) })
+        })
+    }
+
+    fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::Timeline(&query))?;
+            let mut nodes = self.brokers();
+            nodes.extend(self.context.replicas.voters.keys());
+            let part = |reply| if let Reply::Timeline(part) = reply { Some(part) } else { None };
+            let Parts { replies, silent } =
+                self.gather(&client, nodes, Query::Timeline(query.clone()), part).await;
+            Ok(Timeline { silent, ..timeline::merge(replies, &query) })
+        })
+    }
+}

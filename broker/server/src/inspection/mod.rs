@@ -1,0 +1,42 @@
+//! Implements `http::inspection`: authorizes a query, has each node select its part, and merges the parts.
+//!
+//! ```text
+//! console ─▶ authorize ─┬─▶ respond ──────────────────────────────────┬─▶ merge
+//!                       └─▶ peers ─▶ handlers::inspect ─▶ respond ────┘
+//! ```
+
+mod authorization;
+mod connections;
+mod history;
+mod inspector;
+mod messages;
+mod peers;
+mod replicas;
+pub(crate) mod sampler;
+mod timeline;
+
+pub(crate) use inspector::Inspector;
+pub(crate) use messages::{Query, Reply, split_request};
+
+use crate::context::Context;
+use crate::security::Access;
+
+/// This node's part of the result of an authorized query.
+pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -> Reply {
+    let diagnostics = &context.diagnostics;
+    match query {
+        Query::History => Reply::History(diagnostics.samples.all()),
+        Query::Replica { topic_id, partition } => {
+            Reply::Replica(replicas::local(context, *topic_id, *partition).await)
+        }
+        Query::Connections(query) => {
+            let listeners: Vec<&str> = context.settings.listeners.iter().map(|it| &*it.name).collect();
+            let node =
+                connections::Node { id: context.settings.node_id, listeners: &listeners, now: context.now() };
+            Reply::Connections(connections::select(&diagnostics.connections, &node, query))
+        }
+        Query::Timeline(query) => {
+            Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))
+        }
+    }
+}
