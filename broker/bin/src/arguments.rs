@@ -2,25 +2,30 @@
 
 use crate::commands::acls::Acls;
 use crate::commands::consume::Consume;
+use crate::commands::manual::{Completions, Man};
 use crate::commands::produce::Produce;
 use crate::commands::schemas::Schemas;
 use crate::commands::status::Status;
 use crate::commands::topics::Topics;
 use crate::commands::users::Users;
 use clap::error::{ContextKind, ContextValue};
-use clap::{Args, Parser, Subcommand};
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Maximum number of nodes in a `tidemark local` cluster.
 pub const NODES_MAX: u16 = 9;
 
+/// The version and, if the build knows it, the commit. `build.rs` defines it.
+pub const VERSION: &str = env!("TIDEMARK_VERSION");
+
 /// Examples shown at the end of `--help`.
 const EXAMPLES: &str = "\
 Examples:
   tidemark                                              run a broker
   tidemark --set listeners=PLAINTEXT://127.0.0.1:9093   run one on another port
-  tidemark --config server.properties                   run one with a file of settings
+  tidemark server.properties                            run one with a file of settings
   tidemark --settings-from-env                          run one with the KAFKA_* variables of a container
   tidemark local                                        run a cluster of three on this machine
   tidemark local --secure                               run one with TLS, logins and ACLs
@@ -34,24 +39,24 @@ Examples:
 /// Settings use Kafka's names, and their values may refer to Kafka's config providers. The TIDEMARK_LOG
 /// environment variable sets the log level (for example `debug`, `warn` or `tidemark_server=trace`).
 #[derive(Debug, Parser)]
-#[command(name = "tidemark", version, after_help = EXAMPLES)]
+#[command(name = "tidemark", version, long_version = VERSION, after_help = EXAMPLES)]
 pub struct Arguments {
     /// The subcommand to run. Without one, the process runs a node.
     #[command(subcommand)]
     pub command: Option<Command>,
 
-    /// Read the node's settings from a file in the format of Kafka's server.properties.
-    #[arg(short, long, value_name = "FILE", global = true)]
+    /// Read the node's settings from a file in the format of Kafka's server.properties. A file named
+    /// *.properties may also be given to `tidemark` without this option.
+    #[arg(short, long, value_name = "FILE")]
     pub config: Option<PathBuf>,
 
     /// Read the node's settings from the KAFKA_* and CLUSTER_ID environment variables, as Kafka's container
     /// images do. They override the file.
-    #[arg(long, global = true)]
+    #[arg(long)]
     pub settings_from_env: bool,
 
-    /// Set a node setting, or a topic config with `topics create`. May be repeated. Overrides the file and
-    /// the environment.
-    #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = parse_key_value, global = true)]
+    /// Set a node setting. May be repeated. Overrides the file and the environment.
+    #[arg(long, visible_alias = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub set: Vec<(String, String)>,
 
     /// Shut down, as on SIGTERM, when standard input is closed or receives a byte. Print `ready` on standard
@@ -89,6 +94,11 @@ pub enum Command {
     Status(Status),
     /// Print a random ID for a new cluster.
     RandomUuid,
+    /// Print a completion script for a shell.
+    Completions(Completions),
+    /// Write the man pages of all commands to a directory.
+    #[command(hide = true)]
+    Man(Man),
 }
 
 /// Options of `tidemark format`.
@@ -138,7 +148,7 @@ impl Arguments {
     /// Parses the command line. For a usage error, `--help` or `--version`, prints the message and returns
     /// the exit code.
     pub fn read() -> Result<Arguments, ExitCode> {
-        Arguments::try_parse().map_err(|mut error| {
+        Arguments::from_words(std::env::args_os()).map_err(|mut error| {
             let hint = kafka_option_hint(&error);
             if hint.is_some() {
                 // Drop clap's suggestion to pass the option as a value.
@@ -155,6 +165,69 @@ impl Arguments {
             ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2))
         })
     }
+
+    /// Parses a command line. Like `kafka-server-start`, a node takes a properties file without an option.
+    pub fn from_words(words: impl IntoIterator<Item: Into<OsString>>) -> Result<Arguments, clap::Error> {
+        let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+        let error = match Arguments::from_options(&words) {
+            Ok(arguments) => return Ok(arguments),
+            Err(error) => error,
+        };
+        // A positional argument would also accept every mistyped subcommand.
+        let file = unknown_command(&error).filter(|name| name.ends_with(".properties"));
+        let Some(at) = file.and_then(|file| words.iter().position(|word| word == file)) else {
+            return Err(error);
+        };
+        words.insert(at, "--config".into());
+        Arguments::from_options(&words).map_err(|later| match later.get(ContextKind::InvalidArg) {
+            Some(ContextValue::String(option)) if option == "--config" => error,
+            _ => later,
+        })
+    }
+
+    fn from_options(words: &[OsString]) -> Result<Arguments, clap::Error> {
+        let matches = command_line().try_get_matches_from(words)?;
+        let mut arguments = Arguments::from_arg_matches(&matches)?;
+        let mut level = &matches;
+        while let Some((_, subcommand)) = level.subcommand() {
+            arguments.add_settings(subcommand);
+            level = subcommand;
+        }
+        Ok(arguments)
+    }
+
+    /// Adds the settings options that follow a subcommand. See [`command_line`].
+    fn add_settings(&mut self, matches: &ArgMatches) {
+        if let Ok(Some(file)) = matches.try_get_one::<PathBuf>("config") {
+            self.config = Some(file.clone());
+        }
+        self.settings_from_env |= matches!(matches.try_get_one("settings_from_env"), Ok(Some(true)));
+        if let Ok(Some(pairs)) = matches.try_get_many::<(String, String)>("set") {
+            self.set.extend(pairs.cloned());
+        }
+    }
+}
+
+/// The definition of the whole command line. A node's settings options are repeated only in the subcommands
+/// that use them, so that no help text lists an option that its command rejects.
+pub fn command_line() -> clap::Command {
+    let root = Arguments::command();
+    let option = |id: &str| -> Arg {
+        root.get_arguments().find(|option| option.get_id() == id).expect("a field of Arguments").clone()
+    };
+    let config =
+        option("config").help("Read settings from a file in the format of Kafka's server.properties");
+    let (from_env, set) = (option("settings_from_env"), option("set"));
+    let topic_config = set.clone().visible_alias("config").help("Set a topic config. May be repeated");
+    root.mut_subcommands(|command| match command.get_name() {
+        "format" => command.args([&config, &from_env, &set]),
+        "local" => command.args([&config, &set]),
+        "topics" => command.arg(set.clone().hide(true)).mut_subcommands(|action| match action.get_name() {
+            "create" => action.arg(&topic_config),
+            _ => action,
+        }),
+        _ => command,
+    })
 }
 
 /// A hint that names Tidemark's equivalent of an option of Kafka's tools.
@@ -165,6 +238,11 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
         "--list" | "--create" | "--describe" | "--delete" => {
             Some("pass the action as a subcommand, for example: tidemark topics create orders")
         }
+        "--config" | "-c" => Some(
+            "--config is a node's settings file: a client command takes its properties with --command-config",
+        ),
+        "--set" | "--override" => Some("--set applies only to nodes and to `tidemark topics create`"),
+        "--settings-from-env" => Some("--settings-from-env applies only to a node and to `tidemark format`"),
         "--password" => Some("a password is never an argument: use --password-file or --password-stdin"),
         "--allow-principal" | "--deny-principal" | "--add" | "--remove" | "--resource-pattern-type" => {
             Some("for example: tidemark acls add alice --producer --topic orders [--prefixed] [--deny]")
@@ -182,8 +260,12 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
 
 /// The unknown subcommand, if it names a file. `kafka-server-start` takes its settings file in that position.
 fn file_as_command(error: &clap::Error) -> Option<&str> {
+    unknown_command(error).filter(|name| Path::new(name).is_file())
+}
+
+fn unknown_command(error: &clap::Error) -> Option<&str> {
     match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(name)) if Path::new(name).is_file() => Some(name),
+        Some(ContextValue::String(name)) => Some(name),
         _ => None,
     }
 }

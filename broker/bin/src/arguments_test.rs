@@ -8,7 +8,7 @@ fn commands(text: &str) -> Vec<Vec<&str>> {
     let code = text.lines().filter(|line| line.starts_with("  "));
     // Two spaces separate a command from its description.
     let typed = code.filter_map(|line| line.trim_start().split("  ").next());
-    typed.flat_map(|line| line.split(['|', ';', '<'])).filter_map(command).collect()
+    typed.flat_map(|line| line.split(['|', ';', '<', '>'])).filter_map(command).collect()
 }
 
 /// The words from `tidemark` on, if it is the program being run. The system user has the same name.
@@ -40,7 +40,7 @@ fn documented_commands_parse() {
     let documented = [commands(EXAMPLES), commands(&text)].concat();
     assert!(documented.len() > 15, "{documented:?}");
     for words in documented {
-        if let Err(error) = Arguments::try_parse_from(&words) {
+        if let Err(error) = Arguments::from_words(&words) {
             panic!("{}\n{error}", words.join(" "));
         }
     }
@@ -54,21 +54,69 @@ fn kafka_tool_options_get_a_hint_with_the_equivalent() {
         ("consume tide --property print.key=true", "--print-key"),
         ("format --standalone -t id", "controller.quorum.voters"),
     ] {
-        let read = Arguments::try_parse_from(["tidemark"].into_iter().chain(typed.split(' ')));
+        let read = Arguments::from_words(["tidemark"].into_iter().chain(typed.split(' ')));
         let hint = kafka_option_hint(&read.expect_err(typed)).expect(typed);
         assert!(hint.contains(expected), "{typed}: {hint}");
     }
-    let error = Arguments::try_parse_from(["tidemark", "--tpoic"]).expect_err("no such option");
+    let error = Arguments::from_words(["tidemark", "--tpoic"]).expect_err("no such option");
     assert_eq!(kafka_option_hint(&error), None);
 }
 
 #[test]
 fn kafka_tool_option_aliases_are_accepted() {
-    let read = |typed: &str| Arguments::try_parse_from(typed.split(' ')).expect(typed);
+    let read = |typed: &str| Arguments::from_words(typed.split(' ')).expect(typed);
     let set = read("tidemark --override num.partitions=4 --set log.dirs=data").set;
     let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     assert_eq!(set, [pair("num.partitions", "4"), pair("log.dirs", "data")]);
     let typed = "tidemark produce tide --request-required-acks -1 --compression-codec lz4";
     let Some(Command::Produce(options)) = read(typed).command else { panic!("{typed}") };
     assert_eq!((options.acks, options.compression_type), (Acknowledgements::All, Codec::Lz4));
+}
+
+fn parsed(typed: &str) -> Result<Arguments, clap::Error> {
+    Arguments::from_words(typed.split(' '))
+}
+
+#[test]
+fn definition_is_consistent() {
+    command_line().debug_assert();
+}
+
+#[test]
+fn node_takes_a_properties_file_without_an_option() {
+    let arguments = parsed("tidemark config/server.properties --override node.id=2").unwrap();
+    assert_eq!(arguments.config.as_deref(), Some(Path::new("config/server.properties")));
+    assert!(arguments.command.is_none() && arguments.set.len() == 1);
+    let error = parsed("tidemark topics server.properties").unwrap_err();
+    assert_eq!(unknown_command(&error), Some("server.properties"));
+}
+
+#[test]
+fn mistyped_commands_and_options_get_a_suggestion() {
+    for (typed, expected) in [
+        ("tidemark cosume", "'consume'"),
+        ("tidemark topics craete", "'create'"),
+        ("tidemark consume tide --from-begining", "'--from-beginning'"),
+    ] {
+        let message = parsed(typed).unwrap_err().to_string();
+        assert!(message.contains("similar") && message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn settings_options_work_before_and_after_their_subcommands() {
+    let arguments = parsed("tidemark --set a=1 format -c file --settings-from-env --set b=2").unwrap();
+    assert!(arguments.settings_from_env && arguments.config.is_some() && arguments.set.len() == 2);
+    let arguments = parsed("tidemark topics --set a=1 create tide --config b=2 --set c=3").unwrap();
+    assert!(arguments.config.is_none() && arguments.set.len() == 3);
+}
+
+#[test]
+fn help_of_a_client_command_omits_the_options_of_a_node() {
+    for command in ["produce", "consume", "status", "topics", "topics list", "users create", "random-uuid"] {
+        let help = parsed(&format!("tidemark {command} --help")).unwrap_err().to_string();
+        assert!(help.contains("Usage:"), "{help}");
+        assert!(!["--set <", "--config <", "--settings-from-env"].iter().any(|o| help.contains(o)), "{help}");
+    }
+    assert!(!parsed("tidemark local --help").unwrap_err().to_string().contains("--settings-from-env"));
 }

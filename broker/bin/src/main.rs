@@ -98,6 +98,8 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
             println!("{}", format::random_uuid());
             Ok(())
         }
+        Some(Command::Completions(options)) => commands::manual::completions(options),
+        Some(Command::Man(options)) => commands::manual::man(options),
     }
 }
 

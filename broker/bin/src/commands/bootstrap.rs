@@ -27,11 +27,14 @@ const DEFAULT_BROKER: &str = "127.0.0.1:9092";
 #[derive(Debug, Args)]
 pub struct Bootstrap {
     /// Comma-separated list of brokers to connect to. At least one must be reachable. Defaults to
-    /// bootstrap.servers in --command-config, or else to 127.0.0.1:9092.
+    /// bootstrap.servers in --command-config, or else to $TIDEMARK_BOOTSTRAP_SERVER, or else to
+    /// 127.0.0.1:9092.
     #[arg(short, long, value_name = "HOST:PORT,…", value_parser = parse_endpoints, global = true)]
     pub bootstrap_server: Option<Brokers>,
 
     /// Read TLS and SASL settings from a client properties file, in the format of Kafka's tools or of kcat.
+    /// Defaults to $TIDEMARK_COMMAND_CONFIG. A variable such as TIDEMARK_CLIENT_SASL_PASSWORD sets one
+    /// property.
     #[arg(long, value_name = "FILE", aliases = ["producer.config", "consumer.config"], global = true)]
     pub command_config: Option<PathBuf>,
 }
@@ -73,11 +76,12 @@ impl Bootstrap {
         let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
         let (mut client_id, mut security) = (client_id.to_owned(), Security::default());
         let mut registry_properties = BTreeMap::new();
-        if let Some(path) = &self.command_config {
-            let invalid = |why: String| Exit::Usage(format!("--command-config {}: {why}", path.display()));
-            let properties = ClientProperties::read(path).map_err(invalid)?;
+        if let Some(properties) =
+            ClientProperties::read(self.command_config.as_deref()).map_err(Exit::Usage)?
+        {
+            let invalid = |why: String| Exit::Usage(format!("{}: {why}", properties.origin()));
             if let Some(warning) = properties.warning() {
-                eprintln_escaped!("--command-config {}: {warning}", path.display());
+                eprintln_escaped!("{}: {warning}", properties.origin());
             }
             if brokers.is_none() {
                 brokers = properties.bootstrap_servers().map_err(invalid)?;

@@ -61,7 +61,7 @@ fn explicit_replication_settings_override_the_defaults() {
 fn secret_settings_are_not_on_the_command_line_of_a_node() {
     let typed =
         "tidemark local --set ssl.key.password=hunter2 --set listener.name.a.plain.sasl.jaas.config=hunter2";
-    let arguments = <Arguments as clap::Parser>::try_parse_from(typed.split(' ')).unwrap();
+    let arguments = Arguments::from_words(typed.split(' ')).unwrap();
     let Some(crate::arguments::Command::Local(options)) = &arguments.command else { panic!("{arguments:?}") };
     let planned = NodePlan::new(&arguments, options, &arguments.set, &ports(options).unwrap(), None, 1);
     assert!(!planned.arguments.concat().contains("hunter2"), "{:?}", planned.arguments);

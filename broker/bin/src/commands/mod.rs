@@ -11,6 +11,7 @@ pub(crate) mod format;
 pub(crate) mod local;
 pub(crate) mod local_node;
 pub(crate) mod local_security;
+pub(crate) mod manual;
 pub(crate) mod produce;
 pub(crate) mod produce_file;
 pub(crate) mod produce_input;

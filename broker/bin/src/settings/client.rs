@@ -1,4 +1,10 @@
-//! The client properties file of `--command-config`, in the format of Kafka's tools or of kcat.
+//! The properties of the client commands, in the format of Kafka's tools or of kcat.
+//!
+//! ```text
+//! $TIDEMARK_COMMAND_CONFIG < TIDEMARK_CLIENT_* < $TIDEMARK_BOOTSTRAP_SERVER < --command-config
+//! ```
+//!
+//! `--command-config` replaces the file of `TIDEMARK_COMMAND_CONFIG`. A node reads none of these variables.
 
 use super::environment::Environment;
 use super::{file, providers};
@@ -8,6 +14,13 @@ use runtime::Runtime;
 use sasl::{JaasConfig, JaasFile};
 use std::collections::BTreeMap;
 use std::path::Path;
+
+/// The variable that names the brokers.
+const BOOTSTRAP_VARIABLE: &str = "TIDEMARK_BOOTSTRAP_SERVER";
+/// The variable that names a properties file.
+const FILE_VARIABLE: &str = "TIDEMARK_COMMAND_CONFIG";
+/// The prefix of the variables that each set one property.
+const PROPERTY_PREFIX: &str = "TIDEMARK_CLIENT_";
 
 /// The names and prefixes of the properties that the commands read.
 const READ: &[&str] = &[
@@ -27,18 +40,59 @@ pub struct ClientProperties {
     values: BTreeMap<String, String>,
     /// The JAAS file that `KAFKA_OPTS` names.
     jaas_file: Option<String>,
+    origin: String,
 }
 
 impl ClientProperties {
-    /// Reads the file, and resolves its references to config providers.
-    pub fn read(path: &Path) -> Result<ClientProperties, String> {
-        ClientProperties::new(file::pairs(path)?, &std::env::vars_os().collect())
+    /// Reads the file of `--command-config` and the environment, and resolves references to config providers.
+    /// Returns `None` if neither gives any properties.
+    pub fn read(option: Option<&Path>) -> Result<Option<ClientProperties>, String> {
+        ClientProperties::gather(option, &std::env::vars_os().collect())
+    }
+
+    fn gather(option: Option<&Path>, environment: &Environment) -> Result<Option<ClientProperties>, String> {
+        let variable = |name| environment.get(name).map(|value| value.filter(|value| !value.is_empty()));
+        let (mut pairs, mut origins) = (Vec::new(), Vec::new());
+        let read = |origin: String, path: &Path| match file::pairs(path) {
+            Ok(pairs) => Ok((origin, pairs)),
+            Err(why) => Err(format!("{origin}: {why}")),
+        };
+        let mut add = |(origin, more): (String, Vec<(String, String)>)| {
+            origins.push(origin);
+            pairs.extend(more);
+        };
+        if let Some(path) = variable(FILE_VARIABLE)?.filter(|_| option.is_none()) {
+            add(read(format!("{FILE_VARIABLE}={path}"), Path::new(path))?);
+        }
+        let properties = environment.prefixed(PROPERTY_PREFIX)?;
+        if !properties.is_empty() {
+            add((format!("{PROPERTY_PREFIX}*"), properties));
+        }
+        if let Some(brokers) = variable(BOOTSTRAP_VARIABLE)? {
+            add((BOOTSTRAP_VARIABLE.to_owned(), vec![("bootstrap.servers".to_owned(), brokers.to_owned())]));
+        }
+        if let Some(path) = option {
+            add(read(format!("--command-config {}", path.display()), path)?);
+        }
+        if origins.is_empty() {
+            return Ok(None);
+        }
+        let origin = origins.join(" and ");
+        let properties =
+            ClientProperties::new(pairs, environment).map_err(|why| format!("{origin}: {why}"))?;
+        Ok(Some(ClientProperties { origin, ..properties }))
+    }
+
+    /// The file and the variables that the properties come from, for messages.
+    pub fn origin(&self) -> &str {
+        &self.origin
     }
 
     fn new(pairs: Vec<(String, String)>, environment: &Environment) -> Result<ClientProperties, String> {
         let mut values: BTreeMap<String, String> = pairs.into_iter().collect();
         providers::resolve(&mut values, environment, is_read).map_err(|errors| errors.join("; "))?;
-        let properties = ClientProperties { values, jaas_file: environment.jaas_file() };
+        let properties =
+            ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new() };
         let secures = |name: &String| name.starts_with("sasl.") || name.starts_with("ssl.");
         if properties.get("security.protocol").is_none() && properties.values.keys().any(secures) {
             let why = "it has sasl.* or ssl.* properties, but no security.protocol: set that to SASL_SSL, SSL, \

@@ -38,3 +38,27 @@ fn config_providers_supply_passwords() {
     assert_eq!((properties.get("sasl.password"), properties.warning()), (Some("hunter2"), None));
     assert!(read(&format!("{text}sasl.password=${{env:UNSET}}")).is_err());
 }
+
+#[test]
+fn option_overrides_variables_which_override_their_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let (default, option) = (dir.path().join("default"), dir.path().join("option"));
+    std::fs::write(&default, "bootstrap.servers=a:1\nclient.id=file\nsecurity.protocol=SSL\n").unwrap();
+    std::fs::write(&option, "bootstrap.servers=c:3\n").unwrap();
+    let environment = Environment::from_iter([
+        (FILE_VARIABLE, default.to_str().unwrap()),
+        (BOOTSTRAP_VARIABLE, "b:2"),
+        ("TIDEMARK_CLIENT_CLIENT_ID", r"back\slash"),
+        ("TIDEMARK_CLIENT_SECURITY_PROTOCOL", ""),
+    ]);
+    let values = |option| {
+        let properties = ClientProperties::gather(option, &environment).unwrap().unwrap();
+        ["bootstrap.servers", "client.id", "security.protocol"]
+            .map(|name| properties.get(name).unwrap_or("-"))
+            .join(" ")
+    };
+    assert_eq!(values(None), r"b:2 back\slash SSL");
+    assert_eq!(values(Some(&option)), r"c:3 back\slash -");
+    assert_eq!(environment.settings().unwrap().pairs, [], "a node takes none of them for a setting");
+    assert!(ClientProperties::gather(None, &Environment::default()).unwrap().is_none());
+}

@@ -100,6 +100,16 @@ impl Environment {
         })
     }
 
+    /// The non-empty variables whose names start with `prefix`, as properties. The values are literal.
+    pub fn prefixed(&self, prefix: &str) -> Result<Vec<(String, String)>, String> {
+        let mut pairs = Vec::new();
+        for (name, rest) in self.0.keys().filter_map(|name| Some((name, name.strip_prefix(prefix)?))) {
+            let value = self.get(name)?.filter(|value| !value.is_empty());
+            pairs.extend(value.map(|value| (setting_name(rest), value.to_owned())));
+        }
+        Ok(pairs)
+    }
+
     /// Maps the variables to settings.
     pub fn settings(&self) -> Result<Mapped, String> {
         self.settings_with_secrets_in(Path::new(SECRETS_DIR))
