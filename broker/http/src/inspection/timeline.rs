@@ -199,4 +199,6 @@ pub struct GroupMember {
     pub client_id: String,
     /// Its client's address.
     pub host: String,
+    /// The reason in its JoinGroup or LeaveGroup request (KIP-800). Empty if it gave none.
+    pub reason: String,
 }

@@ -112,12 +112,17 @@ impl TimelineRecorder {
         self.record(Change::ControllerElected { node: me.0, epoch: epoch.0 });
     }
 
-    /// Records a rebalance of a group that this node coordinates.
-    pub fn rebalanced(&self, Rebalance { group, generation, cause, member }: Rebalance) {
+    /// Records a rebalance of a group that this node coordinates, with the reason that the client gave.
+    pub fn rebalanced(
+        &self,
+        Rebalance { group, generation, cause, member }: Rebalance,
+        reason: Option<&str>,
+    ) {
         let member = member.map(|(id, client)| GroupMember {
             id: truncated(&id).to_owned(),
             client_id: truncated(&client.id).to_owned(),
             host: client.host.trim_start_matches('/').to_owned(),
+            reason: truncated(reason.unwrap_or_default()).to_owned(),
         });
         self.record(Change::Rebalance { group, generation, cause: rebalance_cause(cause), member });
     }
@@ -163,7 +168,10 @@ impl Entry {
     fn bytes(&self) -> usize {
         let names = match &self.change {
             Change::Rebalance { group, member, .. } => {
-                group.len() + member.as_ref().map_or(0, |it| it.id.len() + it.client_id.len() + it.host.len())
+                group.len()
+                    + member
+                        .as_ref()
+                        .map_or(0, |it| it.id.len() + it.client_id.len() + it.host.len() + it.reason.len())
             }
             _ => 0,
         };

@@ -4,7 +4,7 @@ use super::cluster_view::ClusterViews;
 use super::deleted_topics;
 use super::loader::{self, GroupLoader};
 use super::memory::{GroupMemory, Sender, Share};
-use super::request::{CoordinatorResponse, Request, TxnCommit};
+use super::request::{ClientRequest, CoordinatorResponse, Request, TxnCommit};
 use crate::coordinator_runtime::{
     Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
@@ -85,17 +85,19 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.set_cluster(self.views.latest());
         let effects = state.groups.loaded(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        (state, output(effects, &self.timeline))
+        (state, output(effects, &self.timeline, None))
     }
 
     fn defer(&mut self, request: Request) -> Option<Request> {
-        let Request::Group(GroupRequest::TopicsDeleted(topics)) = request else { return Some(request) };
+        let Request::Group(ClientRequest { body: GroupRequest::TopicsDeleted(topics), .. }) = request else {
+            return Some(request);
+        };
         self.deleted_topics.extend(topics);
         None
     }
 
     fn classify(request: &Request) -> RequestClass {
-        let Request::Group(request) = request else {
+        let Request::Group(ClientRequest { body: request, .. }) = request else {
             return RequestClass { writes: true, waits_for_commit: true, waits_for_clients: false };
         };
         let writes = !matches!(
@@ -130,7 +132,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         if topics.is_empty() {
             Output::default()
         } else {
-            self.handle(state, token, Request::Group(GroupRequest::TopicsDeleted(topics)), time)
+            self.handle(state, token, Request::Group(GroupRequest::TopicsDeleted(topics).into()), time)
         }
     }
 
@@ -141,7 +143,9 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         request: Request,
         time: Time,
     ) -> Output<CoordinatorResponse> {
-        let Request::Group(request) = request else { unreachable!("`txn_write` takes all other requests") };
+        let Request::Group(ClientRequest { body: request, reason }) = request else {
+            unreachable!("`txn_write` takes all other requests")
+        };
         let random_id = Uuid::from_random_bits(self.rt.draw(), self.rt.draw());
         let sender = Sender::of(&request);
         if sender.is_some() {
@@ -157,7 +161,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             state.memory.update(&mut state.groups);
             state.memory.report(&sender, &effects, time.now);
         }
-        let mut output = output(effects, &self.timeline);
+        let mut output = output(effects, &self.timeline, reason.as_deref());
         for (_, _, response) in &mut output.responses {
             if let (Some(group), GroupResponse::Offsets(Ok(offsets))) = (&stable_group, &response.body) {
                 response.unstable = state.groups.unstable(group, offsets);
@@ -198,7 +202,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<CoordinatorResponse> {
         let effects = state.groups.tick(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        output(effects, &self.timeline)
+        output(effects, &self.timeline, None)
     }
 
     fn committed(&mut self, state: &mut GroupState, records: usize) {
@@ -233,8 +237,12 @@ fn encode(record: &GroupRecord) -> (Bytes, Option<Bytes>) {
     record.encode().expect("the core generates only records that it can encode")
 }
 
-fn output(effects: Effects, timeline: &TimelineRecorder) -> Output<CoordinatorResponse> {
-    effects.rebalances.into_iter().for_each(|rebalance| timeline.rebalanced(rebalance));
+fn output(
+    effects: Effects,
+    timeline: &TimelineRecorder,
+    reason: Option<&str>,
+) -> Output<CoordinatorResponse> {
+    effects.rebalances.into_iter().for_each(|rebalance| timeline.rebalanced(rebalance, reason));
     let responses = effects.answers.into_iter().map(|response_result| {
         let release = match response_result.when {
             When::Now => Release::Now,

@@ -4,7 +4,7 @@ use super::cluster_view::ClusterViews;
 use super::coordinator::GroupCoordinator;
 use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
-use super::request::{CoordinatorResponse, Request, TxnCommit};
+use super::request::{ClientRequest, CoordinatorResponse, Request, TxnCommit};
 use super::{OFFSETS_TOPIC, partition_of};
 use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
 use crate::diagnostics::timeline::TimelineRecorder;
@@ -35,8 +35,12 @@ impl Coordinators {
     }
 
     /// Sends a request to the coordinator of `group`.
-    pub async fn send(&self, group: &str, request: GroupRequest) -> PendingResponse<CoordinatorResponse> {
-        self.router.send(|partitions| partition_of(group, partitions), Request::Group(request)).await
+    pub async fn send(
+        &self,
+        group: &str,
+        request: impl Into<ClientRequest>,
+    ) -> PendingResponse<CoordinatorResponse> {
+        self.router.send(|partitions| partition_of(group, partitions), Request::Group(request.into())).await
     }
 
     /// Sends a transaction's offsets to the coordinator of their group. The response is `Committed`, or the
@@ -60,7 +64,7 @@ impl Coordinators {
 
     /// Sends a request to every coordinator.
     pub async fn broadcast(&self, request: &GroupRequest) -> Vec<PendingResponse<CoordinatorResponse>> {
-        self.router.broadcast(&Request::Group(request.clone())).await
+        self.router.broadcast(&Request::Group(request.clone().into())).await
     }
 }
 

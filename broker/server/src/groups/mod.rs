@@ -12,7 +12,7 @@ mod memory;
 mod request;
 
 pub use manager::{Coordinators, start};
-pub use request::{CoordinatorResponse, TxnCommit};
+pub use request::{ClientRequest, CoordinatorResponse, TxnCommit};
 
 use ::coordinator::Settings;
 use model::RetentionClock;

@@ -10,11 +10,26 @@ use std::collections::BTreeSet;
 #[derive(Clone)]
 pub(super) enum Request {
     /// A request whose records the core applies at once.
-    Group(GroupRequest),
+    Group(ClientRequest),
     /// TxnOffsetCommit. The response is `Committed`.
     TxnCommit(TxnCommit),
     /// One partition of WriteTxnMarkers. The response is an empty `Committed`.
     Marker { marker: TransactionMarker, transaction_version: i8 },
+}
+
+/// A request for the core, and the reason that its client gives for it (KIP-800).
+#[derive(Clone)]
+pub struct ClientRequest {
+    /// The request.
+    pub body: GroupRequest,
+    /// Only the timeline uses it.
+    pub reason: Option<String>,
+}
+
+impl From<GroupRequest> for ClientRequest {
+    fn from(body: GroupRequest) -> ClientRequest {
+        ClientRequest { body, reason: None }
+    }
 }
 
 /// The offsets that a producer adds to its transaction.

@@ -40,8 +40,8 @@ fn eventful_node() -> TimelineRecorder {
     node.elected(BrokerId(2), LeaderEpoch(4));
     node.metadata_changed(&healthy(), &broker_1_fenced());
     node.fenced(BrokerId(1), FencingReason::Refused);
-    node.rebalanced(rebalance("g", 1));
-    node.rebalanced(rebalance("h", 1));
+    node.rebalanced(rebalance("g", 1), None);
+    node.rebalanced(rebalance("h", 1), None);
     node
 }
 
@@ -123,7 +123,7 @@ fn fencing_gets_the_cause_that_a_controller_recorded_at_that_time() {
 #[test]
 fn pages_of_any_size_add_up_to_the_whole_timeline() {
     let nodes = [eventful_node(), eventful_node(), node(2)];
-    (0..9).for_each(|generation| nodes[2].rebalanced(rebalance("k", generation)));
+    (0..9).for_each(|generation| nodes[2].rebalanced(rebalance("k", generation), None));
     let nodes: Vec<_> = nodes.iter().collect();
     let whole = page(&nodes, &Access::UNRESTRICTED, &all()).events;
     for limit in 1..=whole.len() + 1 {
@@ -137,7 +137,7 @@ fn pages_of_any_size_add_up_to_the_whole_timeline() {
 #[test]
 fn rebalances_displace_only_rebalances() {
     let node = eventful_node();
-    (0..10_000).for_each(|generation| node.rebalanced(rebalance("g", generation)));
+    (0..10_000).for_each(|generation| node.rebalanced(rebalance("g", generation), None));
     let entries = node.recorded().entries;
     let (rebalances, others): (Vec<_>, Vec<_>) =
         entries.iter().partition(|it| it.change.kind() == EventKind::Rebalance);

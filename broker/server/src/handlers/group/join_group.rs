@@ -7,6 +7,7 @@
 
 use super::{error_codes, routing};
 use crate::context::Context;
+use crate::groups::ClientRequest;
 use crate::handlers::common::{Outcome, RequestContext, RequestError};
 use coordinator::{Client, GroupRequest, GroupResponse, Join, JoinGroupError, Joined};
 use protocol::ErrorCode;
@@ -45,7 +46,7 @@ pub(crate) async fn apply(
         id_first: version >= ID_FIRST_FROM,
         can_skip_assignment: version >= SKIP_FROM,
     };
-    let group_request = GroupRequest::Join(join);
+    let group_request = ClientRequest { body: GroupRequest::Join(join), reason: request.reason };
     Ok(routing::submit_as_member(context, request_ctx, &request.group_id, group_request, move |result| {
         let response = match result {
             Ok(GroupResponse::Joined(Ok(joined))) => return joined_response(joined),

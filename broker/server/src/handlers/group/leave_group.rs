@@ -6,6 +6,7 @@
 
 use super::{error_codes, routing};
 use crate::context::Context;
+use crate::groups::ClientRequest;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count};
 use coordinator::{GroupRequest, GroupResponse, Leave};
 use protocol::ErrorCode;
@@ -23,12 +24,15 @@ pub(crate) async fn apply(
     check_entry_count(request.members.iter().map(|_| 0))?;
     let group = request.group_id;
     let is_batched = request_ctx.version >= BATCHED_FROM;
+    // A client gives all members of a request the same reason.
+    let reason = request.members.first().and_then(|member| member.reason.clone());
     let members: Vec<_> = if is_batched {
         request.members.into_iter().map(|member| (member.member_id, member.group_instance_id)).collect()
     } else {
         vec![(request.member_id, None)]
     };
-    let group_request = GroupRequest::Leave(Leave { group: group.clone(), members: members.clone() });
+    let body = GroupRequest::Leave(Leave { group: group.clone(), members: members.clone() });
+    let group_request = ClientRequest { body, reason };
     Ok(routing::submit_as_member(context, request_ctx, &group, group_request, move |response| {
         let left = match response {
             Ok(GroupResponse::Left(left)) => left.map_err(error_codes::group),

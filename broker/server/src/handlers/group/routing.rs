@@ -3,7 +3,7 @@
 
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
-use crate::groups::CoordinatorResponse;
+use crate::groups::{ClientRequest, CoordinatorResponse};
 use crate::handlers::common::{Outcome, RequestContext, denial, encode};
 use crate::security::Access;
 use coordinator::{GroupRequest, GroupResponse};
@@ -23,7 +23,7 @@ pub(crate) async fn submit_as_member<T: Response>(
     context: &Arc<Context>,
     request_ctx: RequestContext,
     group: &str,
-    group_request: GroupRequest,
+    group_request: impl Into<ClientRequest>,
     respond: impl FnOnce(Result<GroupResponse, ErrorCode>) -> T + Send + 'static,
 ) -> Outcome {
     match denial::of_group(&request_ctx.access(), AclOperation::Read, group) {
@@ -50,7 +50,7 @@ pub(crate) async fn submit<T: Response>(
     context: &Arc<Context>,
     request_ctx: RequestContext,
     group: &str,
-    group_request: GroupRequest,
+    group_request: impl Into<ClientRequest>,
     respond: impl FnOnce(Result<GroupResponse, ErrorCode>) -> T + Send + 'static,
 ) -> Outcome {
     let pending = context.coordinators.send(group, group_request).await;
