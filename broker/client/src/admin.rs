@@ -17,8 +17,11 @@ mod lag;
 mod partitions;
 mod peers;
 mod planner;
+mod producers;
+mod quotas;
 mod reassignments;
 mod routing;
+mod transactions;
 mod users;
 
 pub use acls::AclFilter;
@@ -31,7 +34,12 @@ pub use groups::{GroupDescription, GroupList, GroupListing, GroupMember, PerGrou
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
+pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
+pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
+pub use transactions::{
+    OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
+};
 pub use users::ScramUser;
 
 use crate::cluster::ClusterConfig;

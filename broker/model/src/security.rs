@@ -7,7 +7,7 @@ mod protocol;
 mod secret;
 
 pub use acl::{AclBinding, AclOperation, PatternType, Permission, ResourceType};
-pub use acl::{CLUSTER_NAME, WILDCARD, WILDCARD_PRINCIPAL};
+pub use acl::{CLUSTER_NAME, WILDCARD, WILDCARD_PRINCIPAL, acl_host};
 pub use credentials::{DelegationToken, ScramCredential, ScramMechanism};
 pub use principal::KafkaPrincipal;
 pub use protocol::{SaslMechanism, SecurityProtocol};

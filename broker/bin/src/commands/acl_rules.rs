@@ -4,7 +4,7 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args};
 use model::security::AclOperation::{self, *};
 use model::security::{
-    AclBinding, CLUSTER_NAME, KafkaPrincipal, PatternType, Permission, ResourceType, WILDCARD,
+    AclBinding, CLUSTER_NAME, KafkaPrincipal, PatternType, Permission, ResourceType, WILDCARD, acl_host,
 };
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -74,9 +74,9 @@ impl Rules {
         ];
         let mut bindings = BTreeSet::new();
         for (option, resource_type, names) in resources.into_iter().filter(|(.., names)| !names.is_empty()) {
-            if let Some(wrong) = self.operation.iter().find(|it| !operations_of(resource_type).contains(it)) {
+            if let Some(wrong) = self.operation.iter().find(|it| !resource_type.operations().contains(it)) {
                 let valid: Vec<String> =
-                    operations_of(resource_type).iter().map(|it| option_name(*it)).collect();
+                    resource_type.operations().iter().map(|it| option_name(*it)).collect();
                 return Err(format!(
                     "{} does not apply to {option}: use {}",
                     option_name(*wrong),
@@ -94,7 +94,7 @@ impl Rules {
                     resource_name: name.clone(),
                     pattern_type: if is_prefixed { PatternType::Prefixed } else { PatternType::Literal },
                     principal: self.principal.clone(),
-                    host: java_address(host),
+                    host: acl_host(host),
                     operation: *operation,
                     permission: if self.deny { Permission::Deny } else { Permission::Allow },
                 }));
@@ -134,31 +134,6 @@ impl Rules {
             .chain(&self.operation)
             .copied()
             .collect()
-    }
-}
-
-/// The operations that a broker checks on a type of resource.
-fn operations_of(resource_type: ResourceType) -> &'static [AclOperation] {
-    match resource_type {
-        ResourceType::Topic => {
-            &[Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, All]
-        }
-        ResourceType::Group => &[Read, Delete, Describe, DescribeConfigs, AlterConfigs, All],
-        ResourceType::TransactionalId => &[Write, Describe, TwoPhaseCommit, All],
-        ResourceType::Cluster => {
-            &[Create, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite, All]
-        }
-        ResourceType::DelegationToken => &[Describe, All],
-        ResourceType::User => &[CreateTokens, DescribeTokens, All],
-    }
-}
-
-/// An IPv6 address as Java prints it, because Kafka compares the text. Any other host is unchanged.
-fn java_address(host: &str) -> String {
-    match host.parse().map(|address: IpAddr| address.to_canonical()) {
-        Ok(IpAddr::V6(address)) => address.segments().map(|segment| format!("{segment:x}")).join(":"),
-        Ok(address) => address.to_string(),
-        Err(_) => host.to_owned(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! ACL bindings, with the ids and names that Kafka gives to their parts.
 
 use std::fmt;
+use std::net::IpAddr;
 
 /// The name of the only resource of type [`ResourceType::Cluster`].
 pub const CLUSTER_NAME: &str = "kafka-cluster";
@@ -57,6 +58,25 @@ kafka_enum! {
         TransactionalId = 5, "TRANSACTIONAL_ID";
         DelegationToken = 6, "DELEGATION_TOKEN";
         User = 7, "USER";
+    }
+}
+
+impl ResourceType {
+    /// The operations that a broker checks on this type of resource.
+    pub fn operations(self) -> &'static [AclOperation] {
+        use AclOperation::*;
+        match self {
+            ResourceType::Topic => {
+                &[Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, All]
+            }
+            ResourceType::Group => &[Read, Delete, Describe, DescribeConfigs, AlterConfigs, All],
+            ResourceType::TransactionalId => &[Write, Describe, TwoPhaseCommit, All],
+            ResourceType::Cluster => {
+                &[Create, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite, All]
+            }
+            ResourceType::DelegationToken => &[Describe, All],
+            ResourceType::User => &[CreateTokens, DescribeTokens, All],
+        }
     }
 }
 
@@ -120,5 +140,15 @@ impl fmt::Display for AclBinding {
         let AclBinding { resource_type, resource_name, pattern_type, principal, host, .. } = self;
         write!(f, "{} {principal} from {host} {}", self.permission, self.operation)?;
         write!(f, " on {resource_type}:{pattern_type}:{resource_name}")
+    }
+}
+
+/// A host as an ACL must name it. An IPv6 address is written as Java prints it, because Kafka compares the
+/// text. Any other host is unchanged.
+pub fn acl_host(host: &str) -> String {
+    match host.parse().map(|address: IpAddr| address.to_canonical()) {
+        Ok(IpAddr::V6(address)) => address.segments().map(|segment| format!("{segment:x}")).join(":"),
+        Ok(address) => address.to_string(),
+        Err(_) => host.to_owned(),
     }
 }
