@@ -15,7 +15,7 @@ mod tally;
 use crate::cargo::{command_line, run_command};
 use crate::tidy::layers;
 use crate::workspace::EXCLUDE_BENCH;
-use crate::{Outcome, cargo, chaos, differential, lint, python, report, simulate, tidy};
+use crate::{Outcome, cargo, chaos, differential, dist, lint, python, report, simulate, tidy};
 use background::BackgroundJob;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -53,6 +53,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "clients", run: clients },
     Stage { name: "differential", run: compare_with_kafka },
     Stage { name: "simulate", run: simulation },
+    Stage { name: "packages", run: packages },
     Stage { name: "chaos", run: chaos_round },
 ];
 
@@ -217,6 +218,17 @@ fn simulation(run: &mut Run) -> Outcome {
         Some(background) => background.wait(),
         None => simulate::call(&built()?.join("tidemark-sim"), SIMULATION.map(String::from).to_vec()),
     }
+}
+
+/// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.
+fn packages(run: &mut Run) -> Outcome {
+    if chaos::user_id()? != "0" && !is_ci() {
+        run.skips.push("the tests need root; .ci/run uses sudo for them".to_string());
+        return Ok(());
+    }
+    let output = cargo::target_dir().join("packages-test");
+    let packages = dist::package(&built()?.join("tidemark"), &output, dist::Compression::Fast)?;
+    dist::testing::run(&packages, dist::testing::WITHOUT_HELM)
 }
 
 /// A short chaos run with librdkafka, which the `clients` stage has already installed.

@@ -15,6 +15,7 @@ mod ci;
 mod conformance;
 mod coverage;
 mod differential;
+mod dist;
 mod docs;
 mod git;
 mod lint;
@@ -49,6 +50,7 @@ const COMMANDS: &[Command] = &[
         help: "checks the source rules: crate layers, headers, file sizes, banned calls",
         run: tidy::run,
     },
+    Command { name: "dist", help: "writes a tarball and a Debian package to target/dist", run: dist::run },
     Command { name: "simulate", help: "runs scenarios in the deterministic simulator", run: simulate::run },
     Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },
     Command {

@@ -1,0 +1,75 @@
+# Prometheus alert rules. They expect one scrape job for each cluster.
+groups:
+  - name: tidemark
+    rules:
+      - alert: TidemarkNodeDown
+        expr: up == 0 and on (job) count by (job) (max_over_time(tidemark_build_info[1d]))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+      - alert: TidemarkNoActiveController
+        expr: min by (job) (tidemark_active_controller) < 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A node has no active controller, so it cannot take part in a failover."
+      - alert: TidemarkOfflinePartitions
+        expr: max by (job) (tidemark_partitions_offline) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader."
+      - alert: TidemarkPartitionsUnderMinIsr
+        expr: sum by (job) (tidemark_partitions_under_min_isr) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions reject acks=all."
+      - alert: TidemarkUnderReplicatedPartitions
+        expr: sum by (job) (kafka_topic_partition_under_replicated_partition) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have a replica outside the ISR."
+      - alert: TidemarkFencedBrokers
+        expr: max by (job) (tidemark_brokers_away) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} brokers are fenced or shutting down."
+      - alert: TidemarkConsumerLagGrows
+        expr: |-
+          sum by (job, consumergroup, topic) (kafka_consumergroup_lag)
+            > 1000 + sum by (job, consumergroup, topic) (kafka_consumergroup_lag offset 15m)
+          and on (job, consumergroup) kafka_consumergroup_members > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of group {{ $labels.consumergroup }} on {{ $labels.topic }} keeps growing."
+      - alert: TidemarkStuckTransaction
+        expr: max by (job) (tidemark_transaction_oldest_seconds) > 900
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction is older than the default transaction.max.timeout.ms."
+      - alert: TidemarkReadCommittedBlocked
+        expr: |-
+          tidemark_partition_last_stable_offset_lag > 0
+          and changes((kafka_topic_partition_current_offset - tidemark_partition_last_stable_offset_lag)[15m:1m]) == 0
+        for: 17m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last stable offset of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+      - alert: TidemarkCertificateExpires
+        expr: tidemark_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days."
+      - alert: TidemarkFileDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.9 and on (job, instance) tidemark_build_info
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90 % of its file descriptors."

@@ -1,0 +1,95 @@
+"""Runs the image's command with the compose files' settings, and the monitoring files against such a cluster."""
+
+import json
+import re
+import unittest
+
+import yaml
+from containers import ROOT, Container, Network, eventually, given, run
+
+BOOTSTRAP = ("-b", "localhost:19092")
+MONITORING = ROOT / "deploy/monitoring"
+
+
+class Compose(unittest.TestCase):
+    def setUp(self):
+        self.network = Network(self)
+
+    def up(self, name):
+        services = yaml.safe_load((ROOT / "deploy/compose" / name).read_text())["services"].values()
+        nodes = [Container(self.network, service["hostname"]) for service in services]
+        for node, service in zip(nodes, services):
+            self.command = node.load_image({key: str(value) for key, value in service["environment"].items()})
+            for volume, target in (entry.split(":") for entry in service["volumes"]):
+                node.mount(self.network.volume(volume), target)
+            node.start(self.command)
+        for node, service in zip(nodes, services):
+            node.wait_for(*service["healthcheck"]["test"][1:])
+        return nodes
+
+    def test_the_image_needs_no_settings(self):
+        node = Container(self.network, "plain")
+        node.start(node.load_image({}))
+        node.wait_for("tidemark", "status", "-b", f"{node.address}:9092")
+        node.produce("high")
+        self.assertEqual(node.consume(), ["high"])
+        self.assertIn("tide-0", node.run("ls", "/var/lib/kafka/data"))
+
+    def test_the_image_reads_a_mounted_file(self):
+        settings = self.network.volume("config")
+        (settings / "server.properties").write_text("log.dirs = /tmp/logs\nlisteners=PLAINTEXT://:19092\n")
+        node = Container(self.network, "mounted")
+        node.mount(settings, "/mnt/shared/config")
+        node.start(node.load_image({}))
+        node.wait_for("tidemark", "status", *BOOTSTRAP)
+        self.assertIn("meta.properties", node.run("ls", "/tmp/logs"))
+
+    def test_one_node_keeps_its_records_in_the_volume(self):
+        [node] = self.up("one-node.yaml")
+        node.produce("high")
+        node.stop()
+        self.assertTrue((self.network.volume("data") / "tide-0").is_dir())
+        node.start(self.command)
+        node.wait_for("tidemark", "status", *BOOTSTRAP)
+        self.assertEqual(node.consume(*BOOTSTRAP), ["high"])
+
+    def test_three_nodes_survive_a_kill_and_prometheus_notices_it(self):
+        nodes = self.up("three-nodes.yaml")
+        self.start_prometheus([f"{node.address}:19092" for node in nodes])
+        nodes[0].produce("high", *BOOTSTRAP)
+        nodes[0].consume("--group", "readers", *BOOTSTRAP)
+        for panel in json.loads((MONITORING / "dashboard.json").read_text())["panels"]:
+            for target in panel["targets"]:
+                query = target["expr"].replace("$job", "tidemark").replace("$__rate_interval", "1m")
+                eventually(lambda query=query: self.assertTrue(self.query(query), query))
+        self.assertEqual(self.query("ALERTS"), [])
+
+        nodes[0].kill()
+        nodes[1].produce("low", *BOOTSTRAP)
+        self.assertEqual(nodes[2].consume(*BOOTSTRAP), ["high", "low"])
+        expected = {"TidemarkNodeDown", "TidemarkFencedBrokers", "TidemarkUnderReplicatedPartitions"}
+        eventually(lambda: self.assertEqual({alert["metric"]["alertname"] for alert in self.query("ALERTS")}, expected))
+
+    def test_the_alerts_are_valid_and_use_documented_metrics(self):
+        run(given("PROMETHEUS") / "promtool", "check", "rules", MONITORING / "alerts.yaml")
+        documented = (ROOT / "docs/metrics.md").read_text() + (ROOT / "docs/monitoring.md").read_text()
+        for metric in re.findall(r"\b(?:tidemark|kafka|process)_\w+", (MONITORING / "alerts.yaml").read_text()):
+            self.assertIn(f"`{metric}`", documented)
+
+    def start_prometheus(self, targets):
+        settings = {
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "rule_files": ["/tmp/alerts.yaml"],
+            "scrape_configs": [{"job_name": "tidemark", "static_configs": [{"targets": targets}]}],
+        }
+        self.prometheus = Container(self.network, "prometheus")
+        self.prometheus.mount(given("PROMETHEUS") / "prometheus", "/tmp/prometheus")
+        self.prometheus.mount(MONITORING / "alerts.yaml", "/tmp/alerts.yaml")
+        self.prometheus.directory = "/tmp"
+        self.prometheus.run("tee", "prometheus.yml", stdin=yaml.dump(settings))
+        self.prometheus.start(["./prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data"])
+
+    def query(self, expression):
+        url = "http://localhost:9090/api/v1/query"
+        response = self.prometheus.wait_for("curl", "-sSf", "--data-urlencode", f"query={expression}", url)
+        return json.loads(response)["data"]["result"]

@@ -1,0 +1,56 @@
+"""Installs the Debian package and the tarball on an overlay of this machine."""
+
+import configparser
+import unittest
+
+from containers import Container, Network, given
+
+
+class Packages(unittest.TestCase):
+    def setUp(self):
+        self.machine = Container(Network(self), "machine")
+
+    def start_service(self):
+        unit = configparser.ConfigParser()
+        unit.read_string(self.machine.run("cat", "/lib/systemd/system/tidemark.service"))
+        service = unit["Service"]
+        self.machine.user = f"{service['User']}:{service['Group']}"
+        self.machine.directory = service["WorkingDirectory"]
+        self.machine.start(service["ExecStart"].split())
+        self.machine.user, self.machine.directory = "0", "/"
+        self.machine.wait_for("tidemark", "status")
+
+    def test_the_service_keeps_records_and_settings_through_an_upgrade(self):
+        machine = self.machine
+        machine.mount(given("DEB"), "/tmp/tidemark.deb")
+        machine.run("dpkg", "--install", "/tmp/tidemark.deb")
+        modes = machine.run("stat", "-c", "%a %U:%G", "/var/lib/tidemark", "/etc/tidemark/server.properties")
+        self.assertEqual(modes, "700 tidemark:tidemark\n640 root:tidemark\n")
+        self.start_service()
+        machine.produce("high")
+        self.assertEqual(machine.consume(), ["high"])
+        machine.stop()
+
+        machine.run("sh", "-c", "echo num.partitions=4 >>/etc/tidemark/server.properties")
+        machine.run("dpkg", "--install", "/tmp/tidemark.deb")
+        self.assertIn("num.partitions=4", machine.run("cat", "/etc/tidemark/server.properties"))
+        self.start_service()
+        self.assertEqual(machine.consume(), ["high"])
+        machine.stop()
+
+        machine.run("dpkg", "--purge", "tidemark")
+        machine.run("test", "!", "-e", "/usr/bin/tidemark")
+        self.assertIn("tide-0", machine.run("ls", "/var/lib/tidemark"))
+
+    def test_the_tarball_has_the_binary_the_manual_and_completions(self):
+        machine = self.machine
+        machine.mount(given("TARBALL"), "/tmp/tidemark.tar.gz")
+        machine.run("tar", "-xf", "/tmp/tidemark.tar.gz", "-C", "/usr/local", "--strip-components=1")
+        machine.directory = "/tmp"
+        machine.start(["tidemark"])
+        machine.wait_for("tidemark", "status")
+        machine.produce("low")
+        self.assertEqual(machine.consume(), ["low"])
+        self.assertIn("from-beginning", machine.run("man", "tidemark-consume"))
+        completion = ". /usr/local/share/bash-completion/completions/tidemark; complete -p tidemark"
+        self.assertIn("-F _tidemark", machine.run("bash", "-c", completion))

@@ -1,0 +1,162 @@
+//! `cargo xtask dist`: writes a tarball and a Debian package to `target/dist`, and tests them on request.
+
+mod debian;
+pub(crate) mod testing;
+
+use crate::cargo::run_command;
+use crate::{Outcome, arguments, cargo};
+use clap::Parser;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The limit on the size of the stripped release binary.
+const BINARY_BYTES_MAX: u64 = 30_000_000;
+
+/// The shells, and the places of their completion scripts below `share`.
+const COMPLETIONS: [(&str, &str); 3] = [
+    ("bash", "bash-completion/completions/tidemark"),
+    ("fish", "fish/vendor_completions.d/tidemark.fish"),
+    ("zsh", "zsh/vendor-completions/_tidemark"),
+];
+
+/// The files and directories that both packages have in `share/doc/tidemark`.
+const DOCUMENTS: [&str; 5] = ["README.md", "CHANGELOG.md", "LICENSE", "docs", "deploy/monitoring"];
+
+/// Writes a tarball and a Debian package to target/dist.
+#[derive(Parser)]
+struct Options {
+    /// Package this binary, instead of building the release binary.
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+    /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root and helm.
+    #[arg(long)]
+    test: bool,
+}
+
+/// The output of [`package`].
+pub(crate) struct Packages {
+    /// The stripped binary.
+    binary: PathBuf,
+    tarball: PathBuf,
+    deb: PathBuf,
+}
+
+/// How much time to spend on compression.
+#[derive(Clone, Copy)]
+pub(crate) enum Compression {
+    Fast,
+    Best,
+}
+
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let options: Options = arguments::parse(args)?;
+    let binary = match options.binary {
+        Some(binary) => binary,
+        None => {
+            run_command(&mut cargo::command(&["build", "--locked", "--release"]))?;
+            cargo::target_dir().join("release/tidemark")
+        }
+    };
+    let packages = package(&binary, &cargo::target_dir().join("dist"), Compression::Best)?;
+    for file in [&packages.binary, &packages.tarball, &packages.deb] {
+        println!("{:>6.1} MB  {}", size(file)? as f64 / 1e6, file.display());
+    }
+    if options.test {
+        testing::run(&packages, testing::ALL)?;
+    }
+    if size(&packages.binary)? > BINARY_BYTES_MAX {
+        return Err(format!("the stripped binary is larger than {} MB", BINARY_BYTES_MAX / 1_000_000));
+    }
+    Ok(())
+}
+
+/// Replaces the contents of `output` with the packages of `binary`.
+pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) -> Result<Packages, String> {
+    if output.exists() {
+        fs::remove_dir_all(output).map_err(at(output))?;
+    }
+    let name = format!("tidemark-{VERSION}-{}-{}", std::env::consts::ARCH, std::env::consts::OS);
+    let tree = output.join(&name);
+    let stripped = write_prefix(binary, &tree)?;
+    let deb = debian::package(&tree, output, compression)?;
+
+    for file in ["server.properties", "tidemark.service"] {
+        copy(&cargo::root().join("deploy").join(file), &tree.join("share/tidemark").join(file))?;
+    }
+    normalize_modes(&tree)?;
+    let tarball = output.join(format!("{name}.tar.gz"));
+    let gzip = match compression {
+        Compression::Fast => "gzip -1",
+        Compression::Best => "gzip -9",
+    };
+    let mut tar = Command::new("tar");
+    tar.args(["--create", "--sort=name", "--owner=0", "--group=0", "--use-compress-program", gzip]);
+    run_command(tar.arg("--file").arg(&tarball).arg("--directory").arg(output).arg(&name))?;
+    Ok(Packages { binary: stripped, tarball, deb })
+}
+
+/// Writes the files that belong below `/usr` or `/usr/local`, and returns the path of the stripped binary.
+fn write_prefix(binary: &Path, prefix: &Path) -> Result<PathBuf, String> {
+    let stripped = prefix.join("bin/tidemark");
+    create_parent(&stripped)?;
+    run_command(Command::new("strip").arg("-o").arg(&stripped).arg(binary))?;
+    for (shell, path) in COMPLETIONS {
+        let script = output_of(Command::new(&stripped).args(["completions", shell]))?;
+        write(&prefix.join("share").join(path), &script)?;
+    }
+    let manuals = prefix.join("share/man/man1");
+    fs::create_dir_all(&manuals).map_err(at(&manuals))?;
+    output_of(Command::new(&stripped).arg("man").arg(&manuals))?;
+    run_command(Command::new("gzip").args(["-9", "--no-name", "--recursive"]).arg(&manuals))?;
+    for document in DOCUMENTS.map(|name| cargo::root().join(name)) {
+        copy(&document, &prefix.join("share/doc/tidemark").join(document.file_name().unwrap_or_default()))?;
+    }
+    Ok(stripped)
+}
+
+/// Makes the files readable by all users, whatever the umask.
+fn normalize_modes(tree: &Path) -> Outcome {
+    run_command(Command::new("chmod").args(["-R", "u=rwX,go=rX"]).arg(tree))
+}
+
+/// Copies a file or a directory.
+fn copy(from: &Path, to: &Path) -> Outcome {
+    create_parent(to)?;
+    run_command(Command::new("cp").arg("-RT").arg(from).arg(to))
+}
+
+fn write(path: &Path, text: &str) -> Outcome {
+    create_parent(path)?;
+    fs::write(path, text).map_err(at(path))
+}
+
+fn make_executable(path: &Path) -> Outcome {
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).map_err(at(path))
+}
+
+fn create_parent(path: &Path) -> Outcome {
+    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(at(path))
+}
+
+fn size(path: &Path) -> Result<u64, String> {
+    Ok(fs::metadata(path).map_err(at(path))?.len())
+}
+
+/// The standard output of a command that must succeed.
+fn output_of(command: &mut Command) -> Result<String, String> {
+    let line = cargo::command_line(command);
+    let output = command.output().map_err(|why| format!("{line}: {why}"))?;
+    if !output.status.success() {
+        return Err(format!("{line} {}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim()));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Adds a path to an I/O error.
+fn at(path: &Path) -> impl Fn(std::io::Error) -> String {
+    move |why| format!("{}: {why}", path.display())
+}

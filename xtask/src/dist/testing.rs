@@ -1,0 +1,42 @@
+//! Runs the tests in `tests/packages`, which install and start the packages in their own namespaces.
+
+use super::{Packages, at, output_of};
+use crate::cargo::run_command;
+use crate::{Outcome, cargo, chaos, python};
+use std::path::PathBuf;
+use std::process::Command;
+
+/// The tests that need only Debian's and PyPI's packages.
+pub(crate) const WITHOUT_HELM: &[&str] = &["test_deb", "test_compose"];
+pub(super) const ALL: &[&str] = &["test_deb", "test_compose", "test_chart"];
+
+/// Runs the test modules as root, through sudo if necessary.
+pub(crate) fn run(packages: &Packages, modules: &[&str]) -> Outcome {
+    let python = python::environment("tests/packages/requirements.txt", "packages-venv")?;
+    let mut command = Command::new(if chaos::user_id()? == "0" { "env" } else { "sudo" });
+    let files = [
+        ("BINARY", &packages.binary),
+        ("TARBALL", &packages.tarball),
+        ("DEB", &packages.deb),
+        ("PROMETHEUS", &prometheus()?),
+    ];
+    command.args(files.map(|(name, path)| format!("PACKAGES_{name}={}", path.display())));
+    command.arg("env").arg(format!("PATH={}:/usr/sbin:/sbin", std::env::var("PATH").unwrap_or_default()));
+    command.arg(python).args(["-B", "-m", "unittest", "--verbose"]).args(modules);
+    run_command(command.current_dir(cargo::root().join("tests/packages")))
+}
+
+/// The directory with `prometheus` and `promtool`. Debian's package is only unpacked, because installing it
+/// starts a service.
+fn prometheus() -> Result<PathBuf, String> {
+    let home = cargo::target_dir().join("prometheus");
+    let programs = home.join("usr/bin");
+    if !programs.join("promtool").exists() {
+        std::fs::create_dir_all(&home).map_err(at(&home))?;
+        // Since Debian 13, promtool has its own package.
+        let unpack = "apt-get download prometheus && { apt-get download promtool || true; } && \
+                      for deb in *.deb; do dpkg-deb --extract $deb .; done";
+        output_of(Command::new("sh").args(["-c", unpack]).current_dir(&home))?;
+    }
+    Ok(programs)
+}
