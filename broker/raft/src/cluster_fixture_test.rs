@@ -4,11 +4,13 @@
 //! voter and epoch, committed records never change, only durable records are reported as durable, and the
 //! quorum converges once faults stop.
 
+use crate::dynamic_cluster::VoterRecords;
 use crate::effect::Failure;
-use crate::log_view::{EpochStart, SnapshotId};
-use crate::message::{Batches, Records, Rejection, Request, Response, ResponseBody, SnapshotPiece, Vote};
+use crate::log_view::SnapshotId;
+use crate::message::{Records, Rejection, Request, Response, ResponseBody, SnapshotPiece, Vote};
+use crate::replica::{Replica, offset};
 use crate::voters::{ReplicaKey, Voters};
-use crate::{Config, Effect, ElectionState, Input, LogView, Quorum, RequestId, RoleName, Timeouts, Token};
+use crate::{Config, Effect, ElectionState, Input, Quorum, RequestId, RoleName, Timeouts, Token};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerId, DirectoryId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset, Uuid};
@@ -19,55 +21,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub(crate) enum Message {
     Request { from: usize, to: usize, incarnation: u32, id: RequestId, request: Request },
     Response { from: usize, to: usize, incarnation: u32, id: RequestId, response: Response },
-}
-
-/// A replica and its disk. The log is modelled as the epoch of each record: epoch and offset determine a
-/// record, so two logs with the same epoch at an offset have the same record there.
-pub(crate) struct Replica {
-    pub(crate) quorum: Option<Quorum>,
-    /// Number of the current process, incremented by each crash.
-    incarnation: u32,
-    /// Number of the current disk, incremented by each replacement.
-    disk: u32,
-    file: Option<ElectionState>,
-    log: Vec<LeaderEpoch>,
-    /// The snapshot at which the log starts.
-    base: SnapshotId,
-    snapshot: Option<SnapshotId>,
-    /// Epochs of the records that `base` replaces, kept for comparison.
-    snapshot_epochs: Vec<LeaderEpoch>,
-    /// End of the records that survive a crash.
-    durable: usize,
-    /// End of the records that the current process has fsynced.
-    synced: usize,
-    written: u64,
-    pub(crate) fail_append: bool,
-    /// Requests that this replica has not responded to yet.
-    tokens: BTreeMap<Token, (usize, u32, RequestId)>,
-    next_token: u64,
-    /// Whether the disk has the voter's complete election state. False from a replacement until the next
-    /// persist.
-    intact: bool,
-}
-
-impl Replica {
-    fn all(&self) -> Vec<LeaderEpoch> {
-        self.snapshot_epochs.iter().chain(&self.log).copied().collect()
-    }
-
-    fn end(&self) -> usize {
-        self.snapshot_epochs.len() + self.log.len()
-    }
-
-    fn view(&self) -> LogView {
-        let mut epochs: Vec<EpochStart> = Vec::new();
-        for (at, epoch) in self.log.iter().enumerate() {
-            if epochs.last().is_none_or(|last| last.epoch != *epoch) {
-                epochs.push(EpochStart { epoch: *epoch, start: offset(self.snapshot_epochs.len() + at) });
-            }
-        }
-        LogView::recovered(self.base, self.snapshot, epochs, LogEnd(offset(self.end()))).expect("fits")
-    }
 }
 
 pub(crate) struct Cluster {
@@ -84,14 +37,12 @@ pub(crate) struct Cluster {
     leaders: BTreeMap<LeaderEpoch, usize>,
     /// The vote of each voter, disk and epoch.
     votes: BTreeMap<(usize, u32, LeaderEpoch), BrokerId>,
-    committed: Vec<LeaderEpoch>,
+    pub(crate) committed: Vec<LeaderEpoch>,
+    /// Set if the voters are in the log.
+    pub(crate) dynamic: Option<VoterRecords>,
 }
 
-fn offset(at: usize) -> Offset {
-    Offset(at as i64)
-}
-
-fn key(at: usize) -> ReplicaKey {
+pub(crate) fn key(at: usize) -> ReplicaKey {
     ReplicaKey { id: BrokerId(at as i32), directory: Some(DirectoryId(Uuid([at as u8 + 1; 16]))) }
 }
 
@@ -105,6 +56,10 @@ impl Cluster {
     /// A cluster of `voters` voters and one observer. If `formatted`, each voter starts with the
     /// `quorum-state` file that marks it as new.
     pub(crate) fn new(voters: usize, formatted: bool) -> Cluster {
+        Cluster::with(voters, voters + 1, formatted, None)
+    }
+
+    pub(crate) fn with(voters: usize, nodes: usize, formatted: bool, dynamic: Option<VoterRecords>) -> Cluster {
         let zero = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
         let replica = |at: usize| Replica {
             quorum: None,
@@ -124,7 +79,7 @@ impl Cluster {
             intact: formatted,
         };
         let mut cluster = Cluster {
-            replicas: (0..=voters).map(replica).collect(),
+            replicas: (0..nodes).map(replica).collect(),
             voters,
             network: VecDeque::new(),
             partitioned: BTreeSet::new(),
@@ -134,8 +89,9 @@ impl Cluster {
             leaders: BTreeMap::new(),
             votes: BTreeMap::new(),
             committed: Vec::new(),
+            dynamic,
         };
-        for at in 0..=voters {
+        for at in 0..nodes {
             cluster.restart(at);
         }
         cluster
@@ -227,6 +183,11 @@ impl Cluster {
         let replica = &mut self.replicas[at];
         let Some(quorum) = replica.quorum.as_mut().filter(|_| !self.paused.contains_key(&at)) else { return };
         let Ok(placed) = quorum.propose(records) else { return };
+        self.append(at, placed);
+    }
+
+    pub(crate) fn append(&mut self, at: usize, placed: crate::Placement) {
+        let (replica, records) = (&mut self.replicas[at], (placed.end.0 - placed.base.0) as usize);
         assert_eq!(placed.base, offset(replica.end()), "a proposal must be placed at the log end");
         if std::mem::take(&mut replica.fail_append) {
             return self.input(at, Input::AppendFailed);
@@ -274,7 +235,10 @@ impl Cluster {
             return;
         }
         replica.synced = replica.snapshot_epochs.len();
-        replica.quorum = Some(Quorum::new(config, replica.file, replica.view()));
+        replica.quorum = Some(match &self.dynamic {
+            Some(dynamic) => dynamic.quorum(config, replica.file, replica.view(), &replica.all()),
+            None => Quorum::new(config, replica.file, replica.view()),
+        });
         self.input(at, Input::Start);
     }
 
@@ -351,7 +315,7 @@ impl Cluster {
                     older.is_none_or(|older| older.epoch <= state.epoch),
                     "the persisted epoch decreased"
                 );
-                if let Some(voted) = state.voted.filter(|_| at < self.voters) {
+                if let Some(voted) = state.voted.filter(|_| at < self.voters || self.dynamic.is_some()) {
                     let other = self.votes.insert((at, replica.disk, state.epoch), voted.id);
                     assert!(
                         other.is_none_or(|other| other == voted.id),
@@ -362,7 +326,8 @@ impl Cluster {
                 replica.intact = true;
             }
             Effect::Send(to, id, request) => {
-                let to = to.0 as usize;
+                // A bootstrap server has a negative ID.
+                let to = if to.0 < 0 { -2 - to.0 } else { to.0 } as usize;
                 assert_ne!(to, at, "a replica sent a request to itself");
                 if let Request::Vote(Vote { pre_vote: false, epoch, .. }) = request {
                     assert_eq!(
@@ -386,7 +351,10 @@ impl Cluster {
                 let (to, incarnation, id) =
                     replica.tokens.remove(&token).expect("a reply without an outstanding request");
                 if let Ok(ResponseBody::Records(Records { from, batches, .. })) = &mut response.body {
-                    *batches = read(replica, from.0 as usize);
+                    *batches = replica.read(from.0 as usize);
+                    if let Some((dynamic, batches)) = self.dynamic.as_ref().zip(batches.as_mut()) {
+                        batches.bytes = dynamic.encode(&replica.all(), batches.base..batches.end);
+                    }
                 }
                 if let Ok(ResponseBody::SnapshotPiece(chunk)) = &mut response.body {
                     // A snapshot has two chunks of one byte each.
@@ -441,6 +409,9 @@ impl Cluster {
                 replica.log.clear();
                 (replica.base, replica.snapshot) = (id, Some(id));
                 (replica.durable, replica.synced) = (end, end);
+                if let Some((dynamic, quorum)) = self.dynamic.as_ref().zip(replica.quorum.as_mut()) {
+                    quorum.snapshot_has_voters(dynamic.of_snapshot(&committed[..end]));
+                }
                 return Some(Input::SnapshotInstalled(id));
             }
             Effect::BecameLeader { epoch, start } => {
@@ -550,18 +521,4 @@ impl Cluster {
     pub(crate) fn leads(&self, at: usize) -> bool {
         self.replicas[at].quorum.as_ref().is_some_and(|quorum| quorum.role() == RoleName::Leader)
     }
-}
-
-/// Reads up to three records starting at `from`, as the leader's log would.
-fn read(replica: &Replica, from: usize) -> Option<Batches> {
-    let at = from.checked_sub(replica.snapshot_epochs.len()).expect("read below the log's start");
-    let records = &replica.log[at..replica.log.len().min(at + 3)];
-    let mut epochs: Vec<EpochStart> = Vec::new();
-    for (next, epoch) in records.iter().enumerate() {
-        if epochs.last().is_none_or(|last| last.epoch != *epoch) {
-            epochs.push(EpochStart { epoch: *epoch, start: offset(from + next) });
-        }
-    }
-    let (base, end) = (offset(from), offset(from + records.len()));
-    (!records.is_empty()).then(|| Batches { bytes: Bytes::new(), base, end, epochs })
 }

@@ -3,12 +3,12 @@
 use crate::voters::{ReplicaKey, Voters};
 use model::time::Duration;
 
-/// The static configuration of a replica.
+/// The configuration of a replica.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// This replica. If it is not a voter, it is an observer, which replicates the log but does not vote.
     pub me: ReplicaKey,
-    /// All voters.
+    /// All voters. A voter set in the log replaces the configured one.
     pub voters: Voters,
     /// The election and fetch timeouts.
     pub timeouts: Timeouts,

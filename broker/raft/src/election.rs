@@ -1,8 +1,7 @@
 //! A replica's durable election state: the epoch, its vote in that epoch, and the leader.
 //!
 //! It is stored in the file `quorum-state` as one line of JSON, as Kafka's `FileQuorumStateStore` writes it
-//! (`QuorumStateData.json`). Tidemark writes data_version 0, for static voters, and also reads version 1, for
-//! KIP-853's dynamic voters.
+//! (`QuorumStateData.json`). The data_version is 0 for static voters, and 1 for KIP-853's dynamic voters.
 //!
 //! The server does the file I/O. It replaces the file atomically: write a temporary file, fsync it, rename
 //! it, and fsync the directory.
@@ -61,6 +60,18 @@ impl ElectionState {
              \"currentVoters\":[{}],\"data_version\":0}}",
             self.epoch,
             voters.join(",")
+        )
+    }
+
+    /// Encodes the file's content for dynamic voters, with the directory ID of the voted candidate.
+    pub fn encode_dynamic(&self) -> String {
+        let leader = self.leader.unwrap_or(BrokerId::NONE);
+        let voted = self.voted.map_or(BrokerId::NONE, |voted| voted.id);
+        let directory = self.voted.and_then(|voted| voted.directory).map_or(Uuid::ZERO, |id| id.0);
+        format!(
+            "{{\"leaderId\":{leader},\"leaderEpoch\":{},\"votedId\":{voted},\"votedDirectoryId\":\"{directory}\",\
+             \"data_version\":1}}",
+            self.epoch
         )
     }
 

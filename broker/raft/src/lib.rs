@@ -9,6 +9,7 @@
 //! - [`LogView`]: the offsets and epochs of the log.
 //! - [`ElectionState`]: the durable state, and its format in the file `quorum-state`.
 //! - [`Voters`] and [`ReplicaKey`]: the voter set.
+//! - [`VoterHistory`] and [`VoterChange`]: the voter sets in the log, and their changes.
 //! - [`Config`] and [`Timeouts`]: a replica's configuration.
 
 mod config;
@@ -21,6 +22,7 @@ mod message;
 mod quorum;
 mod request_tracker;
 mod role;
+mod voter_history;
 mod voters;
 
 pub use config::{Config, Timeouts};
@@ -31,8 +33,9 @@ pub use log_view::{EpochEnd, EpochStart, InconsistentLog, LogView, SnapshotId};
 pub use message::{
     Batches, Fetch, FetchSnapshot, Records, Rejection, Request, Response, ResponseBody, SnapshotPiece, Vote,
 };
-pub use quorum::{Placement, ProposeError, Quorum};
+pub use quorum::{Placement, ProposeError, Quorum, VOTERS_MAX, VoterChange, VoterChangeError};
 pub use role::{Progress, RoleName};
+pub use voter_history::{InvalidVoters, VoterHistory, voter_key};
 pub use voters::{ReplicaKey, Voters};
 
 #[doc(hidden)]
@@ -41,8 +44,14 @@ pub use deprecated::*;
 #[path = "cluster_fixture_test.rs"]
 mod cluster;
 #[cfg(test)]
+#[path = "dynamic_cluster_fixture_test.rs"]
+mod dynamic_cluster;
+#[cfg(test)]
 #[path = "failover_test.rs"]
 mod failover;
 #[cfg(test)]
 #[path = "replaced_disk_test.rs"]
 mod replaced_disk;
+#[cfg(test)]
+#[path = "replica_fixture_test.rs"]
+mod replica;

@@ -25,6 +25,7 @@
 //! - `epochs`: sending and handling BeginQuorumEpoch and EndQuorumEpoch.
 //! - `serve`: handling fetches on the leader.
 //! - `follow`: fetching records and snapshots.
+//! - `voter_changes`: adding and removing voters.
 //! - `timers`: timeouts, and sending the requests that are due.
 
 mod appends;
@@ -33,8 +34,11 @@ mod follow;
 mod serve;
 mod timers;
 mod transitions;
+mod voter_changes;
 mod voter_recovery;
 mod votes;
+
+pub use voter_changes::{VOTERS_MAX, VoterChange, VoterChangeError};
 
 use crate::config::Config;
 use crate::effect::{Effect, Input, RequestId, Token};
@@ -44,7 +48,8 @@ use crate::message::{Rejection, Request, Response, ResponseBody, Vote};
 use crate::quorum::voter_recovery::VoterRecovery;
 use crate::request_tracker::RequestTracker;
 use crate::role::{FetchState, Follower, Progress, Role, RoleName, Unattached};
-use crate::voters::ReplicaKey;
+use crate::voter_history::VoterHistory;
+use crate::voters::{ReplicaKey, Voters};
 use model::time::{Duration, controller_backoff};
 use model::{BrokerId, Instant, LeaderEpoch, Offset};
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,6 +89,13 @@ const REQUEST_EPOCH_JUMP_MAX: i32 = 64;
 #[derive(Clone, Debug)]
 pub struct Quorum {
     config: Config,
+    /// The configured voters, which apply while `history` is empty.
+    static_voters: Voters,
+    history: VoterHistory,
+    /// The voter sets in records that are being appended, or in the snapshot that is being installed.
+    incoming_voters: VoterHistory,
+    /// The addresses at which to look for the leader, besides those of the voters.
+    bootstrap_servers: Vec<BrokerId>,
     /// The current epoch, written only by `transition`. Invariant: at least the log's last epoch.
     epoch: LeaderEpoch,
     /// The current role, written only by `transition`.
@@ -125,6 +137,10 @@ impl Quorum {
         let needs_recovery = persisted.is_none() && config.is_voter() && !peers.is_empty();
         let recovery = needs_recovery.then(|| VoterRecovery::new(peers));
         Quorum {
+            static_voters: config.voters.clone(),
+            history: VoterHistory::default(),
+            incoming_voters: VoterHistory::default(),
+            bootstrap_servers: Vec::new(),
             config,
             epoch,
             role: Role::Unattached(role),
@@ -158,11 +174,15 @@ impl Quorum {
             Input::AppendFailed => self.append_failed(&mut effects),
             Input::Synced { end } => self.synced(end, &mut effects),
             Input::SnapshotTaken(id) => self.log.snapshot_taken(id),
-            Input::Trimmed(id) => self.log.advance_start(id),
+            Input::Trimmed(id) => {
+                self.log.advance_start(id);
+                self.history.advance_start(id.end);
+            }
             Input::SnapshotInstalled(id) => self.installed(id, &mut effects),
             Input::SnapshotFailed(id) => self.install_failed(id),
             Input::Resign => self.stop(&mut effects),
         }
+        self.resign_if_removed(&mut effects);
         self.run_timers(&mut effects);
         self.assert_invariants();
         effects
@@ -191,6 +211,7 @@ impl Quorum {
         assert_eq!(end, self.placed_end, "{placement:?} withdrawn, but it is not the last placement");
         assert!(base >= self.log.end().0, "{placement:?} withdrawn, but the log ends at {}", self.log.end());
         self.placed_end = base;
+        self.incoming_voters.truncate(base);
         self.assert_invariants();
     }
 
@@ -291,14 +312,15 @@ impl Quorum {
         if let Some(recovery) = &mut self.recovery {
             recovery.votes_expire_at = Some(self.now + self.config.timeouts.election_duration_max());
         }
+        let (may_be_candidate, peers) = (self.may_be_candidate(), self.discovery_peers());
         if let Role::Unattached(unattached) = &mut self.role {
             // A short delay is safe because voters with a leader reject the pre-vote, and it lets a new
             // cluster elect a leader quickly.
             let delay = self.config.timeouts.election / 10;
             let alone = self.config.voters.is_only(self.config.me);
             let delay = if alone { Duration::ZERO } else { jitter(delay, self.random) };
-            unattached.deadline = self.config.is_voter().then(|| self.now + delay);
-            unattached.discovery = RequestTracker::new(self.config.peers().map(|peer| peer.id));
+            unattached.deadline = may_be_candidate.then(|| self.now + delay);
+            unattached.discovery = RequestTracker::new(peers);
         }
     }
 
@@ -353,7 +375,7 @@ impl Quorum {
     /// Whether this replica may follow a leader of the current epoch or a later one.
     fn may_follow(&self) -> bool {
         let Some(recovery) = &self.recovery else { return true };
-        recovery.has_enough_responses(self.config.voters.len(), self.config.voters.majority())
+        recovery.has_enough_responses(self.static_voters.len(), self.static_voters.majority())
     }
 
     fn reply(&self, token: Token, body: Result<ResponseBody, Rejection>) -> Effect {
@@ -366,6 +388,7 @@ impl Quorum {
         }
         if self.is_plausible_epoch(response.epoch)
             && let Some(peer) = self.role.requests().and_then(|tracker| tracker.peer_of(id))
+            && self.static_voters.iter().any(|voter| voter.id == peer)
             && let Some(recovery) = &mut self.recovery
         {
             recovery.on_response(peer, id);
@@ -444,9 +467,9 @@ impl Quorum {
                 "the high watermark exceeds the durable end: {self:?}"
             );
         }
-        let voter = self.config.is_voter();
+        let voter = self.may_be_candidate();
         match &self.role {
-            Role::Unattached(_) => {}
+            Role::Unattached(_) | Role::Resigned(_) => {}
             Role::Follower(follower) => assert_eq!(self.persisted.leader, Some(follower.leader), "{self:?}"),
             Role::Prospective(_) | Role::Candidate(_) => assert!(voter, "{self:?}"),
             Role::Leader(leader) => {
@@ -454,7 +477,6 @@ impl Quorum {
                 assert_eq!(self.persisted.leader, Some(self.config.me.id), "{self:?}");
                 assert!(leader.start() < self.placed_end, "{self:?}");
             }
-            Role::Resigned(_) => assert!(voter, "{self:?}"),
         }
     }
 }

@@ -140,4 +140,26 @@ proptest! {
         }
         cluster.heal();
     }
+
+    #[test]
+    fn voter_changes_lose_no_committed_record(
+        voters in 1..4usize,
+        starts_static in any::<bool>(),
+        seed in any::<u64>(),
+        steps in prop::collection::vec((step(), prop::option::weighted(0.2, any::<u8>())), 0..800),
+    ) {
+        let mut cluster = Cluster::dynamic(voters, starts_static);
+        cluster.rng_state = seed;
+        for (step, toggled) in steps {
+            match step {
+                // The model has no new directory IDs.
+                Step::Wipe(_) => cluster.run_for(Duration::from_secs(3)),
+                step => apply(&mut cluster, step),
+            }
+            if let Some(replica) = toggled {
+                cluster.toggle_on_all_leaders(pick(&cluster, replica));
+            }
+        }
+        cluster.heal();
+    }
 }

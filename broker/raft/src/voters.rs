@@ -28,8 +28,8 @@ impl fmt::Display for ReplicaKey {
     }
 }
 
-/// The set of voters. Not empty.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The set of voters. The default is empty, for a node that has yet to read the voters from the log.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Voters {
     members: BTreeSet<ReplicaKey>,
 }

@@ -13,6 +13,7 @@ impl Quorum {
                 assert!(end.0 <= self.placed_end, "appended up to {end}, placed up to {}", self.placed_end);
                 let epoch = EpochStart { epoch: leader.epoch(), start: leader.start() };
                 self.log.appended(&[epoch], end);
+                self.voters_appended();
                 // Followers may fetch the records while the leader's own fsync is in progress.
                 self.complete_delayed_fetches(effects);
             }
@@ -27,6 +28,7 @@ impl Quorum {
                 );
                 self.log.appended(&batches.epochs, end);
                 self.placed_end = end.0;
+                self.voters_appended();
             }
             // Effects are performed in order, so the role cannot change between an append and its report.
             role => panic!("unexpected append in role {}, up to {end}", role.name()),
@@ -36,6 +38,7 @@ impl Quorum {
     /// Handles a failed append. No outstanding placement will reach the log.
     pub(crate) fn append_failed(&mut self, effects: &mut Vec<Effect>) {
         self.placed_end = self.log.end().0;
+        self.incoming_voters.truncate(self.placed_end);
         match &mut self.role {
             Role::Leader(_) => self.resign(effects),
             Role::Follower(follower) => {

@@ -10,7 +10,7 @@ use crate::message::{Batches, Fetch, FetchSnapshot, Records, Rejection, Request,
 use crate::role::{FetchState, Role, SnapshotDownload};
 use crate::voters::ReplicaKey;
 use model::time::Duration;
-use model::{BrokerId, Instant};
+use model::{BrokerId, Instant, Offset};
 
 impl Quorum {
     /// Sends the next Fetch or FetchSnapshot to the leader, if one is due.
@@ -97,6 +97,8 @@ impl Quorum {
                 if to < self.log.end().0 && to >= self.log.start() {
                     self.log.truncated(to);
                     self.placed_end = to;
+                    self.history.truncate(to);
+                    self.apply_voters();
                     effects.push(Effect::Truncate(to));
                     self.set_fetching(FetchState::NotBefore(self.now));
                 }
@@ -121,6 +123,9 @@ impl Quorum {
         let end = self.log.end().0;
         let Records { from, high_watermark, batches } = records;
         if from != end || batches.as_ref().is_some_and(|batches| !self.is_appendable(batches)) {
+            return;
+        }
+        if batches.as_ref().is_some_and(|batches| self.expect_voters_of(&batches.bytes).is_err()) {
             return;
         }
         self.on_leader_contact();
@@ -214,6 +219,14 @@ impl Quorum {
         assert_eq!(self.fetching(), Some(id), "installed a snapshot that was not being fetched: {self:?}");
         self.log.replaced(id);
         self.placed_end = id.end;
+        let mut history = std::mem::take(&mut self.incoming_voters);
+        if history.latest().is_none() {
+            // The snapshot precedes the log's first voter set, so that of the formatted directory still holds.
+            self.history.truncate(Offset::ZERO);
+            history = std::mem::take(&mut self.history);
+        }
+        self.history = history;
+        self.apply_voters();
         // A snapshot contains only committed records.
         self.advance_high_watermark(id.end, effects);
         self.set_fetching(FetchState::NotBefore(self.now));

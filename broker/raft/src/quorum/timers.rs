@@ -41,13 +41,13 @@ impl Quorum {
     }
 
     fn on_role_timeout(&mut self, effects: &mut Vec<Effect>) {
-        let is_recovering = self.recovery.is_some();
+        let (is_recovering, may_be_candidate) = (self.recovery.is_some(), self.may_be_candidate());
         match &mut self.role {
             Role::Unattached(role) if is_recovering => {
                 role.deadline = Some(self.now + self.config.timeouts.election)
             }
             Role::Unattached(_) => self.start_election(0, effects),
-            Role::Follower(_) if !is_recovering && self.config.is_voter() => self.start_election(0, effects),
+            Role::Follower(_) if !is_recovering && may_be_candidate => self.start_election(0, effects),
             // An observer or a recovering voter cannot start an election, so it searches for another leader.
             Role::Follower(_) => self.become_unattached(self.epoch, None, effects),
             Role::Prospective(_) => self.on_election_lost(effects),

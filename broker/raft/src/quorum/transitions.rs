@@ -20,7 +20,8 @@ impl Quorum {
         effects: &mut Vec<Effect>,
     ) -> Result<(), Rejection> {
         let leader = leader.filter(|leader| *leader != self.config.me.id);
-        if leader.is_some_and(|leader| self.config.voters.iter().all(|voter| voter.id != leader)) {
+        let is_unknown = |leader: BrokerId| self.config.voters.iter().all(|voter| voter.id != leader);
+        if !self.has_dynamic_voters() && leader.is_some_and(is_unknown) {
             return Err(Rejection::NotVoter);
         }
         if epoch < self.epoch || !self.running {
@@ -88,8 +89,8 @@ impl Quorum {
         let voted = voted.or_else(|| self.role.voted(self.config.me).filter(|_| epoch == self.epoch));
         let unattached = Unattached {
             voted,
-            deadline: self.config.is_voter().then_some(deadline),
-            discovery: RequestTracker::new(self.config.peers().map(|peer| peer.id)),
+            deadline: self.may_be_candidate().then_some(deadline),
+            discovery: RequestTracker::new(self.discovery_peers()),
         };
         self.transition(epoch, Role::Unattached(unattached), effects);
     }
@@ -137,7 +138,7 @@ impl Quorum {
             (RoleName::Candidate, RoleName::Leader) | (RoleName::Leader, RoleName::Resigned) => !later,
             (RoleName::Prospective, RoleName::Candidate) => later,
             // A single voter needs no votes.
-            (RoleName::Unattached, RoleName::Leader) => later && self.config.voters.is_only(self.config.me),
+            (RoleName::Unattached | RoleName::Follower, RoleName::Leader) => later && self.config.voters.is_only(self.config.me),
             (_, RoleName::Leader | RoleName::Candidate | RoleName::Resigned) => false,
             (RoleName::Unattached | RoleName::Follower | RoleName::Candidate, RoleName::Prospective) => {
                 !later
@@ -145,7 +146,7 @@ impl Quorum {
             (_, RoleName::Prospective) => false,
             (RoleName::Leader, RoleName::Unattached | RoleName::Follower) => later,
             (RoleName::Follower, RoleName::Unattached) => {
-                later || !self.config.is_voter() || self.recovery.is_some()
+                later || !self.may_be_candidate() || self.recovery.is_some()
             }
             (RoleName::Follower | RoleName::Resigned, RoleName::Follower) => later,
             (_, RoleName::Unattached | RoleName::Follower) => true,
@@ -177,6 +178,7 @@ impl Quorum {
         }
         if let Role::Leader(leader) = previous_role {
             self.placed_end = self.log.end().0;
+            self.incoming_voters.truncate(self.placed_end);
             effects.push(Effect::Resigned { epoch: before });
             for delayed in leader.delayed_fetches.into_values() {
                 effects.push(self.reply(delayed.token, Err(Rejection::NotLeader)));

@@ -20,7 +20,8 @@ impl Quorum {
         if epoch < self.epoch {
             return Err(Rejection::FencedEpoch);
         }
-        if !self.config.is_voter() || !self.config.voters.contains(candidate) {
+        let is_unknown = !self.config.is_voter() || !self.config.voters.contains(candidate);
+        if is_unknown && !self.has_dynamic_voters() {
             return Err(Rejection::NotVoter);
         }
         if candidate.id == self.config.me.id {
@@ -81,7 +82,7 @@ impl Quorum {
         let prospective = Prospective {
             voted: self.role.voted(me),
             leader: self.role.elected(me),
-            granted: BTreeSet::from([me.id]),
+            granted: self.own_vote(),
             rejected: BTreeSet::new(),
             vote_requests: RequestTracker::new(self.config.peers().map(|peer| peer.id)),
             deadline: self.election_deadline(),
@@ -131,7 +132,7 @@ impl Quorum {
         match &self.role {
             Role::Prospective(prospective) => {
                 let candidate = Candidate {
-                    granted: BTreeSet::from([self.config.me.id]),
+                    granted: self.own_vote(),
                     rejected: BTreeSet::new(),
                     vote_requests: RequestTracker::new(self.config.peers().map(|peer| peer.id)),
                     deadline: self.election_deadline(),
@@ -175,6 +176,11 @@ impl Quorum {
             }
             _ => unreachable!("only a prospective or a candidate can lose"),
         }
+    }
+
+    /// The votes with which an election starts.
+    fn own_vote(&self) -> BTreeSet<BrokerId> {
+        self.config.is_voter().then_some(self.config.me.id).into_iter().collect()
     }
 
     /// The randomized deadline of an election that starts now.

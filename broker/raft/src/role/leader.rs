@@ -6,7 +6,7 @@ use crate::effect::Token;
 use crate::message::Fetch;
 use crate::request_tracker::RequestTracker;
 use crate::voters::{ReplicaKey, Voters};
-use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset};
+use model::{BrokerId, DirectoryId, DurableEnd, Instant, LeaderEpoch, Offset};
 use records::control::{LeaderChangeMessage, LeaderChangeVoter};
 use std::collections::BTreeMap;
 
@@ -47,6 +47,8 @@ pub struct Progress {
     pub caught_up: Option<Instant>,
     /// The leader's log end at the last fetch.
     leader_end: Offset,
+    /// The directory that the replica fetched with.
+    pub(crate) directory: Option<DirectoryId>,
 }
 
 /// A fetch that waits for new data.
@@ -87,6 +89,18 @@ impl Leader {
         self.start
     }
 
+    /// Moves each replica's progress to the voters or the observers, and restarts the check for a majority.
+    pub(crate) fn voters_changed(&mut self, config: &Config, now: Instant) {
+        let key = |(id, progress): (BrokerId, Progress)| (ReplicaKey { id, directory: progress.directory }, progress);
+        self.observers.extend(std::mem::take(&mut self.voters).into_iter().map(key));
+        for voter in config.peers() {
+            self.voters.extend(self.observers.remove(&voter).map(|progress| (voter.id, progress)));
+        }
+        let alone = config.voters.is_only(config.me);
+        self.check_quorum = (!alone).then(|| now + config.timeouts.check_quorum());
+        self.begin_epoch_requests = RequestTracker::new(config.peers().map(|peer| peer.id));
+    }
+
     /// Records a fetch from offset `end`, which acknowledges all records below it as durable.
     pub(crate) fn record_fetch(
         &mut self,
@@ -109,7 +123,7 @@ impl Leader {
         };
         let followed = before.map(|before| before.fetched);
         // Accept an end that is lower than before, because the replica's disk may have been replaced.
-        let progress = Progress { end: DurableEnd(end), fetched: now, followed, caught_up, leader_end };
+        let progress = Progress { end: DurableEnd(end), fetched: now, followed, caught_up, leader_end, directory: replica.directory };
         if voter {
             self.voters.insert(replica.id, progress);
             return;
@@ -137,8 +151,9 @@ impl Leader {
     fn majority_at(&self, config: &Config, at: impl Fn(&Progress) -> Option<Instant>) -> Option<Instant> {
         let mut reached: Vec<Instant> = self.voters.values().filter_map(at).collect();
         reached.sort_unstable_by(|a, b| b.cmp(a));
-        // The leader itself counts towards the majority.
-        reached.get(config.voters.majority().checked_sub(2)?).copied()
+        // The leader itself counts towards the majority, unless it is being removed.
+        let others = config.voters.majority() - usize::from(config.is_voter());
+        reached.get(others.checked_sub(1)?).copied()
     }
 
     /// Whether a voter has fetched since `since`.
