@@ -25,6 +25,7 @@ use records::metadata::{
 pub(crate) fn activate(
     image: &ClusterImage,
     settings: &Settings,
+    levels: &[FeatureLevelRecord],
     credentials: &[UserScramCredentialRecord],
 ) -> Decision<()> {
     let mut records = Vec::new();
@@ -35,7 +36,8 @@ pub(crate) fn activate(
     if !image.is_bootstrapped() {
         let name = Some("Bootstrap records".to_owned());
         records.push(MetadataRecord::BeginTransaction(BeginTransactionRecord { name }));
-        for (name, level) in features::bootstrap() {
+        records.extend(levels.iter().cloned().map(MetadataRecord::from));
+        for (name, level) in features::bootstrap().iter().filter(|_| levels.is_empty()) {
             let record = FeatureLevelRecord { name: (*name).to_owned(), feature_level: *level };
             records.push(MetadataRecord::FeatureLevel(record));
         }

@@ -43,7 +43,7 @@ use crate::topics::{create_partitions, create_topics, delete_topics};
 use crate::update_features::{self, UpdateFeatures};
 use model::security::{AclBinding, DelegationToken};
 use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
-use records::metadata::{MetadataRecord, UserScramCredentialRecord};
+use records::metadata::{FeatureLevelRecord, MetadataRecord, UserScramCredentialRecord};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -65,6 +65,8 @@ pub struct Controller {
     balance: LeaderBalancer,
     /// The credentials to write if this node is the first leader of a new cluster.
     bootstrap_credentials: Arc<[UserScramCredentialRecord]>,
+    /// The feature levels of a new cluster. Empty for the defaults.
+    bootstrap_features: Arc<[FeatureLevelRecord]>,
 }
 
 /// An action that the active controller takes on a timer.
@@ -91,6 +93,7 @@ impl Controller {
             sessions,
             balance,
             bootstrap_credentials: Arc::default(),
+            bootstrap_features: Arc::default(),
         }
     }
 
@@ -98,6 +101,11 @@ impl Controller {
     /// must be valid, and fit in one batch with the other bootstrap records.
     pub fn bootstrap_with(&mut self, credentials: Vec<UserScramCredentialRecord>) {
         self.bootstrap_credentials = credentials.into();
+    }
+
+    /// Sets the feature levels that the directory was formatted with. They must be supported.
+    pub fn bootstrap_with_features(&mut self, levels: Vec<FeatureLevelRecord>) {
+        self.bootstrap_features = levels.into();
     }
 
     /// The committed image, including any open transaction. Publish only its [`ClusterImage::visible`] part.
@@ -158,7 +166,12 @@ impl Controller {
         self.sessions.begin(now, &self.speculative);
         self.balance.begin(now);
         self.assert_invariants();
-        activation::activate(&self.speculative, &self.settings, &self.bootstrap_credentials)
+        activation::activate(
+            &self.speculative,
+            &self.settings,
+            &self.bootstrap_features,
+            &self.bootstrap_credentials,
+        )
     }
 
     /// Records that the next batch of [`Decision::batches`] was appended at `base`. On error, nothing
@@ -175,6 +188,14 @@ impl Controller {
         self.speculative = image;
         self.assert_invariants();
         Ok(())
+    }
+
+    /// Records that the quorum's control records were appended, up to `end`.
+    pub fn appended_control_records(&mut self, end: Offset) {
+        assert!(self.active.is_some(), "only the active controller appends");
+        self.speculative.skip_to(end);
+        self.pending.push_back((end, self.speculative.clone()));
+        self.assert_invariants();
     }
 
     /// Advances the committed image to `high_watermark`. Returns true if it changed.

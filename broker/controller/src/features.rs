@@ -11,7 +11,16 @@ use std::collections::BTreeMap;
 /// The feature that determines the format of metadata records.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// Kafka's 4.3-IV0, the level at which `records` writes.
+/// Kafka's 4.0-IV1, the first level with the partition records that `records` writes.
+pub const METADATA_VERSION_MIN: i16 = 23;
+
+/// Kafka's 4.4-IV2.
+pub const METADATA_VERSION_MAX: i16 = 33;
+
+/// The supported levels that add records or fields. As in Kafka, a downgrade cannot go below one of them.
+pub(crate) const METADATA_VERSIONS_WITH_NEW_RECORDS: [i16; 3] = [METADATA_VERSION_4_3, 32, 33];
+
+/// Kafka's 4.3-IV0, the level of a new cluster.
 pub const METADATA_VERSION_4_3: i16 = records::metadata::METADATA_VERSION;
 
 /// The feature that enables eligible leader replicas (KIP-966).
@@ -35,13 +44,13 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 pub const CLIENT_FEATURES: [&str; 4] =
     ["group.version", "share.version", "streams.version", "transaction.version"];
 
-/// The supported feature ranges, for registrations and ApiVersions. Only one metadata version is supported,
-/// because records are written in only one format.
+/// The supported feature ranges, for registrations and ApiVersions.
 pub fn supported() -> BTreeMap<String, FeatureRange> {
-    let metadata = FeatureRange { min: METADATA_VERSION_4_3, max: METADATA_VERSION_4_3 };
+    let metadata = FeatureRange { min: METADATA_VERSION_MIN, max: METADATA_VERSION_MAX };
     let eligible = FeatureRange { min: 0, max: ELIGIBLE_LEADER_REPLICAS_ENABLED };
     BTreeMap::from([
         (METADATA_VERSION.to_owned(), metadata),
+        (KRAFT_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible),
         (TRANSACTION_VERSION.to_owned(), FeatureRange { min: 0, max: TRANSACTION_VERSION_MAX }),
     ])

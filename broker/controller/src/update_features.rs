@@ -1,7 +1,7 @@
 //! UpdateFeatures (key 57): changes or removes finalized feature levels (KIP-584, KIP-778).
 //!
-//! A request is atomic, and every registered node must support each level. `metadata.version` therefore
-//! cannot change, because each release writes records for only one level.
+//! A request is atomic, and every registered node must support each level. The quorum stores the level
+//! of `kraft.version`, so an update of it is only validated here.
 //!
 //! **The ELR feature** (KIP-966). With it, a partition's ISR becomes empty when all of its members are
 //! offline. Without it, the last member stays in the ISR. The batch that changes the level moves those
@@ -72,7 +72,7 @@ pub(crate) fn update_features(
             let message = format!("Invalid update version {level} for feature {name}. {why}");
             return Err(ApiError::new(Reason::InvalidUpdateVersion, message));
         }
-        if *level == image.feature_level(name) {
+        if *level == image.feature_level(name) || name == features::KRAFT_VERSION {
             continue;
         }
         if name == features::ELIGIBLE_LEADER_REPLICAS {
@@ -122,9 +122,8 @@ fn rejection_reason(image: &ClusterImage, update: &FeatureUpdate, settings: &Set
         }
     }
     let before = image.feature_level(name);
-    let is_known = features::supported().contains_key(name)
-        || features::CLIENT_FEATURES.contains(&name.as_str())
-        || name == features::KRAFT_VERSION;
+    let is_known =
+        features::supported().contains_key(name) || features::CLIENT_FEATURES.contains(&name.as_str());
     // An unknown feature that a newer controller has finalized can still be disabled.
     if !is_known && before == 0 {
         return Some(format!("Feature {name} not found."));
@@ -135,6 +134,13 @@ fn rejection_reason(image: &ClusterImage, update: &FeatureUpdate, settings: &Set
              unsafe downgrade."
         }
         Direction::Down if *level > before => "Can't downgrade to a newer version.",
+        _ if name == features::METADATA_VERSION
+            && features::METADATA_VERSIONS_WITH_NEW_RECORDS
+                .iter()
+                .any(|new| (level + 1..=before).contains(new)) =>
+        {
+            "Refusing to perform the requested downgrade because it might delete metadata information."
+        }
         _ => return None,
     };
     Some(why.to_owned())

@@ -31,6 +31,7 @@ mod listener;
 mod listener_security;
 mod notice;
 pub mod properties;
+mod quorum_addresses;
 mod requests;
 mod schema_validation;
 mod security;

@@ -4,20 +4,21 @@ use records::codec::ALLOCATION_FACTOR;
 use records::message::{Message, Versions};
 
 use crate::messages::{
-    add_offsets_to_txn, add_partitions_to_txn, allocate_producer_ids, alter_client_quotas, alter_configs,
-    alter_partition, alter_partition_reassignments, alter_replica_log_dirs, alter_user_scram_credentials,
-    api_versions, assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
-    consumer_group_describe, consumer_group_heartbeat, controller_registration, create_acls,
-    create_delegation_token, create_partitions, create_topics, delete_acls, delete_groups, delete_records,
-    delete_topics, describe_acls, describe_client_quotas, describe_cluster, describe_configs,
-    describe_delegation_token, describe_groups, describe_log_dirs, describe_producers, describe_quorum,
-    describe_topic_partitions, describe_transactions, describe_user_scram_credentials, elect_leaders,
-    end_quorum_epoch, end_txn, envelope, expire_delegation_token, fetch, fetch_snapshot, find_coordinator,
-    heartbeat, incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources,
-    list_groups, list_offsets, list_partition_reassignments, list_transactions, metadata, offset_commit,
-    offset_delete, offset_fetch, offset_for_leader_epoch, produce, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, vote,
-    write_txn_markers,
+    add_offsets_to_txn, add_partitions_to_txn, add_raft_voter, allocate_producer_ids, alter_client_quotas,
+    alter_configs, alter_partition, alter_partition_reassignments, alter_replica_log_dirs,
+    alter_user_scram_credentials, api_versions, assign_replicas_to_dirs, begin_quorum_epoch,
+    broker_heartbeat, broker_registration, consumer_group_describe, consumer_group_heartbeat,
+    controller_registration, create_acls, create_delegation_token, create_partitions, create_topics,
+    delete_acls, delete_groups, delete_records, delete_topics, describe_acls, describe_client_quotas,
+    describe_cluster, describe_configs, describe_delegation_token, describe_groups, describe_log_dirs,
+    describe_producers, describe_quorum, describe_topic_partitions, describe_transactions,
+    describe_user_scram_credentials, elect_leaders, end_quorum_epoch, end_txn, envelope,
+    expire_delegation_token, fetch, fetch_snapshot, find_coordinator, heartbeat, incremental_alter_configs,
+    init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
+    list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
+    offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
+    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, update_raft_voter,
+    vote, write_txn_markers,
 };
 
 macro_rules! api_keys {
@@ -133,6 +134,9 @@ impl ApiKey {
             ApiKey::DescribeProducers => describe_producers::DescribeProducersRequest::SCHEMA,
             ApiKey::BrokerRegistration => broker_registration::BrokerRegistrationRequest::SCHEMA,
             ApiKey::BrokerHeartbeat => broker_heartbeat::BrokerHeartbeatRequest::SCHEMA,
+            ApiKey::AddRaftVoter => add_raft_voter::AddRaftVoterRequest::SCHEMA,
+            ApiKey::RemoveRaftVoter => remove_raft_voter::RemoveRaftVoterRequest::SCHEMA,
+            ApiKey::UpdateRaftVoter => update_raft_voter::UpdateRaftVoterRequest::SCHEMA,
             ApiKey::UnregisterBroker => unregister_broker::UnregisterBrokerRequest::SCHEMA,
             ApiKey::DescribeTransactions => describe_transactions::DescribeTransactionsRequest::SCHEMA,
             ApiKey::ListTransactions => list_transactions::ListTransactionsRequest::SCHEMA,
@@ -341,6 +345,8 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::DescribeTopicPartitions,
             describe_topic_partitions::DescribeTopicPartitionsRequest::SCHEMA.versions,
         ),
+        Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
+        Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
     ];
     TABLE
 }
@@ -425,6 +431,9 @@ pub fn supported_by_controllers() -> &'static [Supported] {
             ApiKey::AssignReplicasToDirs,
             assign_replicas_to_dirs::AssignReplicasToDirsRequest::SCHEMA.versions,
         ),
+        Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
+        Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
+        Supported::of(ApiKey::UpdateRaftVoter, update_raft_voter::UpdateRaftVoterRequest::SCHEMA.versions),
     ];
     TABLE
 }

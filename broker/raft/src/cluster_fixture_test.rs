@@ -59,7 +59,12 @@ impl Cluster {
         Cluster::with(voters, voters + 1, formatted, None)
     }
 
-    pub(crate) fn with(voters: usize, nodes: usize, formatted: bool, dynamic: Option<VoterRecords>) -> Cluster {
+    pub(crate) fn with(
+        voters: usize,
+        nodes: usize,
+        formatted: bool,
+        dynamic: Option<VoterRecords>,
+    ) -> Cluster {
         let zero = SnapshotId { end: Offset(0), epoch: LeaderEpoch(0) };
         let replica = |at: usize| Replica {
             quorum: None,

@@ -41,7 +41,8 @@ impl VoterRecords {
         if self.initial.is_some() {
             config.voters = Voters::default();
         }
-        let others = (0..NODES as i32).filter(|id| *id != config.me.id.0).map(|id| BrokerId(-2 - id)).collect();
+        let others =
+            (0..NODES as i32).filter(|id| *id != config.me.id.0).map(|id| BrokerId(-2 - id)).collect();
         Quorum::new(config, file, view).with_voter_history(history, others)
     }
 
@@ -64,7 +65,9 @@ impl VoterRecords {
         log: &[LeaderEpoch],
         range: Range<Offset>,
     ) -> impl Iterator<Item = (&(Offset, LeaderEpoch), &VotersRecord)> {
-        self.proposed.iter().filter(move |((at, epoch), _)| range.contains(at) && log[at.0 as usize] == *epoch)
+        self.proposed
+            .iter()
+            .filter(move |((at, epoch), _)| range.contains(at) && log[at.0 as usize] == *epoch)
     }
 }
 
@@ -72,11 +75,16 @@ impl Cluster {
     /// A cluster of [`NODES`] nodes, of which the first `voters` vote.
     pub(crate) fn dynamic(voters: usize, starts_static: bool) -> Cluster {
         let initial = VotersRecord { version: 0, voters: (0..voters).map(voter).collect() };
-        let records = VoterRecords { initial: (!starts_static).then_some(initial), proposed: BTreeMap::new() };
+        let records =
+            VoterRecords { initial: (!starts_static).then_some(initial), proposed: BTreeMap::new() };
         Cluster::with(voters, NODES, true, Some(records))
     }
 
-    pub(crate) fn change_voters(&mut self, leader: usize, change: VoterChange) -> Result<(), VoterChangeError> {
+    pub(crate) fn change_voters(
+        &mut self,
+        leader: usize,
+        change: VoterChange,
+    ) -> Result<(), VoterChangeError> {
         let quorum = self.replicas[leader].quorum.as_mut().unwrap();
         let Some((placed, mut records)) = quorum.propose_voters(self.now, change)? else { return Ok(()) };
         let Some(ControlRecord::Voters(record)) = records.pop() else { panic!("no voter set") };

@@ -53,7 +53,12 @@ impl Replica {
         let at = from.checked_sub(self.snapshot_epochs.len()).expect("read below the log's start");
         let records = &self.log[at..self.log.len().min(at + 3)];
         let (base, end) = (offset(from), offset(from + records.len()));
-        (!records.is_empty()).then(|| Batches { bytes: Bytes::new(), base, end, epochs: epochs(records, from) })
+        (!records.is_empty()).then(|| Batches {
+            bytes: Bytes::new(),
+            base,
+            end,
+            epochs: epochs(records, from),
+        })
     }
 }
 

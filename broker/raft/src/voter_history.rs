@@ -36,7 +36,9 @@ impl VoterHistory {
             }
             for record in records(&batch) {
                 let record = record.map_err(|_| InvalidVoters)?;
-                if let ControlRecord::Voters(voters) = ControlRecord::decode(&record).map_err(|_| InvalidVoters)? {
+                if let ControlRecord::Voters(voters) =
+                    ControlRecord::decode(&record).map_err(|_| InvalidVoters)?
+                {
                     self.insert(record.offset, voters)?;
                 }
             }

@@ -3,10 +3,10 @@
 //! A record starts with three unsigned varints: frame version 1, its type and its version. Its fields follow.
 //! Tidemark reads every version of all types in Kafka's trunk of August 2026.
 //!
-//! It writes the versions of `metadata.version` 4.3-IV0 ([`METADATA_VERSION`]): RegisterBrokerRecord 4
-//! (cordoned directories), PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas), and 0 for
-//! other types. Like Kafka's controller, it writes BrokerRegistrationChangeRecord at the lowest version that
-//! holds its content. UnregisterControllerRecord is only read, because it needs 4.4-IV2.
+//! It writes RegisterBrokerRecord 4 (cordoned directories), or 3 below `metadata.version` 4.3-IV0;
+//! PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas); and 0 for other types. Like Kafka's
+//! controller, it writes BrokerRegistrationChangeRecord at the lowest version that holds its content.
+//! UnregisterControllerRecord is only read.
 
 mod brokers;
 mod cluster;
@@ -180,6 +180,14 @@ impl MetadataRecord {
     /// Encodes the record as the value of a log record. Fails only if a string exceeds 32767 bytes.
     pub fn encode(&self) -> Result<Bytes, EncodeError> {
         self.encode_at(self.version())
+    }
+
+    /// Encodes the record for a cluster at a `metadata.version` from 4.0-IV1 on.
+    pub fn encode_for(&self, metadata_version: i16) -> Result<Bytes, EncodeError> {
+        match self {
+            MetadataRecord::RegisterBroker(_) if metadata_version < METADATA_VERSION => self.encode_at(3),
+            _ => self.encode(),
+        }
     }
 
     /// Encodes the record at `version`, for a cluster with a lower `metadata.version`.

@@ -14,8 +14,10 @@ use crate::batch::{
     BatchBuilder, BatchError, BatchHeader, HEADER_LEN, check_crc, records as batch_records, records_capped,
 };
 use crate::codec::EncodeError;
-use crate::control::{ControlError, ControlRecord, SnapshotFooterRecord, SnapshotHeaderRecord};
-use crate::metadata::{MetadataRecord, RecordError};
+use crate::control::{
+    ControlError, ControlRecord, KRaftVersionRecord, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord,
+};
+use crate::metadata::{METADATA_VERSION, MetadataRecord, RecordError};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, Timestamp};
 
@@ -83,7 +85,17 @@ where
     I: IntoIterator<Item = MetadataRecord>,
 {
     let records = records.into_iter();
-    Batches { records, epoch, last_contained, now, next: Offset::ZERO, value: None, stage: Stage::Header }
+    Batches {
+        records,
+        epoch,
+        last_contained,
+        now,
+        next: Offset::ZERO,
+        value: None,
+        stage: Stage::Header,
+        voters: None,
+        metadata_version: METADATA_VERSION,
+    }
 }
 
 /// The batches of a snapshot that is being written, see [`write()`].
@@ -97,6 +109,8 @@ pub struct Batches<I> {
     /// A record that did not fit in the previous batch.
     value: Option<Bytes>,
     stage: Stage,
+    voters: Option<VotersRecord>,
+    metadata_version: i16,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -107,10 +121,22 @@ enum Stage {
 }
 
 impl<I: Iterator<Item = MetadataRecord>> Batches<I> {
-    fn control(&mut self, record: ControlRecord) -> Result<Bytes, WriteError> {
+    /// Stores a voter set, if there is one, which also sets `kraft.version` to 1.
+    #[must_use]
+    pub fn with_voters(self, voters: Option<VotersRecord>) -> Self {
+        Batches { voters, ..self }
+    }
+
+    /// Writes the records for this `metadata.version`.
+    #[must_use]
+    pub fn for_metadata_version(self, metadata_version: i16) -> Self {
+        Batches { metadata_version, ..self }
+    }
+
+    fn control(&mut self, records: &[ControlRecord]) -> Result<Bytes, WriteError> {
         let base = self.next;
-        self.next = base.plus(1);
-        ControlRecord::batch(&[record], base, self.epoch, self.now).map_err(WriteError::Encode)
+        self.next = base.plus(records.len() as i64);
+        ControlRecord::batch(records, base, self.epoch, self.now).map_err(WriteError::Encode)
     }
 
     /// The next data batch, with as many records as fit. `None` if no record is left.
@@ -138,7 +164,7 @@ impl<I: Iterator<Item = MetadataRecord>> Batches<I> {
             return Ok(Some(value));
         }
         let record = self.records.next();
-        record.map(|record| record.encode()).transpose().map_err(WriteError::Encode)
+        record.map(|record| record.encode_for(self.metadata_version)).transpose().map_err(WriteError::Encode)
     }
 }
 
@@ -152,13 +178,21 @@ impl<I: Iterator<Item = MetadataRecord>> Iterator for Batches<I> {
                 self.stage = Stage::Data;
                 let last_contained_log_timestamp = self.last_contained.0;
                 let header = SnapshotHeaderRecord { version: 0, last_contained_log_timestamp };
-                self.control(ControlRecord::SnapshotHeader(header))
+                let mut records = vec![ControlRecord::SnapshotHeader(header)];
+                if let Some(voters) = self.voters.take() {
+                    records.push(ControlRecord::KRaftVersion(KRaftVersionRecord {
+                        version: 0,
+                        k_raft_version: 1,
+                    }));
+                    records.push(ControlRecord::Voters(voters));
+                }
+                self.control(&records)
             }
             Stage::Data => match self.data() {
                 Ok(Some(batch)) => Ok(batch),
                 Ok(None) => {
                     self.stage = Stage::End;
-                    self.control(ControlRecord::SnapshotFooter(SnapshotFooterRecord { version: 0 }))
+                    self.control(&[ControlRecord::SnapshotFooter(SnapshotFooterRecord { version: 0 })])
                 }
                 Err(error) => Err(error),
             },

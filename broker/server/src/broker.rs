@@ -295,7 +295,8 @@ impl<R: Runtime> Broker<R> {
             let (suspect_leaders, quotas) =
                 (broker.context.suspect_leaders.clone(), broker.context.quotas.clone());
             fetcher::start(&broker.rt, cluster, shards, suspect_leaders, quotas, assignment_receiver);
-            let others = replicas.voters.len() > 1 || !settings.roles.controller;
+            let others =
+                settings.other_controllers().next().is_some() || replicas.controllers.load().are_dynamic();
             // Health requests are served from here on; clients are served once the broker has joined the
             // cluster.
             broker.start_acceptors(

@@ -53,4 +53,7 @@ mod transactions;
 
 pub use broker::{Broker, Stopped};
 pub use error::StartError;
-pub use storage::format::{Formatted, Formatting, format, format_with_users, identity, random_cluster_id};
+pub use storage::format::{
+    Formatted, Formatting, format, format_with_quorum, format_with_users, identity, random_cluster_id,
+};
+pub use storage::initial_voters::{InitialController, InitialControllers};

@@ -7,7 +7,7 @@ use crate::kraft::Inspection;
 use crate::network::listeners;
 use crate::storage::format;
 use crate::support::node_security::NodeSecurity;
-use model::config::{BrokerSettings, Endpoint};
+use model::config::BrokerSettings;
 use runtime::Runtime;
 
 /// Checks the data directory. `invalid_settings` is the result of [`invalid_settings`]: any of those fails
@@ -47,34 +47,19 @@ fn combined(mut errors: Vec<StartError>) -> Option<StartError> {
 
 /// Errors in the settings that prevent a start regardless of the directory's contents.
 pub fn invalid_settings(settings: &BrokerSettings) -> Vec<String> {
-    let (voters, roles) = (&settings.quorum_voters, &settings.roles);
-    // Kafka's own server.properties names the node's controller listener here: that is a quorum of one too.
-    let known = |server: &Endpoint| {
-        let own = settings.controller_listeners.iter().map(|listener| &listener.endpoint);
-        own.chain(voters.iter().map(|voter| &voter.endpoint)).any(|at| at.port == server.port)
-    };
-    let unnamed_voters = voters.is_empty() && settings.quorum_bootstrap_servers.len() > 1;
+    let roles = &settings.roles;
     let rules = [
         (settings.shards == 0, "tidemark.shards must be at least 1"),
         (
-            voters.is_empty() && !roles.controller,
-            "controller.quorum.voters must list the controllers when this node is not a controller",
+            settings.other_controllers().next().is_none() && !roles.controller,
+            "controller.quorum.voters must list the controllers when this node is not a controller, unless \
+             controller.quorum.bootstrap.servers does",
         ),
         (
             roles.controller
                 && settings.controller_listeners.is_empty()
-                && (voters.len() > 1 || !roles.broker),
+                && (settings.other_controllers().next().is_some() || !roles.broker),
             "controller.listener.names must name a listener for the other nodes",
-        ),
-        (
-            unnamed_voters,
-            "controller.quorum.bootstrap.servers lists several controllers: set \
-             controller.quorum.voters to give their node IDs",
-        ),
-        (
-            !unnamed_voters && !settings.quorum_bootstrap_servers.iter().all(known),
-            "controller.quorum.bootstrap.servers must be among controller.quorum.voters: only static \
-             quorums are supported",
         ),
     ];
     let mut errors: Vec<String> =

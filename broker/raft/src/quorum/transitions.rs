@@ -138,7 +138,9 @@ impl Quorum {
             (RoleName::Candidate, RoleName::Leader) | (RoleName::Leader, RoleName::Resigned) => !later,
             (RoleName::Prospective, RoleName::Candidate) => later,
             // A single voter needs no votes.
-            (RoleName::Unattached | RoleName::Follower, RoleName::Leader) => later && self.config.voters.is_only(self.config.me),
+            (RoleName::Unattached | RoleName::Follower, RoleName::Leader) => {
+                later && self.config.voters.is_only(self.config.me)
+            }
             (_, RoleName::Leader | RoleName::Candidate | RoleName::Resigned) => false,
             (RoleName::Unattached | RoleName::Follower | RoleName::Candidate, RoleName::Prospective) => {
                 !later

@@ -123,12 +123,18 @@ impl Quorum {
         let Some((_, latest)) = self.history.latest() else {
             let VoterChange::Store(mut voters) = change else { return Err(VoterChangeError::Static) };
             let ids = voters.iter().map(|voter| BrokerId(voter.voter_id));
-            assert!(ids.eq(self.config.voters.iter().map(|voter| voter.id)), "not the static voters: {voters:?}");
+            assert!(
+                ids.eq(self.config.voters.iter().map(|voter| voter.id)),
+                "not the static voters: {voters:?}"
+            );
             for voter in &mut voters {
                 let id = BrokerId(voter.voter_id);
                 let running = leader.voters().get(&id).filter(|it| it.caught_up.is_some_and(is_recent));
-                let directory =
-                    if id == self.config.me.id { self.config.me.directory } else { running.and_then(|it| it.directory) };
+                let directory = if id == self.config.me.id {
+                    self.config.me.directory
+                } else {
+                    running.and_then(|it| it.directory)
+                };
                 voter.voter_directory_id = directory.ok_or(VoterChangeError::Lagging(id))?.0;
             }
             return Ok(voters);
@@ -154,7 +160,8 @@ impl Quorum {
                     return Err(VoterChangeError::TooMany);
                 }
                 let caught_up = leader.observers().get(&key).and_then(|progress| progress.caught_up);
-                if key.id.0 < 0 || voter.voter_directory_id == Uuid::ZERO || !caught_up.is_some_and(is_recent) {
+                if key.id.0 < 0 || voter.voter_directory_id == Uuid::ZERO || !caught_up.is_some_and(is_recent)
+                {
                     return Err(VoterChangeError::Lagging(key.id));
                 }
                 voters.push(voter);

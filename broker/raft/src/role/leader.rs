@@ -91,7 +91,9 @@ impl Leader {
 
     /// Moves each replica's progress to the voters or the observers, and restarts the check for a majority.
     pub(crate) fn voters_changed(&mut self, config: &Config, now: Instant) {
-        let key = |(id, progress): (BrokerId, Progress)| (ReplicaKey { id, directory: progress.directory }, progress);
+        let key = |(id, progress): (BrokerId, Progress)| {
+            (ReplicaKey { id, directory: progress.directory }, progress)
+        };
         self.observers.extend(std::mem::take(&mut self.voters).into_iter().map(key));
         for voter in config.peers() {
             self.voters.extend(self.observers.remove(&voter).map(|progress| (voter.id, progress)));
@@ -123,7 +125,14 @@ impl Leader {
         };
         let followed = before.map(|before| before.fetched);
         // Accept an end that is lower than before, because the replica's disk may have been replaced.
-        let progress = Progress { end: DurableEnd(end), fetched: now, followed, caught_up, leader_end, directory: replica.directory };
+        let progress = Progress {
+            end: DurableEnd(end),
+            fetched: now,
+            followed,
+            caught_up,
+            leader_end,
+            directory: replica.directory,
+        };
         if voter {
             self.voters.insert(replica.id, progress);
             return;

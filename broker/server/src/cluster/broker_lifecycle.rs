@@ -135,7 +135,7 @@ impl<R: Runtime> Lifecycle<R> {
             predecessor: identity.predecessor,
             metadata,
             published,
-            alone: replicas.voters.len() <= 1,
+            alone: replicas.has_one_voter(),
             channel,
             dir_failure,
             space,

@@ -2,11 +2,8 @@
 
 use crate::kraft::{Handle, QuorumMembers};
 use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
-use controller::NodeEndpoint;
 use model::BrokerId;
 use runtime::Runtime;
-use std::collections::BTreeMap;
 
 /// Where to send a request for the active controller.
 pub enum ControllerTarget<'a, R: Runtime> {
@@ -21,8 +18,7 @@ pub struct ControllerChannel<R: Runtime> {
     rt: R,
     me: BrokerId,
     metadata: Handle,
-    voters: BTreeMap<BrokerId, NodeEndpoint>,
-    security: NodeSecurity,
+    members: QuorumMembers,
     client_id: String,
     link: Option<(BrokerId, NodeClient<R>)>,
     /// Number of failed requests while this node may not know the leader. Selects the voter to try.
@@ -38,16 +34,7 @@ impl<R: Runtime> ControllerChannel<R> {
         replicas: &QuorumMembers,
         client_id: String,
     ) -> ControllerChannel<R> {
-        ControllerChannel {
-            rt,
-            me,
-            metadata,
-            voters: replicas.voters.clone(),
-            security: replicas.security.clone(),
-            client_id,
-            link: None,
-            attempts: 0,
-        }
+        ControllerChannel { rt, me, metadata, members: replicas.clone(), client_id, link: None, attempts: 0 }
     }
 
     /// The active controller; `None` while this node knows of none.
@@ -56,10 +43,14 @@ impl<R: Runtime> ControllerChannel<R> {
         if leader == self.me {
             return Some(ControllerTarget::Local(&self.metadata));
         }
-        if self.link.as_ref().is_none_or(|(to, _)| *to != leader) {
-            let at = self.voters.get(&leader)?.clone();
-            let link =
-                NodeClient::for_controller(self.rt.clone(), &self.security, at, self.client_id.clone());
+        let at = self.members.endpoint(leader)?;
+        if self.link.as_ref().is_none_or(|(to, link)| *to != leader || *link.to() != at) {
+            let link = NodeClient::for_controller(
+                self.rt.clone(),
+                &self.members.security,
+                at,
+                self.client_id.clone(),
+            );
             self.link = Some((leader, link));
         }
         self.link.as_mut().map(|(_, link)| ControllerTarget::Remote(link))
@@ -73,7 +64,13 @@ impl<R: Runtime> ControllerChannel<R> {
             self.attempts = 0;
             return known;
         }
-        let others = self.voters.keys().copied().filter(|voter| *voter != self.me && Some(*voter) != known);
+        let others = self
+            .members
+            .controllers
+            .load()
+            .voters()
+            .into_keys()
+            .filter(|voter| *voter != self.me && Some(*voter) != known);
         let candidates: Vec<BrokerId> = known.into_iter().chain(others).collect();
         candidates.get(self.attempts % candidates.len().max(1)).copied()
     }

@@ -14,6 +14,8 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::controller_registration::{ControllerRegistrationRequest, Feature, Listener};
+use protocol::messages::update_raft_voter::{self, KRaftVersionFeature, UpdateRaftVoterRequest};
+use records::control::{Voter, VoterEndpoint};
 use runtime::Runtime;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -35,10 +37,12 @@ pub struct ControllerRegistrar<R: Runtime> {
     published: Arc<Snapshot<ClusterImage>>,
     security_image: Arc<SecurityImage>,
     channel: ControllerChannel<R>,
+    metadata: Handle,
+    members: QuorumMembers,
 }
 
 impl<R: Runtime> ControllerRegistrar<R> {
-    /// Creates the task. `None` unless this node is a controller with an endpoint in the voter list.
+    /// Creates the task. `None` unless this node is a controller with an endpoint for other nodes.
     pub fn of(
         rt: R,
         settings: &BrokerSettings,
@@ -60,7 +64,7 @@ impl<R: Runtime> ControllerRegistrar<R> {
         let channel = ControllerChannel::new(
             rt.clone(),
             id,
-            metadata,
+            metadata.clone(),
             replicas,
             format!("controller-{id}-registration"),
         );
@@ -72,12 +76,19 @@ impl<R: Runtime> ControllerRegistrar<R> {
             published,
             security_image,
             channel,
+            metadata,
+            members: replicas.clone(),
         })
     }
 
     /// Keeps the controller registered for the life of the process.
     pub async fn run(mut self) {
         loop {
+            if let Some(voter) = self.members.changed_own_voter()
+                && let Err(why) = self.update_voter(voter).await
+            {
+                debug!(%why, "the voter set does not have this node's address yet");
+            }
             let pause = match self.is_known() {
                 true => {
                     self.security_image.mark_loaded();
@@ -101,6 +112,26 @@ impl<R: Runtime> ControllerRegistrar<R> {
         known.is_some_and(|known| known.incarnation == self.registration.incarnation)
     }
 
+    /// Reports this voter's address to the leader. A leader updates its own entry by itself.
+    async fn update_voter(&mut self, voter: Voter) -> Result<(), RegistrationError> {
+        let Some(ControllerTarget::Remote(link)) = self.channel.controller() else { return Ok(()) };
+        let listener =
+            |at: VoterEndpoint| update_raft_voter::Listener { name: at.name, host: at.host, port: at.port };
+        let request = UpdateRaftVoterRequest {
+            cluster_id: Some(self.members.local.cluster.0.to_string()),
+            current_leader_epoch: self.metadata.leadership().epoch.0,
+            voter_id: voter.voter_id,
+            voter_directory_id: voter.voter_directory_id,
+            listeners: voter.endpoints.into_iter().map(listener).collect(),
+            k_raft_version_feature: KRaftVersionFeature {
+                min_supported_version: 0,
+                max_supported_version: 1,
+            },
+        };
+        let response = link.call(0..=0, self.rt.now() + self.timeout, |_| Some(request)).await;
+        check(response.map_err(RegistrationError::Connection)?.1.error_code)
+    }
+
     async fn register(&mut self) -> Result<(), RegistrationError> {
         let link = match self.channel.controller().ok_or(RegistrationError::NoController)? {
             ControllerTarget::Local(metadata) => {
@@ -113,10 +144,14 @@ impl<R: Runtime> ControllerRegistrar<R> {
         let request = request(&self.registration);
         let response = link.call(REGISTRATION, deadline, |_| Some(request)).await;
         let (_, response) = response.map_err(RegistrationError::Connection)?;
-        match ErrorCode::from_code(response.error_code) {
-            ErrorCode::None => Ok(()),
-            code => Err(RegistrationError::Response(code)),
-        }
+        check(response.error_code)
+    }
+}
+
+fn check(error_code: i16) -> Result<(), RegistrationError> {
+    match ErrorCode::from_code(error_code) {
+        ErrorCode::None => Ok(()),
+        code => Err(RegistrationError::Response(code)),
     }
 }
 

@@ -19,7 +19,6 @@ use protocol::messages::describe_quorum::{
 };
 use protocol::messages::envelope::EnvelopeRequest;
 use runtime::Runtime;
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -59,10 +58,11 @@ pub enum ControllerRequest {
 /// The handle for forwarding requests. Cheap to clone.
 #[derive(Clone)]
 pub struct Forwarder {
-    queues: BTreeMap<BrokerId, mpsc::Sender<QueuedRequest>>,
+    queue: mpsc::Sender<QueuedRequest>,
 }
 
 struct QueuedRequest {
+    to: BrokerId,
     request: ControllerRequest,
     /// Whether the request changes metadata. If so, the high watermark is queried after the response.
     changes_metadata: bool,
@@ -90,19 +90,17 @@ pub enum ForwardResult {
 }
 
 impl Forwarder {
-    /// Starts a task for each other voter.
+    /// Starts the task.
     pub fn start<R: Runtime>(rt: &R, replicas: &QuorumMembers, metadata: &Handle) -> Forwarder {
-        let me = replicas.local.me.id;
-        let others = replicas.voters.iter().filter(|(id, _)| **id != me);
-        let queues = others.map(|(id, at)| {
-            let (sender, requests) = mpsc::channel(QUEUE_MAX);
-            let client_id = format!("broker-{me}-forward");
-            let link = NodeClient::for_controller(rt.clone(), &replicas.security, at.clone(), client_id);
-            let forwarder = NodeForwarder { rt: rt.clone(), to: *id, link, metadata: metadata.clone() };
-            rt.spawn_detached("forwarder", forwarder.run(requests));
-            (*id, sender)
-        });
-        Forwarder { queues: queues.collect() }
+        let (queue, requests) = mpsc::channel(QUEUE_MAX);
+        let forwarder = NodeForwarder {
+            rt: rt.clone(),
+            members: replicas.clone(),
+            link: None,
+            metadata: metadata.clone(),
+        };
+        rt.spawn_detached("forwarder", forwarder.run(requests));
+        Forwarder { queue }
     }
 
     /// Sends a request to node `to`. `changes_metadata` is true if the request changes metadata. If the
@@ -115,30 +113,42 @@ impl Forwarder {
         deadline: Instant,
     ) -> ForwardResult {
         let (reply, response) = oneshot::channel();
-        let Some(queue) = self.queues.get(&to) else { return ForwardResult::NotController };
-        if queue.send(QueuedRequest { request, changes_metadata, deadline, reply }).await.is_err() {
+        if self.queue.send(QueuedRequest { to, request, changes_metadata, deadline, reply }).await.is_err() {
             return ForwardResult::NotController;
         }
         response.await.unwrap_or(ForwardResult::NotController)
     }
 }
 
-/// The task that forwards requests to one node.
+/// The task that forwards requests. Those for a former leader fail at once, so they delay no others.
 struct NodeForwarder<R: Runtime> {
     rt: R,
-    to: BrokerId,
-    link: NodeClient<R>,
+    members: QuorumMembers,
+    link: Option<NodeClient<R>>,
     metadata: Handle,
 }
 
 impl<R: Runtime> NodeForwarder<R> {
+    fn link_to(&mut self, to: BrokerId) -> Option<&mut NodeClient<R>> {
+        let at = self.members.endpoint(to)?;
+        self.link.take_if(|link| *link.to() != at);
+        let (rt, members) = (&self.rt, &self.members);
+        let client_id = format!("broker-{}-forward", members.local.me.id);
+        Some(
+            self.link.get_or_insert_with(|| {
+                NodeClient::for_controller(rt.clone(), &members.security, at, client_id)
+            }),
+        )
+    }
+
     async fn run(mut self, mut requests: mpsc::Receiver<QueuedRequest>) {
-        while let Some(QueuedRequest { request, changes_metadata, deadline, mut reply }) =
+        while let Some(QueuedRequest { to, request, changes_metadata, deadline, mut reply }) =
             requests.recv().await
         {
-            let (rt, metadata, to) = (self.rt.clone(), self.metadata.clone(), self.to);
-            let ready_by = deadline.min(self.link.deadline(REQUEST_TIMEOUT));
-            let link = &mut self.link;
+            let (rt, metadata) = (self.rt.clone(), self.metadata.clone());
+            // Dropping the reply channel reports that the node is not the active controller.
+            let Some(link) = self.link_to(to) else { continue };
+            let ready_by = deadline.min(link.deadline(REQUEST_TIMEOUT));
             let forwarded = tokio::select! { biased;
                 () = reply.closed() => continue,
                 () = leader_changed(&rt, &metadata, to) => ForwardResult::NotController,

@@ -147,7 +147,13 @@ const APIS: &[ApiSpec] = &[
         .forwarded(ControllerRoute::Write(handler!(controller::update_features::apply))),
     api(ApiKey::DescribeQuorum, cluster::<describe_quorum::DescribeQuorumRequest>(Describe))
         .forwarded(ControllerRoute::Local(handler!(controller::describe_quorum::apply))),
+    api(ApiKey::AddRaftVoter, cluster::<add_raft_voter::AddRaftVoterRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(controller::raft_voters::add))),
+    api(ApiKey::RemoveRaftVoter, cluster::<remove_raft_voter::RemoveRaftVoterRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(controller::raft_voters::remove))),
     // Requests between nodes.
+    api(ApiKey::UpdateRaftVoter, cluster::<update_raft_voter::UpdateRaftVoterRequest>(ClusterAction))
+        .on_controller(ControllerRoute::Local(handler!(controller::raft_voters::update))),
     api(ApiKey::Vote, cluster::<vote::VoteRequest>(ClusterAction)).on_controller(Quorum(handler!(controller::quorum::vote))),
     api(ApiKey::BeginQuorumEpoch, cluster::<begin_quorum_epoch::BeginQuorumEpochRequest>(ClusterAction))
         .on_controller(Quorum(handler!(controller::quorum::begin_epoch))),

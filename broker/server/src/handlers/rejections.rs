@@ -4,13 +4,14 @@
 use super::common::denial::message;
 use super::data::write_txn_markers;
 use protocol::messages::{
-    allocate_producer_ids, alter_client_quotas, alter_partition, alter_partition_reassignments as reassign,
-    alter_replica_log_dirs as move_replicas, assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat,
-    broker_registration, controller_registration, create_acls, delete_acls, describe_acls,
-    describe_client_quotas, describe_cluster, describe_log_dirs, describe_quorum,
-    describe_user_scram_credentials as describe_users, elect_leaders, end_quorum_epoch, envelope, fetch,
-    fetch_snapshot, list_config_resources, list_partition_reassignments as list_reassignments,
-    unregister_broker, update_features, vote, write_txn_markers::WriteTxnMarkersRequest,
+    add_raft_voter, allocate_producer_ids, alter_client_quotas, alter_partition,
+    alter_partition_reassignments as reassign, alter_replica_log_dirs as move_replicas,
+    assign_replicas_to_dirs, begin_quorum_epoch, broker_heartbeat, broker_registration,
+    controller_registration, create_acls, delete_acls, describe_acls, describe_client_quotas,
+    describe_cluster, describe_log_dirs, describe_quorum, describe_user_scram_credentials as describe_users,
+    elect_leaders, end_quorum_epoch, envelope, fetch, fetch_snapshot, list_config_resources,
+    list_partition_reassignments as list_reassignments, remove_raft_voter, unregister_broker,
+    update_features, update_raft_voter, vote, write_txn_markers::WriteTxnMarkersRequest,
 };
 use protocol::{ErrorCode, Request};
 
@@ -55,6 +56,9 @@ at_top_level! {
     fetch::FetchRequest,
     fetch_snapshot::FetchSnapshotRequest,
     list_config_resources::ListConfigResourcesRequest,
+    add_raft_voter::AddRaftVoterRequest: error_message,
+    remove_raft_voter::RemoveRaftVoterRequest: error_message,
+    update_raft_voter::UpdateRaftVoterRequest,
     unregister_broker::UnregisterBrokerRequest: error_message,
     update_features::UpdateFeaturesRequest: error_message,
     vote::VoteRequest,

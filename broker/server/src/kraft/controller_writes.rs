@@ -12,7 +12,7 @@ use super::replica_limit::{limit_error_message, topics_over_limit};
 use crate::quotas::Mutator;
 use controller::{
     ApiError, BrokerRegistration, ClusterImage, CreatePartitions, CreateTopics, Decision, PartitionsOutcome,
-    Permits, RECORDS_MAX, Reason, TimedAction, TopicOutcome,
+    Permits, RECORDS_MAX, Reason, TimedAction, TopicOutcome, features,
 };
 use log::AppendError;
 use model::time::Duration;
@@ -41,7 +41,7 @@ impl PendingCommits {
         self.waiting.len() >= PENDING_MAX
     }
 
-    fn add(&mut self, end: Offset, done: CommitCallback) {
+    pub(super) fn add(&mut self, end: Offset, done: CommitCallback) {
         assert!(
             self.waiting.back().is_none_or(|(last, _)| *last <= end),
             "a later decision waits for a lower offset"
@@ -169,8 +169,9 @@ impl<R: Runtime> KraftDriver<R> {
         let mut batch = BatchBuilder::new(placed.base, placed.epoch);
         // One timestamp for the batch: Kafka's raft client exits on a timestamp delta other than 0.
         let now = self.wall();
+        let level = self.controller.speculative().feature_level(features::METADATA_VERSION);
         for record in records {
-            let value = record.encode().expect("the controller's records can be encoded");
+            let value = record.encode_for(level).expect("the controller's records can be encoded");
             batch.push(now, None, Some(&value));
         }
         // Replay before appending, so that an invalid record never reaches the log. Replay on a cheap copy,

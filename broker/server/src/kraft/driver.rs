@@ -10,6 +10,7 @@ use super::controller_writes::PendingCommits;
 use super::failure_detector::LivenessAlert;
 use super::handle::{INBOX_MAX, QuorumView, Request};
 use super::log_replay::ReplayError;
+use super::members::{LeaderAddress, QuorumMembers};
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
 use super::security_image::SecurityImage;
@@ -90,7 +91,8 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
     /// Quorum events. They have priority, so that elections do not wait for controller writes.
     pub(super) events: mpsc::Receiver<QuorumEvent>,
-    pub(super) peers: Peers,
+    pub(super) peers: Peers<R>,
+    pub(super) members: QuorumMembers,
     /// Alerts for the broker failure detector.
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     /// Notifies the unclean recovery task that partitions have no leader.
@@ -141,6 +143,8 @@ pub(super) enum QuorumEvent {
     Response(RequestId, Response),
     /// A request to a voter failed.
     Failure(RequestId, Failure),
+    /// The next request or response names a leader at this address.
+    Leader(LeaderAddress),
 }
 
 /// A Raft request from another replica.
@@ -259,6 +263,7 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 match request {
                     Request::Write(decide) => self.decide(decide).await?,
+                    Request::ChangeVoters(request, reply) => self.change_voters(request, reply).await?,
                     Request::Read(query) => {
                         let (quorum, controller) = (&self.quorum, &self.controller);
                         query(&QuorumView { quorum, controller, now: self.rt.now(), wall: self.wall() });
@@ -312,6 +317,13 @@ impl<R: Runtime> KraftDriver<R> {
             }
             QuorumEvent::Response(id, response) => Input::Response(id, response),
             QuorumEvent::Failure(id, failure) => Input::Failed(id, failure),
+            QuorumEvent::Leader(leader) => {
+                let known = self.members.controllers.load();
+                if let Some(controllers) = known.with_leader(leader, self.quorum.epoch()) {
+                    self.members.controllers.publish(controllers);
+                }
+                return Ok(());
+            }
         };
         self.process(input).await
     }
@@ -341,8 +353,10 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Fsyncs all appended records, processes the results, and publishes the leadership.
     async fn flush(&mut self) -> Result<(), DriverError> {
+        self.store_own_voter().await?;
         while let Some(end) = self.sync().await? {
             self.process(Input::Synced { end }).await?;
+            self.store_own_voter().await?;
         }
         self.publish_leadership();
         self.peers.set_cluster_size(ClusterSize(self.controller.committed().broker_count()));
@@ -362,11 +376,16 @@ impl<R: Runtime> KraftDriver<R> {
         let leadership = QuorumLeadership { epoch: self.quorum.epoch(), leader, no_controller_since };
         if before != leadership {
             self.leadership.publish(leadership);
+            let known = self.members.controllers.load();
+            if let Some(controllers) = leader.and_then(|id| known.without_former_leader(id, leadership.epoch))
+            {
+                self.members.controllers.publish(controllers);
+            }
             // If the queue is full, the detector is already awake.
             let _ = self.alerts.try_send(LivenessAlert::LeaderChanged);
         }
         // A single voter needs no majority, so the cause is something else and is logged elsewhere.
-        let is_alone = self.settings.quorum_voters.iter().all(|voter| voter.id == me);
+        let is_alone = self.quorum.config().voters.is_only(self.quorum.config().me);
         let is_led = is_alone || leadership.active().is_some();
         if let Some(lasted) = self.no_controller_warning.check(is_led, self.rt.now()) {
             warn!(

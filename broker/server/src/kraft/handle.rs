@@ -6,15 +6,17 @@
 use super::committed_image::PublisherHandle;
 use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
 use super::failure_detector::LivenessAlert;
+use super::members::{Controllers, LeaderAddress};
 use super::security_image::SecurityImage;
 use super::unclean_recovery::ElectionRequest;
+use super::voter_changes::{ChangeVoters, VoterReply};
 use crate::quotas::{Mutations, Mutator};
 use controller::{
     AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, Controller,
     ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
     ElectionKind, ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
     ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, TopicDraws, TopicOutcome,
-    TopicToDelete, UpdateFeatures,
+    TopicToDelete,
 };
 use model::config::SecuritySettings;
 use model::time::Duration;
@@ -87,6 +89,8 @@ pub(super) enum Request {
     Write(WriteOperation),
     /// A read.
     Read(ReadOperation),
+    /// A change of the voter set.
+    ChangeVoters(ChangeVoters, VoterReply),
     /// Resigns, closes the log and ends the task. The reply is sent when the log is closed.
     Stop(oneshot::Sender<()>),
 }
@@ -111,6 +115,7 @@ pub struct Handle {
     pub(super) applied: PublisherHandle,
     pub(super) security_image: Arc<SecurityImage>,
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
+    pub(super) controllers: Arc<Snapshot<Controllers>>,
     pub(super) security: Arc<SecuritySettings>,
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
@@ -176,6 +181,12 @@ impl Handle {
         // If the task has stopped, the reply channel is dropped with the request.
         let _ = self.events.send(event).await;
         async move { response.await.ok() }
+    }
+
+    /// Reports the address that a leader's request gives. The task gets it before a request that is queued later.
+    pub async fn report_leader(&self, leader: LeaderAddress) {
+        // The task may have stopped.
+        let _ = self.events.send(QuorumEvent::Leader(leader)).await;
     }
 
     /// Runs the read-only query `query` in the task. `None` if the task has stopped.
@@ -357,11 +368,6 @@ impl Handle {
     /// Sets and removes client quotas.
     pub async fn alter_quotas(&self, request: AlterQuotas) -> Result<Vec<Result<(), ApiError>>, ApiError> {
         self.change(move |context| context.controller.alter_quotas(&request)).await
-    }
-
-    /// Changes the levels of finalized features.
-    pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), ApiError> {
-        self.change(move |context| context.controller.update_features(&request)).await
     }
 
     /// Unregisters a broker.

@@ -9,7 +9,7 @@
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
-use crate::storage::bootstrap;
+use crate::storage::bootstrap::{self, Bootstrap};
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use bytes::Bytes;
@@ -41,8 +41,8 @@ pub struct Inspection {
     /// The SCRAM credentials in the local metadata, committed or not; before there is any, those that the
     /// directory was formatted with. Controllers need them to log in to each other and form a quorum.
     pub credentials: BTreeMap<(String, ScramMechanism), ScramCredential>,
-    /// The credentials that the directory was formatted with.
-    pub(super) bootstrap: Vec<UserScramCredentialRecord>,
+    /// What the directory was formatted with.
+    pub(super) bootstrap: Bootstrap,
     /// Why those cannot be read, if the cluster may need them.
     pub(super) bootstrap_error: Option<String>,
 }
@@ -93,13 +93,17 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
     // The bootstrap records in a log without a snapshot may be uncommitted, and may have to be written again.
     let may_bootstrap = settings.roles.controller && from == Offset::ZERO;
     let (bootstrap, bootstrap_error) = match may_bootstrap {
-        true => {
-            bootstrap::read(disk).await.map_or_else(|error| (Vec::new(), Some(error)), |read| (read, None))
-        }
-        false => (Vec::new(), None),
+        true => bootstrap::read(disk)
+            .await
+            .map_or_else(|error| (Bootstrap::default(), Some(error)), |read| (read, None)),
+        false => (Bootstrap::default(), None),
     };
     let bootstrap_error = bootstrap_error.filter(|_| !image.is_bootstrapped());
-    let credentials = credentials(image, &bootstrap);
+    if !image.is_bootstrapped() {
+        let levels = bootstrap.features.iter().map(|level| (level.name.as_str(), level.feature_level));
+        errors.extend(feature_error(&unsupported_features(levels)));
+    }
+    let credentials = credentials(image, &bootstrap.credentials);
     Inspection { errors, timestamp_deltas_end, credentials, bootstrap, bootstrap_error }
 }
 
@@ -246,8 +250,8 @@ async fn unsupported_by_controllers<R: Runtime>(
     security: &NodeSecurity,
 ) -> Option<Vec<(String, i16)>> {
     let mut reported = None;
-    for voter in settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id) {
-        let (host, port) = (voter.endpoint.host.clone(), voter.endpoint.port);
+    for other in settings.other_controllers() {
+        let (host, port) = (other.host.clone(), other.port);
         let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
         let mut link = NodeClient::for_controller(
             rt.clone(),

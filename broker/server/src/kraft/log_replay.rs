@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use log::{Log, ReadError};
 use model::Offset;
+use raft::VoterHistory;
 use records::batch::{BatchError, BatchHeader, check_crc, records};
 use records::metadata::{MetadataRecord, RecordError};
 use runtime::Disk;
@@ -63,6 +64,31 @@ pub(super) async fn replay<D: Disk>(
             let batch = decode(next, &batch)?;
             next = batch.end;
             apply(batch).map_err(ReplayError::Inconsistent)?;
+        }
+    }
+    Ok(())
+}
+
+/// Adds the voter sets in `log`, from offset `from` on, to `history`.
+pub(super) async fn read_voters<D: Disk>(
+    log: &Log<D>,
+    from: Offset,
+    history: &mut VoterHistory,
+) -> Result<(), String> {
+    let (mut next, end) = (from, log.end().0);
+    while next < end {
+        let bytes = log.slice(next, end, READ_BYTES, true).read().await;
+        let bytes = bytes.map_err(|error| ReplayError::Read(error).to_string())?;
+        assert!(!bytes.is_empty(), "the metadata log has no batch at {next}, but ends at {end}");
+        for batch in records::batch::split(bytes) {
+            let invalid = |error| ReplayError::Batch(next, error).to_string();
+            let batch = batch.map_err(invalid)?;
+            let header = BatchHeader::parse(&batch).map_err(invalid)?;
+            if header.is_control() {
+                check_crc(&batch).map_err(invalid)?;
+                history.read(&batch).map_err(|error| format!("metadata log: batch at {next}: {error}"))?;
+            }
+            next = header.next_offset();
         }
     }
     Ok(())

@@ -8,6 +8,7 @@
 //! - `driver` owns the quorum, the controller and the log. It carries out `raft_effects` and
 //!   `controller_writes`.
 //! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
+//! - `members` has the controllers' addresses, and `voter_changes` adds and removes voters.
 //! - `failure_detector` probes brokers that may be dead, and fences those that are.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
@@ -26,6 +27,7 @@ mod fixture_test;
 mod handle;
 mod inspection;
 mod log_replay;
+mod members;
 mod no_controller_warning;
 mod peers;
 mod raft_effects;
@@ -36,11 +38,13 @@ mod snapshot;
 mod startup;
 mod timestamps;
 mod unclean_recovery;
+mod voter_changes;
 pub mod wire;
 
 pub use driver::RaftReply;
 pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER};
 pub use inspection::{Inspection, inspect};
-pub use peers::QuorumMembers;
+pub use members::{LeaderAddress, QuorumMembers};
 pub use security_image::SecurityImage;
 pub use startup::open;
+pub use voter_changes::{ChangeVoters, VoterError};

@@ -9,11 +9,12 @@ use super::cluster_size::ClusterSize;
 use super::driver::QuorumEvent;
 use super::failure_detector::LivenessAlert;
 use super::failure_detector::probe::{ProbeResult, probe_node};
+use super::members::{LeaderAddress, QuorumMembers};
 use super::wire;
 use super::wire::{InvalidResponse, LocalReplica};
 use crate::support::node_client::{NodeClient, NodeClientError};
-use crate::support::node_security::NodeSecurity;
 use controller::NodeEndpoint;
+use model::config::{BrokerSettings, Endpoint};
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use protocol::ErrorCode;
@@ -34,65 +35,46 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Capacity of one connection's request queue.
 const QUEUE_MAX: usize = 16;
 
-/// This replica and the voters' endpoints.
-#[derive(Clone, Debug)]
-pub struct QuorumMembers {
-    /// This replica.
-    pub local: LocalReplica,
-    /// All voters.
-    pub voters: BTreeMap<BrokerId, NodeEndpoint>,
-    /// The settings for connections to them.
-    pub security: NodeSecurity,
-}
-
-/// The request queues of the other voters.
-pub(super) struct Peers {
-    queues: BTreeMap<BrokerId, PeerQueues>,
+/// The request queues of the other controllers. A queue's task starts with its first request.
+pub(super) struct Peers<R: Runtime> {
+    rt: R,
+    members: QuorumMembers,
+    timeout: Duration,
+    /// Whether this node is only a broker.
+    is_observer: bool,
+    events: mpsc::Sender<QuorumEvent>,
+    alerts: mpsc::Sender<LivenessAlert>,
+    /// By node and kind of request.
+    queues: BTreeMap<(BrokerId, &'static str), PeerQueue>,
     cluster_size: Arc<Snapshot<ClusterSize>>,
 }
 
-struct PeerQueues {
-    fetches: mpsc::Sender<OutboundRequest>,
-    others: mpsc::Sender<OutboundRequest>,
+struct PeerQueue {
+    to: (ReplicaKey, NodeEndpoint),
+    requests: mpsc::Sender<OutboundRequest>,
 }
 
 type OutboundRequest = (RequestId, Request);
 
-impl Peers {
-    /// Starts the tasks. Responses and failures go to `events`, and unresponsive voters are reported to
-    /// `alerts`.
-    pub(super) fn start<R: Runtime>(
+impl<R: Runtime> Peers<R> {
+    /// Responses and failures go to `events`, and unresponsive voters are reported to `alerts`.
+    pub(super) fn new(
         rt: &R,
-        replicas: &QuorumMembers,
-        timeout: Duration,
+        settings: &BrokerSettings,
+        members: &QuorumMembers,
         events: &mpsc::Sender<QuorumEvent>,
         alerts: &mpsc::Sender<LivenessAlert>,
-    ) -> Peers {
-        let me = replicas.local.me.id;
-        let cluster_size: Arc<Snapshot<ClusterSize>> = Arc::default();
-        let start = |id: BrokerId, at: &NodeEndpoint, kind: &str| {
-            let (sender, requests) = mpsc::channel(QUEUE_MAX);
-            let client = |id| NodeClient::for_controller(rt.clone(), &replicas.security, at.clone(), id);
-            let peer = PeerConnection {
-                rt: rt.clone(),
-                link: client(format!("quorum-{me}-{kind}")),
-                probe_client: client(format!("quorum-{me}-{kind}-probe")),
-                alerts: alerts.clone(),
-                local: replicas.local.clone(),
-                to: ReplicaKey { id, directory: None },
-                timeout,
-                warning: ClusterIdWarning::default(),
-                cluster_size: cluster_size.clone(),
-                is_observer: !replicas.voters.contains_key(&me),
-            };
-            rt.spawn_detached("peer", peer.run(requests, events.clone()));
-            sender
-        };
-        let others = replicas.voters.iter().filter(|(id, _)| **id != me);
-        let queues = others.map(|(id, at)| {
-            (*id, PeerQueues { fetches: start(*id, at, "fetch"), others: start(*id, at, "vote") })
-        });
-        Peers { queues: queues.collect(), cluster_size }
+    ) -> Peers<R> {
+        Peers {
+            rt: rt.clone(),
+            members: members.clone(),
+            timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
+            is_observer: !settings.roles.controller,
+            events: events.clone(),
+            alerts: alerts.clone(),
+            queues: BTreeMap::new(),
+            cluster_size: Arc::default(),
+        }
     }
 
     /// Updates the number of registered brokers.
@@ -102,14 +84,42 @@ impl Peers {
         }
     }
 
-    /// Queues a request to a voter. Unless that fails, the result arrives later as an event.
-    pub(super) fn send(&self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
-        let queues = self.queues.get(&to).expect("the quorum sends only to other voters");
-        let peer = match request {
-            Request::Fetch(_) | Request::FetchSnapshot(_) => &queues.fetches,
-            Request::Vote(_) | Request::BeginEpoch { .. } | Request::EndEpoch { .. } => &queues.others,
+    /// Queues a request to a controller. Unless that fails, the result arrives later as an event.
+    pub(super) fn send(&mut self, to: BrokerId, id: RequestId, request: Request) -> Result<(), Failure> {
+        let kind = match request {
+            Request::Fetch(_) | Request::FetchSnapshot(_) => "fetch",
+            Request::Vote(_) | Request::BeginEpoch { .. } | Request::EndEpoch { .. } => "vote",
         };
-        peer.try_send((id, request)).map_err(|_| Failure::Lost)
+        let address =
+            (self.members.controllers.load().key(to), self.members.endpoint(to).ok_or(Failure::Lost)?);
+        if self.queues.get(&(to, kind)).is_none_or(|queue| queue.to != address) {
+            // The task of a dropped queue still completes its requests.
+            self.queues.retain(|(node, _), _| self.members.endpoint(*node).is_some());
+            self.queues.insert((to, kind), self.start(address, kind));
+        }
+        self.queues[&(to, kind)].requests.try_send((id, request)).map_err(|_| Failure::Lost)
+    }
+
+    fn start(&self, to: (ReplicaKey, NodeEndpoint), kind: &str) -> PeerQueue {
+        let (sender, requests) = mpsc::channel(QUEUE_MAX);
+        let me = self.members.local.me.id;
+        let client =
+            |id| NodeClient::for_controller(self.rt.clone(), &self.members.security, to.1.clone(), id);
+        let peer = PeerConnection {
+            rt: self.rt.clone(),
+            link: client(format!("quorum-{me}-{kind}")),
+            probe_client: client(format!("quorum-{me}-{kind}-probe")),
+            alerts: self.alerts.clone(),
+            local: self.members.local.clone(),
+            to: to.0,
+            timeout: self.timeout,
+            warning: ClusterIdWarning::default(),
+            cluster_size: self.cluster_size.clone(),
+            is_observer: self.is_observer,
+            named: None,
+        };
+        self.rt.spawn_detached("peer", peer.run(requests, self.events.clone()));
+        PeerQueue { to, requests: sender }
     }
 }
 
@@ -125,6 +135,8 @@ struct PeerConnection<R: Runtime> {
     warning: ClusterIdWarning,
     cluster_size: Arc<Snapshot<ClusterSize>>,
     is_observer: bool,
+    /// The node and address in the last response, if that was a Vote or Fetch response.
+    named: Option<(BrokerId, Endpoint)>,
 }
 
 /// Rate limiter for the warning that a voter belongs to another cluster. That error is permanent, and is the
@@ -157,7 +169,13 @@ impl<R: Runtime> PeerConnection<R> {
                 next_fetch_at = self.rt.now() + self.cluster_size.load().observer_fetch_interval();
             }
             let outcome = match self.send(&request).await {
-                Ok(response) => QuorumEvent::Response(id, response),
+                Ok(response) => {
+                    if let Some(leader) = self.leader_address(&response) {
+                        // If the driver has stopped, so does the next send.
+                        let _ = events.send(QuorumEvent::Leader(leader)).await;
+                    }
+                    QuorumEvent::Response(id, response)
+                }
                 Err(failure) => QuorumEvent::Failure(id, failure),
             };
             if events.send(outcome).await.is_err() {
@@ -166,14 +184,28 @@ impl<R: Runtime> PeerConnection<R> {
         }
     }
 
+    /// The address of the leader that `response` names, unless it is the node that responded.
+    fn leader_address(&mut self, response: &Response) -> Option<LeaderAddress> {
+        let (id, endpoint) = self.named.take()?;
+        (response.leader == Some(id) && id != self.to.id).then_some(LeaderAddress {
+            epoch: response.epoch,
+            id,
+            endpoint,
+        })
+    }
+
     async fn send(&mut self, request: &Request) -> Result<Response, Failure> {
-        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning, .. } = self;
+        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning, named, .. } = self;
+        *named = None;
         let deadline = link.deadline(*timeout);
         let response = match request {
             Request::Vote(vote) => {
                 let make = |version| wire::vote::request(local, *to, version, vote);
                 let (_, response) =
                     link.call(wire::vote::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                let at = response.node_endpoints.first();
+                *named =
+                    at.map(|at| (BrokerId(at.node_id), Endpoint { host: at.host.clone(), port: at.port }));
                 wire::vote::read_response(response)
             }
             Request::BeginEpoch { epoch, leader } => {
@@ -202,6 +234,12 @@ impl<R: Runtime> PeerConnection<R> {
                         return Err(failure);
                     }
                 };
+                *named = response.node_endpoints.first().and_then(|at| {
+                    Some((
+                        BrokerId(at.node_id),
+                        Endpoint { host: at.host.clone(), port: at.port.try_into().ok()? },
+                    ))
+                });
                 wire::fetch::read_response(version, fetch, response)
             }
             Request::FetchSnapshot(fetch) => {
@@ -215,9 +253,10 @@ impl<R: Runtime> PeerConnection<R> {
             debug!(%to, %invalid, "invalid response from a voter");
             if warning.is_due(link.deadline(Duration::ZERO), invalid) {
                 warn!(
-                    voter = %to.id,
+                    host = link.to().host,
+                    port = link.to().port,
                     own = %local.cluster.0,
-                    "a voter in controller.quorum.voters belongs to another cluster: the cluster IDs \
+                    "a configured controller belongs to another cluster: the cluster IDs \
                      in their meta.properties differ"
                 );
             }

@@ -90,11 +90,16 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     fn step(&mut self, input: Input) -> Vec<Effect> {
-        self.quorum.step(self.rt.now(), self.rt.draw(), input)
+        let effects = self.quorum.step(self.rt.now(), self.rt.draw(), input);
+        self.publish_voters();
+        effects
     }
 
     async fn persist(&mut self, state: &ElectionState) -> Result<(), DriverError> {
-        let content = Bytes::from(state.encode(self.quorum.config().voters.iter().map(|voter| voter.id)));
+        let content = Bytes::from(match self.quorum.voter_history().latest() {
+            Some(_) => state.encode_dynamic(),
+            None => state.encode(self.quorum.config().voters.iter().map(|voter| voter.id)),
+        });
         loop {
             self.check_dir()?;
             match log::replace(self.rt.disk(), self.log.dir(), ELECTION_FILE_NAME, content.clone()).await {

@@ -10,25 +10,25 @@ use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
 use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
 use super::handle::{Handle, INBOX_MAX};
 use super::inspection::Inspection;
+use super::members::QuorumMembers;
 use super::no_controller_warning::NoControllerWarning;
-use super::peers::{Peers, QuorumMembers};
+use super::peers::Peers;
 use super::security_image::{Observer, SecurityImage};
 use super::snapshot::policy::SnapshotPolicy;
 use super::snapshot::restore::{Restored, restore};
 use super::timestamps::Purge;
 use super::unclean_recovery::{ELECTION_REQUESTS_MAX, ElectionRequest, UncleanRecoveryManager};
-use super::wire::{FetchLimits, LocalReplica};
 use crate::quotas::Mutations;
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::recovery_report;
 use crate::support::node_security::NodeSecurity;
-use controller::{Controller, METADATA_TOPIC, NodeEndpoint};
+use controller::{Controller, METADATA_TOPIC};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
-use model::config::{BrokerSettings, Endpoint, QuorumSettings};
+use model::PartitionIndex;
+use model::config::{BrokerSettings, QuorumSettings};
 use model::time::Duration;
-use model::{BrokerId, PartitionIndex};
 use raft::{Config, ELECTION_FILE_NAME, ElectionState, Quorum, ReplicaKey, Timeouts, Voters};
 use runtime::{Disk, Runtime};
 use std::collections::{BTreeMap, VecDeque};
@@ -70,32 +70,38 @@ pub async fn open<R: Runtime>(
     checkpoints: &Checkpoints,
 ) -> Result<RecoveredQuorum<R>, BootError> {
     let name = PartitionName::new(METADATA_TOPIC, PartitionIndex(0));
-    let replicas = replicas(settings, meta, security);
-    let me = replicas.local.me;
-    let votes = replicas.voters.is_empty() || replicas.voters.contains_key(&me.id);
+    let votes = settings.roles.controller;
     let known = checkpoints.checkpointed_state(name.clone()).await.recovery;
     // The quorum does not depend on an observer's log. Anything that recovery truncates is fetched again.
     let recovery = Recovery { killed: known.killed && votes, ..known };
     let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), recovery).await;
     let (mut log, recovered) = opened.map_err(|error| BootError(error.to_string()))?;
     recovery_report::report_recovery(rt, METADATA, &log, &recovered);
-    let Restored { snapshots, kept, image, view } =
+    let Restored { snapshots, kept, image, view, history } =
         restore(rt, &mut log, &name, checkpoints, &meta.cluster).await?;
     let state = election_state(rt.disk(), &name.dir(), votes).await?;
-    let voters = match replicas.voters.len() {
-        0 => Voters::new([me]),
+    // Earlier releases ran a quorum of one beside any bootstrap server with the node's own port.
+    let has_led = state.is_some_and(|state| state.leader == Some(settings.node_id));
+    let is_alone = has_led && history.latest().is_none() && settings.quorum_voters.is_empty();
+    let stored = history.latest().map(|(_, record)| record.clone());
+    let replicas = QuorumMembers::new(settings, meta, security, stored, is_alone);
+    let (me, bootstrap) = (replicas.local.me, replicas.controllers.load().bootstrap_ids());
+    let voters = match &settings.quorum_voters[..] {
+        [] if bootstrap.is_empty() => Voters::new([me]),
+        [] => Voters::default(),
         // Static voters are identified by node ID only (`kraft.version` 0).
-        _ => Voters::new(replicas.voters.keys().map(|id| ReplicaKey { id: *id, directory: None })),
+        voters => Voters::new(voters.iter().map(|voter| ReplicaKey { id: voter.id, directory: None })),
     };
     let config = Config { me, voters, timeouts: timeouts(&settings.quorum) };
-    let quorum = Quorum::new(config, state, view);
+    let quorum = Quorum::new(config, state, view).with_voter_history(history, bootstrap);
     let mut controller = Controller::new(meta.cluster.clone(), controller::Settings::of(settings));
     if let Some(error) = &inspection.bootstrap_error {
         return Err(BootError(format!(
             "cannot read the SCRAM users that the directory was formatted with: {error}"
         )));
     }
-    controller.bootstrap_with(inspection.bootstrap.clone());
+    controller.bootstrap_with(inspection.bootstrap.credentials.clone());
+    controller.bootstrap_with_features(inspection.bootstrap.features.clone());
     if let Some(image) = image {
         controller.load(image);
     }
@@ -118,9 +124,8 @@ impl<R: Runtime> RecoveredQuorum<R> {
         let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas } = self;
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
         let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
-        let timeout = Duration::from_millis(settings.quorum.request_timeout_ms);
         let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
-        let peers = Peers::start(rt, &replicas, timeout, &events, &alerts);
+        let peers = Peers::new(rt, settings, &replicas, &events, &alerts);
         let leadership = Arc::new(Snapshot::new(QuorumLeadership::default()));
         let stopping = Arc::new(Notify::new());
         let stuck = Arc::new(Snapshot::new(None));
@@ -155,6 +160,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             stuck: stuck.clone(),
             events: event_receiver,
             peers,
+            members: replicas.clone(),
             alerts: alerts.clone(),
             leaderless: leaderless.clone(),
             raft_requests: BTreeMap::new(),
@@ -173,6 +179,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             applied,
             security_image,
             leadership,
+            controllers: replicas.controllers.clone(),
             security: Arc::new(settings.security()),
             alerts,
             recoveries,
@@ -205,34 +212,6 @@ impl ControllerTasks {
             rt.spawn_detached("probes", probes.run());
         }
     }
-}
-
-/// Builds this replica's identity and the voter set from the settings.
-fn replicas(settings: &BrokerSettings, meta: &MetaProperties, security: &NodeSecurity) -> QuorumMembers {
-    let name = settings.controller_listeners.first().map_or("CONTROLLER", |listener| &listener.name);
-    let security_protocol = settings.security().protocol(name) as i16;
-    let endpoint = |at: &Endpoint| NodeEndpoint {
-        name: name.to_owned(),
-        host: at.host.clone(),
-        port: at.port,
-        security_protocol,
-    };
-    let voters: BTreeMap<BrokerId, NodeEndpoint> =
-        settings.quorum_voters.iter().map(|voter| (voter.id, endpoint(&voter.endpoint))).collect();
-    let local = LocalReplica {
-        cluster: meta.cluster.clone(),
-        me: ReplicaKey { id: settings.node_id, directory: meta.directory },
-        endpoints: voters.get(&settings.node_id).cloned().into_iter().collect(),
-        fetch_limits: FetchLimits {
-            log: portion(settings.quorum.fetch_bytes_max),
-            snapshot: portion(settings.quorum.fetch_snapshot_bytes_max),
-        },
-    };
-    QuorumMembers { local, voters, security: security.clone() }
-}
-
-fn portion(bytes: u32) -> i32 {
-    i32::try_from(bytes).unwrap_or(i32::MAX)
 }
 
 /// Why the node cannot join the quorum.

@@ -56,8 +56,7 @@ pub fn check(settings: &BrokerSettings) -> Result<(), String> {
 /// Returns the advertised inter-broker listener if it is a loopback address although a controller is remote.
 /// Brokers on other machines would then connect to themselves.
 pub fn unreachable_loopback_listener(settings: &BrokerSettings) -> Option<&Listener> {
-    let mut others = settings.quorum_voters.iter().filter(|voter| voter.id != settings.node_id);
-    if others.all(|voter| voter.endpoint.is_loopback()) {
+    if settings.other_controllers().all(Endpoint::is_loopback) {
         return None;
     }
     let listeners = match settings.advertised_listeners.is_empty() {

@@ -65,7 +65,7 @@ impl Logins {
         let uses_sasl = brokers.iter().chain(controller).any(|it| security.protocol(&it.name).uses_sasl());
         let jaas_file =
             if uses_sasl { read_jaas_file(rt, &security).await.map_err(|it| vec![it])? } else { None };
-        let has_peers = settings.quorum_voters.len() > 1 || !settings.roles.controller;
+        let has_peers = settings.other_controllers().next().is_some() || !settings.roles.controller;
         let may_have_other_brokers = has_peers || controller.is_some();
         let (mut listeners, mut refreshers, mut stores) = (Vec::new(), Vec::new(), Vec::new());
         let (mut errors, http_listeners) = (Vec::new(), settings.http().listeners);

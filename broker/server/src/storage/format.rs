@@ -2,7 +2,7 @@
 //! start.
 //!
 //! ```text
-//! new ──▶ quorum-state, for a voter of a new cluster ──▶ bootstrap.checkpoint ──▶ meta.properties: formatted
+//! new ──▶ quorum-state, for a voter of a new cluster ──▶ bootstrap records ──▶ meta.properties: formatted
 //! ```
 //!
 //! In a quorum of several, a voter without `quorum-state` cannot know whether it has voted, because its disk
@@ -10,6 +10,7 @@
 //! cluster are formatted with that file, and a voter with a replaced disk is formatted without it.
 
 use super::bootstrap::{self, CREDENTIAL_BYTES_MAX, CREDENTIALS_MAX};
+use super::initial_voters::{self, InitialControllers};
 use crate::error::StartError;
 use bytes::Bytes;
 use controller::METADATA_TOPIC;
@@ -18,6 +19,7 @@ use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use model::{ClusterId, DirectoryId, PartitionIndex, Timestamp, Uuid};
 use raft::{ELECTION_FILE_NAME, ElectionState};
+use records::control::VotersRecord;
 use runtime::{Disk, DiskErrorKind, EntryKind, Runtime};
 use sasl::scram::ScramUser;
 use std::path::Path;
@@ -60,8 +62,28 @@ pub async fn format_with_users<R: Runtime>(
     formatting: Formatting,
     users: &[ScramUser],
 ) -> Result<Formatted, StartError> {
+    format_with_quorum(rt, settings, formatting, users, None).await
+}
+
+/// As [`format_with_users`], for a quorum with dynamic voters if `initial` is given.
+pub async fn format_with_quorum<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    formatting: Formatting,
+    users: &[ScramUser],
+    initial: Option<&InitialControllers>,
+) -> Result<Formatted, StartError> {
     check_users(users).map_err(StartError::Settings)?;
-    if has_other_nodes(settings) && settings.cluster_id.is_none() {
+    let mut meta = meta_properties(rt, settings);
+    // A replacement gets a new directory ID, because the old one stands for the lost votes and records.
+    let initial = if formatting.replacement && settings.quorum_voters.is_empty() && has_other_nodes(settings)
+    {
+        Some(&InitialControllers::None)
+    } else {
+        initial
+    };
+    let voters = initial_voters::voters(settings, initial, meta.directory).map_err(StartError::Settings)?;
+    if (has_other_nodes(settings) || voters.len() > 1) && settings.cluster_id.is_none() {
         let why =
             "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
         return Err(StartError::Settings(why.to_owned()));
@@ -85,7 +107,7 @@ pub async fn format_with_users<R: Runtime>(
         check(&meta, settings)?;
         return Ok(Formatted::Before(meta));
     }
-    reject_foreign_data(rt.disk()).await?;
+    reject_foreign_data(rt.disk(), initial_voters::is_own_file).await?;
     let votes = settings.quorum_voters.len() > 1
         && settings.quorum_voters.iter().any(|voter| voter.id == settings.node_id);
     let written = match votes && !formatting.replacement {
@@ -93,9 +115,18 @@ pub async fn format_with_users<R: Runtime>(
         false => remove_election_state(rt.disk()).await,
     };
     written.map_err(|error| StartError::Directory(error.into()))?;
-    let written = bootstrap::write(rt.disk(), users, Timestamp(rt.wall_ms())).await;
+    let mut written = Ok(());
+    if let Some(own) = voters.iter().find(|voter| voter.key.id == settings.node_id) {
+        meta.directory = own.key.directory;
+        written = create_metadata_dir(rt.disk()).await;
+    }
     written.map_err(|error| StartError::Directory(error.into()))?;
-    let meta = meta_properties(rt, settings);
+    let listener = settings.security().controller_listener;
+    let voters: Vec<_> =
+        voters.iter().map(|voter| initial_voters::new_voter(voter.key, &listener, &voter.endpoint)).collect();
+    let voters = (!voters.is_empty()).then_some(VotersRecord { version: 0, voters });
+    let written = bootstrap::write(rt.disk(), users, voters, Timestamp(rt.wall_ms())).await;
+    written.map_err(|error| StartError::Directory(error.into()))?;
     directory.format(meta.clone()).await.map_err(|error| StartError::Directory(error.into()))?;
     Ok(Formatted::Now(meta))
 }
@@ -152,7 +183,7 @@ pub(crate) async fn check_identity<D: Disk>(disk: &D, settings: &BrokerSettings)
 
 /// Checks that a start may format the directory.
 async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Result<(), StartError> {
-    reject_foreign_data(disk).await?;
+    reject_foreign_data(disk, |_| false).await?;
     if has_other_nodes(settings) && settings.cluster_id.is_none() {
         // Otherwise each node would create its own cluster.
         let why = "it is not formatted, and this node is one of several: run `tidemark format`, or set \
@@ -164,7 +195,7 @@ async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Resu
 
 /// Whether the cluster has other nodes, which must agree on the cluster ID before any of them starts.
 fn has_other_nodes(settings: &BrokerSettings) -> bool {
-    settings.quorum_voters.len() > 1 || !settings.roles.controller
+    settings.other_controllers().next().is_some() || !settings.roles.controller
 }
 
 fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartError> {
@@ -188,8 +219,8 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
 }
 
 /// Rejects an unformatted directory that holds partitions. They may be another node's, and would be adopted
-/// under a new identity or left unused.
-async fn reject_foreign_data<D: Disk>(disk: &D) -> Result<(), StartError> {
+/// under a new identity or left unused. `is_rewritten` names the files that the caller replaces or removes.
+async fn reject_foreign_data<D: Disk>(disk: &D, is_rewritten: fn(&str) -> bool) -> Result<(), StartError> {
     let failed = |error: runtime::DiskError| StartError::Directory(error.into());
     let entries = disk.list(Path::new("")).await.map_err(failed)?;
     let dirs = entries.iter().filter(|entry| entry.kind == EntryKind::Dir);
@@ -199,7 +230,8 @@ async fn reject_foreign_data<D: Disk>(disk: &D) -> Result<(), StartError> {
         let dir = partition.dir();
         // An interrupted format can leave a metadata directory with only the election state.
         let entries = disk.list(&dir).await.map_err(failed)?;
-        let election_only = |entry: &runtime::Entry| entry.name.starts_with(ELECTION_FILE_NAME);
+        let election_only =
+            |entry: &runtime::Entry| entry.name.starts_with(ELECTION_FILE_NAME) || is_rewritten(&entry.name);
         if partition == metadata() && entries.iter().all(election_only) {
             let text = log::read_text(disk, &dir.join(ELECTION_FILE_NAME)).await;
             let text = text.map_err(|error| StartError::Directory(error.into()))?;
@@ -243,14 +275,16 @@ async fn write_election_state<D: Disk>(
     disk: &D,
     settings: &BrokerSettings,
 ) -> Result<(), runtime::DiskError> {
-    let dir = metadata().dir();
-    match disk.create_dir(&dir).await {
-        Err(error) if error.kind != DiskErrorKind::AlreadyExists => return Err(error),
-        _ => {}
-    }
-    disk.sync_dir(Path::new("")).await?;
+    create_metadata_dir(disk).await?;
     let never = ElectionState::NONE.encode(settings.quorum_voters.iter().map(|voter| voter.id));
-    log::replace(disk, &dir, ELECTION_FILE_NAME, Bytes::from(never)).await
+    log::replace(disk, &metadata().dir(), ELECTION_FILE_NAME, Bytes::from(never)).await
+}
+
+async fn create_metadata_dir<D: Disk>(disk: &D) -> Result<(), runtime::DiskError> {
+    match disk.create_dir(&metadata().dir()).await {
+        Err(error) if error.kind != DiskErrorKind::AlreadyExists => Err(error),
+        _ => disk.sync_dir(Path::new("")).await,
+    }
 }
 
 /// Removes the election state that an interrupted format may have left.

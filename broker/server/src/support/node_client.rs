@@ -335,11 +335,11 @@ impl<R: Runtime> OpenConnection<R> {
 }
 
 /// ApiVersions does not name the software. But Kafka supports every `metadata.version` back to 3.3, and
-/// Tidemark none before 4.3.
+/// Tidemark none before 4.0.
 fn is_tidemark(response: &ApiVersionsResponse) -> bool {
     let mut supported = response.supported_features.iter();
     supported.any(|feature| {
-        feature.name == features::METADATA_VERSION && feature.min_version >= features::METADATA_VERSION_4_3
+        feature.name == features::METADATA_VERSION && feature.min_version >= features::METADATA_VERSION_MIN
     })
 }
 

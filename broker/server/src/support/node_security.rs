@@ -53,7 +53,7 @@ impl NodeSecurity {
         let brokers = ListenerClient::load(rt, &security, &security.inter_broker_listener, mechanism).await;
         let (listener, mechanism) = (&security.controller_listener, security.controller_mechanism);
         let controllers = ListenerClient::load(rt, &security, listener, mechanism).await;
-        let has_peers = settings.quorum_voters.iter().any(|voter| voter.id != settings.node_id);
+        let has_peers = settings.other_controllers().next().is_some();
         let error = controllers.error.clone().or(brokers.error.clone().filter(|_| settings.roles.broker));
         match error.filter(|_| has_peers) {
             Some(error) => Err(error),

@@ -51,10 +51,20 @@ pub(crate) fn respond(
         max_version_level: level,
         min_version_level: level,
     };
+    let mut supported = features::supported();
+    // A cluster cannot return from 4.3-IV0, and Tidemark c6f19e4 recognizes its peers by this minimum.
+    if let Some(range) = supported.get_mut(features::METADATA_VERSION)
+        && !(range.min..features::METADATA_VERSION_4_3)
+            .contains(&image.feature_level(features::METADATA_VERSION))
+    {
+        range.min = features::METADATA_VERSION_4_3;
+    }
+    let kraft = Some((features::KRAFT_VERSION, context.replicas.controllers.load().kraft_version()));
+    let kraft = kraft.filter(|(_, level)| *level > 0 && image.is_bootstrapped());
     let response = ApiVersionsResponse {
-        supported_features: features::supported().into_iter().map(supported_feature).collect(),
+        supported_features: supported.into_iter().map(supported_feature).collect(),
         finalized_features_epoch: image.finalized_features_epoch(),
-        finalized_features: image.finalized_features().map(finalized).collect(),
+        finalized_features: image.finalized_features().chain(kraft).map(finalized).collect(),
         ..ApiVersionsResponse::offering(supported_apis)
     };
     encode(request_ctx, &response.for_version(request_ctx.version), Vec::new())

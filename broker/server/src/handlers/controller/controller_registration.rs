@@ -12,6 +12,9 @@ use protocol::messages::controller_registration::{
 };
 use std::sync::Arc;
 
+/// Maximum number of registered controllers, from which on only voters can register.
+const REGISTRATIONS_MAX: usize = 256;
+
 pub(crate) async fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
@@ -19,8 +22,12 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
     let request = read(request);
-    // Accept only voters, because a registration is never removed from the metadata.
-    let outcome = match context.replicas.voters.contains_key(&request.id) {
+    // A registration is never removed from the metadata, so only a node that can become a voter may register.
+    let (controllers, image) = (context.replicas.controllers.load(), context.image());
+    let has_room = image.controller(request.id).is_some() || image.controllers().count() < REGISTRATIONS_MAX;
+    let may_register =
+        controllers.voters().contains_key(&request.id) || (controllers.are_dynamic() && has_room);
+    let outcome = match may_register {
         true => context.metadata.register_controller(request).await,
         false => Err(ApiError {
             reason: Reason::InvalidRegistration,

@@ -44,7 +44,7 @@ pub(crate) async fn apply(
         node_id: id.0,
         listeners: vec![Listener { name: at.name.clone(), host: at.host.clone(), port: at.port }],
     };
-    let nodes = context.replicas.voters.iter().map(node).collect();
+    let nodes = context.replicas.controllers.load().voters().iter().map(node).collect();
     let topic = AnsweredTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
     let response = DescribeQuorumResponse {
         topics: vec![topic],

@@ -16,5 +16,6 @@ pub(crate) mod describe_quorum;
 pub(crate) mod elect_leaders;
 pub(crate) mod incremental_alter_configs;
 pub(crate) mod quorum;
+pub(crate) mod raft_voters;
 pub(crate) mod unregister_broker;
 pub(crate) mod update_features;

@@ -10,8 +10,9 @@
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use crate::kraft::wire::BYTES_MAX;
-use crate::kraft::{QuorumMembers, RaftReply, wire};
+use crate::kraft::{LeaderAddress, QuorumMembers, RaftReply, wire};
 use controller::NodeEndpoint;
+use model::config::Endpoint;
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochRequest;
 use protocol::messages::end_quorum_epoch::EndQuorumEpochRequest;
 use protocol::messages::fetch::FetchRequest;
@@ -32,7 +33,7 @@ pub(crate) async fn vote(
             wire::vote::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response),
+                leader(&context.replicas, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::vote::error_response(code),
@@ -45,13 +46,17 @@ pub(crate) async fn begin_epoch(
     request_ctx: RequestContext,
     request: BeginQuorumEpochRequest,
 ) -> Result<Outcome, RequestError> {
+    let controllers = context.replicas.controllers.load();
+    let at = request.leader_endpoints.iter().find(|at| controllers.is_listener(&at.name));
+    let endpoint = at.map(|at| Endpoint { host: at.host.clone(), port: at.port });
     let response = match wire::begin_epoch::read(&context.replicas.local, request) {
         Ok(request) => {
+            report_leader(context, &request, endpoint).await;
             let reply = call_quorum(context, request).await?;
             wire::begin_epoch::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response),
+                leader(&context.replicas, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::begin_epoch::error_response(code),
@@ -64,13 +69,17 @@ pub(crate) async fn end_epoch(
     request_ctx: RequestContext,
     request: EndQuorumEpochRequest,
 ) -> Result<Outcome, RequestError> {
+    let controllers = context.replicas.controllers.load();
+    let at = request.leader_endpoints.iter().find(|at| controllers.is_listener(&at.name));
+    let endpoint = at.map(|at| Endpoint { host: at.host.clone(), port: at.port });
     let response = match wire::end_epoch::read(&context.replicas.local, request) {
         Ok(request) => {
+            report_leader(context, &request, endpoint).await;
             let reply = call_quorum(context, request).await?;
             wire::end_epoch::response(
                 request_ctx.version,
                 &reply.response,
-                leader(&context.replicas, &reply.response),
+                leader(&context.replicas, &reply.response).as_ref(),
             )
         }
         Err(code) => wire::end_epoch::error_response(code),
@@ -102,7 +111,11 @@ pub(crate) async fn fetch(
         records.push(bytes);
         let read = wire::fetch::LogData { records, log_start };
         let leader = leader(&context.replicas, &response);
-        encode(&request_ctx, &wire::fetch::response(request_ctx.version, &response, read, leader), Vec::new())
+        encode(
+            &request_ctx,
+            &wire::fetch::response(request_ctx.version, &response, read, leader.as_ref()),
+            Vec::new(),
+        )
     })))
 }
 
@@ -126,7 +139,7 @@ pub(crate) async fn fetch_snapshot(
                 wire::fetch_snapshot::response(
                     request_ctx.version,
                     &response,
-                    leader(&context.replicas, &response),
+                    leader(&context.replicas, &response).as_ref(),
                 )
             }
             Err(code) => wire::fetch_snapshot::error_response(code),
@@ -140,6 +153,15 @@ async fn call_quorum(context: &Context, request: Request) -> Result<RaftReply, R
 }
 
 /// The endpoint of the leader that a response names.
-fn leader<'a>(replicas: &'a QuorumMembers, response: &Response) -> Option<&'a NodeEndpoint> {
-    replicas.voters.get(&response.leader?)
+fn leader(replicas: &QuorumMembers, response: &Response) -> Option<NodeEndpoint> {
+    replicas.endpoint(response.leader?)
+}
+
+/// Passes on the address that a leader gives in its request, because the local voter set may lack it.
+async fn report_leader(context: &Context, request: &Request, endpoint: Option<Endpoint>) {
+    if let Request::BeginEpoch { epoch, leader } | Request::EndEpoch { epoch, leader, .. } = request
+        && let Some(endpoint) = endpoint
+    {
+        context.metadata.report_leader(LeaderAddress { epoch: *epoch, id: *leader, endpoint }).await;
+    }
 }

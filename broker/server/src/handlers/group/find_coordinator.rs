@@ -139,7 +139,11 @@ fn error_result(key: &str, code: ErrorCode) -> Coordinator {
 /// may be about to register, because the topic keeps the factor that it is created with.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
     // If this node is both a voter and a broker, assume that the other voters are brokers too.
-    let combined_nodes = if settings.roles.controller { settings.quorum_voters.len() } else { 0 };
+    let combined_nodes = if settings.roles.controller {
+        settings.quorum_voters.len().max(settings.quorum_bootstrap_servers.len())
+    } else {
+        0
+    };
     let brokers = registered.max(combined_nodes).max(1);
     // Without a controller listener, or with one on loopback only, no broker on another machine can join.
     let is_local_only = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());

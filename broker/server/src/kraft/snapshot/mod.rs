@@ -19,13 +19,14 @@ use super::log_replay::ReplayError;
 use crate::storage::checkpoints::LogOffsets;
 use crate::storage::dir_failure::LogDirFailure;
 use bytes::Bytes;
-use controller::ClusterImage;
+use controller::{ClusterImage, features};
 use log::AppendError;
 use log::snapshot::{SnapshotError, Snapshots};
 use model::{Offset, SnapshotId, Timestamp};
 use policy::RetainedSnapshot;
 use raft::{Input, Rejection, SnapshotPiece};
 use records::batch::BatchHeader;
+use records::control::VotersRecord;
 use runtime::{Disk, DiskError, DiskErrorKind, Event, Runtime};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
@@ -92,8 +93,9 @@ impl<R: Runtime> KraftDriver<R> {
         let (sender, receiver) = oneshot::channel();
         let (files, dir_failure, image) = (self.snapshots.clone(), self.dir_failure.clone(), image.clone());
         self.taking = Some(SnapshotInProgress { id, last_contained, outcome: Outcome::Awaited(receiver) });
+        let voters = self.quorum.voter_history().below(end).cloned();
         self.rt.spawn_detached("snapshot", async move {
-            if let Some(written) = write(&files, &dir_failure, id, &image, last_contained).await {
+            if let Some(written) = write(&files, &dir_failure, id, &image, voters, last_contained).await {
                 // The driver may have stopped.
                 let _ = sender.send(written);
             }
@@ -225,8 +227,14 @@ impl<R: Runtime> KraftDriver<R> {
             return self.not_installed(id, error).await;
         }
         let cluster = self.controller.committed().cluster_id().clone();
-        let image = match restore::load(&self.snapshots, id, &cluster).await {
-            Ok(image) => image.expect("a snapshot that was just written"),
+        let load = async {
+            Ok((
+                restore::load(&self.snapshots, id, &cluster).await?,
+                restore::voters(&self.snapshots, id).await?,
+            ))
+        };
+        let (image, voters) = match load.await {
+            Ok((image, voters)) => (image.expect("a snapshot that was just written"), voters),
             Err(restore::LoadError::Snapshot(SnapshotError::Disk(error))) => {
                 return Err(DriverError::Disk(error));
             }
@@ -258,6 +266,7 @@ impl<R: Runtime> KraftDriver<R> {
         self.checkpoints.record(self.log_offsets());
         info!(snapshot = %id, bytes, "installed the leader's snapshot in place of the metadata log");
         self.controller.load(image);
+        self.quorum.snapshot_has_voters(voters);
         // In an idle cluster, no append follows that would show that the disk has space again.
         self.record_write_result(true);
         Ok(Input::SnapshotInstalled(id))
@@ -302,10 +311,13 @@ async fn write<D: Disk>(
     dir_failure: &LogDirFailure,
     id: SnapshotId,
     image: &ClusterImage,
+    voters: Option<VotersRecord>,
     last_contained: Timestamp,
 ) -> Option<Result<u64, SnapshotError>> {
     // Use the log's timestamp instead of this node's clock, so that all nodes write the same bytes.
     let batches = records::snapshot::write(image.records(), id.epoch, last_contained, last_contained);
+    let batches =
+        batches.with_voters(voters).for_metadata_version(image.feature_level(features::METADATA_VERSION));
     let mut writer = match files.begin(id).await {
         Ok(writer) => writer,
         Err(error) => return Some(Err(error.into())),

@@ -13,13 +13,14 @@
 
 use super::policy::RetainedSnapshot;
 use crate::kraft::driver::METADATA;
+use crate::kraft::log_replay;
 use crate::kraft::startup::BootError;
 use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use controller::ClusterImage;
 use log::snapshot::{Snapshot, SnapshotError, Snapshots};
 use log::{Log, PartitionName};
 use model::{ClusterId, LeaderEpoch, Offset, SnapshotId, Timestamp};
-use raft::{EpochStart, LogView};
+use raft::{EpochStart, InvalidVoters, LogView, VoterHistory};
 use records::control::ControlRecord;
 use records::snapshot::{Part, ReadError, metadata};
 use runtime::{Disk, Event, Runtime};
@@ -36,6 +37,8 @@ pub(crate) struct Restored<D: Disk> {
     pub(crate) image: Option<ClusterImage>,
     /// The Raft core's view of the log.
     pub(crate) view: LogView,
+    /// The voter sets from the latest snapshot on.
+    pub(crate) history: VoterHistory,
 }
 
 /// Restores the metadata from `log`, which was just opened, and the snapshots in its directory.
@@ -50,6 +53,7 @@ pub(crate) async fn restore<R: Runtime>(
     let opened = Snapshots::open(rt.disk().clone(), log.dir().to_owned()).await;
     let (snapshots, mut ids) = opened.map_err(|error| failed(&error))?;
     // Kafka may keep a bootstrap snapshot at offset 0. It covers no record of the log.
+    let formatted = ids.iter().copied().find(|id| id.end == Offset::ZERO);
     ids.retain(|id| id.end > Offset::ZERO);
     let chosen = choose(&snapshots, &ids, log.start(), cluster).await?;
     let latest = chosen.as_ref().map(|(id, _)| *id);
@@ -79,7 +83,33 @@ pub(crate) async fn restore<R: Runtime>(
     if let Some(latest) = latest {
         info!(snapshot = %latest, log_start = %start, log_end = %log.end(), "restored the metadata");
     }
-    Ok(Restored { snapshots, kept, image: chosen.map(|(_, image)| image), view })
+    let mut history = match latest.or(formatted) {
+        Some(id) => {
+            voters(&snapshots, id).await.map_err(|error| BootError(format!("snapshot {id}: {error}")))?
+        }
+        None => VoterHistory::default(),
+    };
+    log_replay::read_voters(log, latest.map_or(start, |id| id.end), &mut history).await.map_err(BootError)?;
+    Ok(Restored { snapshots, kept, image: chosen.map(|(_, image)| image), view, history })
+}
+
+/// The voter set in the control batches at the start of a snapshot.
+pub(crate) async fn voters<D: Disk>(
+    snapshots: &Snapshots<D>,
+    id: SnapshotId,
+) -> Result<VoterHistory, LoadError> {
+    let snapshot =
+        snapshots.read(id).await.map_err(|error| LoadError::Snapshot(SnapshotError::Disk(error)))?;
+    let Some(snapshot) = snapshot else { return Ok(VoterHistory::default()) };
+    let (mut parts, mut voters) = (snapshot.parts(), None);
+    while let Some(Part::Control(records)) = parts.next().await.map_err(LoadError::Snapshot)? {
+        for record in records {
+            if let ControlRecord::Voters(record) = record {
+                voters = Some(record);
+            }
+        }
+    }
+    VoterHistory::of_snapshot(id.end, voters).map_err(LoadError::Voters)
 }
 
 /// Loads the latest usable snapshot. `None` if there is none and the log starts at offset 0.
@@ -171,6 +201,9 @@ pub(crate) enum LoadError {
     /// A record is inconsistent with the earlier ones.
     #[error("{0}")]
     Inconsistent(controller::ReplayError),
+    /// Its voter set is invalid.
+    #[error("{0}")]
+    Voters(InvalidVoters),
     /// It has more records than the log prefix that it replaces.
     #[error("more records than the log had")]
     TooManyRecords,

@@ -1,0 +1,233 @@
+//! Changes of the voter set (KIP-853): the requests to the metadata task, and their execution on the leader.
+//! `raft::Quorum::propose_voters` has the rules that keep a change safe.
+
+use super::controller_writes::PendingCommits;
+use super::driver::{DriverError, KraftDriver};
+use super::error_codes;
+use super::handle::{Handle, Request};
+use controller::{ApiError, Direction, Reason, UpdateFeatures, features};
+use log::AppendError;
+use model::config::Endpoint;
+use model::{BrokerId, Offset};
+use protocol::ErrorCode;
+use raft::{Input, ReplicaKey, VoterChange, VoterChangeError};
+use records::control::{ControlRecord, Voter};
+use runtime::Runtime;
+use tokio::sync::oneshot;
+use tracing::info;
+
+/// Maximum number of listeners of one voter.
+const LISTENERS_MAX: usize = 16;
+
+/// The reason why a voter change failed, with a message for the client.
+pub type VoterError = (ErrorCode, String);
+
+/// A request to change the voters.
+pub struct ChangeVoters {
+    /// The cluster ID that the client expects.
+    pub cluster: Option<String>,
+    /// The change. The metadata task fills in the voters of [`VoterChange::Store`].
+    pub change: VoterChange,
+    /// Whether to respond only when the change is committed. A voter that sends the request on its fetch
+    /// connection cannot acknowledge the record until it has the response.
+    pub waits_for_commit: bool,
+}
+
+pub(super) type VoterReply = oneshot::Sender<Result<(), VoterError>>;
+
+impl Handle {
+    /// Changes the voters. After a timeout or a resignation, the change may still commit.
+    pub async fn change_voters(&self, request: ChangeVoters) -> Result<(), VoterError> {
+        let not_leader = |message: &str| (ErrorCode::NotLeaderOrFollower, message.to_owned());
+        if let Some(message) = self.rejects_writes {
+            return Err(not_leader(message));
+        }
+        let (reply, response) = oneshot::channel();
+        // If the task has stopped, the reply channel is dropped with the request.
+        let _ = self.requests.send(Request::ChangeVoters(request, reply)).await;
+        response.await.unwrap_or_else(|_| Err(not_leader("The node is stopping.")))
+    }
+
+    /// Changes the levels of finalized features. The level of `kraft.version` is 1 once the log has the voters.
+    pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), ApiError> {
+        let update = |request: UpdateFeatures| {
+            self.change(move |context| context.controller.update_features(&request))
+        };
+        let Some(kraft) = request.updates.iter().rfind(|update| update.name == features::KRAFT_VERSION)
+        else {
+            return update(request).await;
+        };
+        update(UpdateFeatures { validate_only: true, ..request.clone() }).await?;
+        let invalid = |why: &str| ApiError {
+            reason: Reason::InvalidUpdateVersion,
+            message: format!("Invalid update version {} for feature {}. {why}", kraft.level, kraft.name),
+        };
+        match (self.controllers.load().kraft_version(), kraft.level) {
+            (1, 0) => return Err(invalid("Can't downgrade the version of this feature.")),
+            (0, 1) if kraft.direction == Some(Direction::Up) && !request.validate_only => {
+                let change = VoterChange::Store(Vec::new());
+                let stored =
+                    self.change_voters(ChangeVoters { cluster: None, change, waits_for_commit: true });
+                stored.await.map_err(|(code, message)| match code {
+                    ErrorCode::NotLeaderOrFollower => ApiError { reason: Reason::NotController, message },
+                    _ => invalid(&message),
+                })?;
+            }
+            _ => {}
+        }
+        update(request).await
+    }
+}
+
+impl<R: Runtime> KraftDriver<R> {
+    /// Appends a voter change, and responds to its request.
+    pub(super) async fn change_voters(
+        &mut self,
+        request: ChangeVoters,
+        reply: VoterReply,
+    ) -> Result<(), DriverError> {
+        let waits_for_commit = request.waits_for_commit;
+        let appended = match self.check_change(request) {
+            Ok(change) => self.append_voters(change).await?,
+            Err(error) => Err(error),
+        };
+        match appended {
+            Ok(Some(end)) if waits_for_commit => respond_on_commit(&mut self.pending, end, reply),
+            // The client may have stopped waiting.
+            outcome => drop(reply.send(outcome.map(drop))),
+        }
+        Ok(())
+    }
+
+    /// On the leader, writes the voter set of a formatted directory to the log, and updates its own address.
+    pub(super) async fn store_own_voter(&mut self) -> Result<(), DriverError> {
+        let latest = self.quorum.voter_history().latest().filter(|_| self.controller.active().is_some());
+        let own = match latest {
+            Some((offset, _)) if offset < Offset::ZERO => self.members.own_voter(),
+            Some(_) => self.members.changed_own_voter(),
+            None => None,
+        };
+        if let Some(own) = own {
+            // After a rejection, the next iteration of the task tries again.
+            let _ = self.append_voters(VoterChange::Update(own)).await?;
+        }
+        Ok(())
+    }
+
+    /// Publishes the voters' addresses if the log has changed them.
+    pub(super) fn publish_voters(&self) {
+        let (latest, known) = (self.quorum.voter_history().latest(), self.members.controllers.load());
+        let latest = latest.map(|(_, record)| record);
+        if latest != known.stored.as_ref() {
+            let voters: Vec<i32> = self.quorum.config().voters.iter().map(|voter| voter.id.0).collect();
+            info!(?voters, "the voter set of the metadata quorum has changed");
+            self.members.controllers.publish(known.with_stored(latest.cloned()));
+        }
+    }
+
+    /// Checks what the Raft core cannot: the cluster ID, the listeners and the supported versions.
+    fn check_change(&self, request: ChangeVoters) -> Result<VoterChange, VoterError> {
+        let cluster = &self.members.local.cluster;
+        if let Some(given) = request.cluster.filter(|given| **given != *cluster.0) {
+            let message = format!("The given id \"{given}\" doesn't match the cluster id \"{cluster}\"");
+            return Err((ErrorCode::InconsistentClusterId, message));
+        }
+        if self.controller.active().is_none() {
+            return Err(rejection(VoterChangeError::NotLeader));
+        }
+        let invalid = |message: &str| (ErrorCode::InvalidRequest, message.to_owned());
+        let check_key = |key: ReplicaKey| match key.id.0 >= 0 && key.directory.is_some() {
+            true => Ok(()),
+            false => Err(invalid("The request needs the node ID and the directory ID of the voter.")),
+        };
+        let controllers = self.members.controllers.load();
+        let check_voter = |voter: &Voter| {
+            check_key(raft::voter_key(voter))?;
+            match controllers.own_listener(&voter.endpoints) {
+                Some(_) if voter.endpoints.len() <= LISTENERS_MAX => Ok(()),
+                Some(_) => Err(invalid("The voter has too many listeners.")),
+                None => Err(invalid("The voter's listeners must include the leader's controller listener.")),
+            }
+        };
+        match &request.change {
+            VoterChange::Remove(key) => check_key(*key)?,
+            VoterChange::Update(voter) => check_voter(voter)?,
+            VoterChange::Add(voter) => {
+                check_voter(voter)?;
+                let id = BrokerId(voter.voter_id);
+                // A broker fetches the log too, but cannot vote.
+                let registered = self.controller.speculative().controller(id);
+                let range = registered.and_then(|node| node.features.get(features::KRAFT_VERSION));
+                let is_new = controllers.stored.is_some() && !controllers.voters().contains_key(&id);
+                if is_new && !range.is_some_and(|range| range.contains(1)) {
+                    let message = format!(
+                        "Node {id} has not registered as a controller that supports kraft.version 1."
+                    );
+                    return Err((ErrorCode::RequestTimedOut, message));
+                }
+            }
+            VoterChange::Store(_) => {
+                let voter = |key: ReplicaKey| {
+                    let known =
+                        self.members.endpoint(key.id).map(|at| Endpoint { host: at.host, port: at.port });
+                    Some(controllers.new_voter(key, &known.or_else(|| self.settings.controller_endpoint())?))
+                };
+                let voters: Option<Vec<Voter>> = self.quorum.config().voters.iter().map(voter).collect();
+                let voters = voters
+                    .ok_or_else(|| invalid("The controller has no controller listener to advertise."))?;
+                return Ok(VoterChange::Store(voters));
+            }
+        }
+        Ok(request.change)
+    }
+
+    /// Returns the end of the appended batch, or `None` if nothing changes.
+    async fn append_voters(
+        &mut self,
+        change: VoterChange,
+    ) -> Result<Result<Option<Offset>, VoterError>, DriverError> {
+        let (placed, records) = match self.quorum.propose_voters(self.rt.now(), change) {
+            Ok(Some(proposal)) => proposal,
+            Ok(None) => return Ok(Ok(None)),
+            Err(error) => return Ok(Err(rejection(error))),
+        };
+        let Ok(batch) = ControlRecord::batch(&records, placed.base, placed.epoch, self.wall()) else {
+            self.quorum.withdraw(placed);
+            return Ok(Err((ErrorCode::InvalidRequest, "A listener's name or host is too long.".to_owned())));
+        };
+        match self.append_batches(batch).await {
+            Ok(()) => self.controller.appended_control_records(placed.end),
+            Err(DriverError::Append(AppendError::NoSpace(_))) => {
+                self.quorum.withdraw(placed);
+                return Ok(Err((ErrorCode::KafkaStorageError, "The disk is full.".to_owned())));
+            }
+            Err(error) => return Err(error),
+        }
+        self.perform(Input::Appended { end: self.log.end() }).await?;
+        Ok(match self.controller.active() == Some(placed.epoch) {
+            true => Ok(Some(placed.end)),
+            false => Err(rejection(VoterChangeError::NotLeader)),
+        })
+    }
+}
+
+fn respond_on_commit(pending: &mut PendingCommits, end: Offset, reply: VoterReply) {
+    let failed = |ApiError { reason, message }| match reason {
+        Reason::NotController => (ErrorCode::NotLeaderOrFollower, message),
+        _ => (error_codes::controller(reason), message),
+    };
+    pending.add(end, Box::new(move |committed| drop(reply.send(committed.map(drop).map_err(failed)))));
+}
+
+/// Kafka's error code for a rejected change.
+fn rejection(error: VoterChangeError) -> VoterError {
+    let code = match error {
+        VoterChangeError::NotLeader => ErrorCode::NotLeaderOrFollower,
+        VoterChangeError::Pending | VoterChangeError::Lagging(_) => ErrorCode::RequestTimedOut,
+        VoterChangeError::Static => ErrorCode::UnsupportedVersion,
+        VoterChangeError::Duplicate(_) => ErrorCode::DuplicateVoter,
+        VoterChangeError::NotFound(_) | VoterChangeError::Last => ErrorCode::VoterNotFound,
+        VoterChangeError::TooMany => ErrorCode::InvalidRequest,
+    };
+    (code, error.to_string())
+}
