@@ -19,6 +19,7 @@
 
 mod broker;
 mod cluster;
+mod mixed_cluster;
 mod peer;
 mod peers;
 mod registry;
@@ -29,6 +30,7 @@ mod tools;
 
 pub use broker::{Broker, binary, directory, free_port};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
+pub use mixed_cluster::{MixedCluster, Software};
 pub use peer::Peer;
 pub use peers::Peers;
 pub use registry::run_with_registry_failover;

@@ -137,6 +137,20 @@ pub fn kafka_tools() -> Option<Command> {
     Some(command)
 }
 
+/// `java` with the broker of a Kafka release, and a logger, on the class path. Fetches them if necessary.
+pub(crate) fn kafka_release(version: &str) -> Command {
+    let home = root().join("target").join(format!("kafka-{version}"));
+    let pom =
+        std::fs::read_to_string(root().join("tests/kafka-tools/release.pom.xml")).expect("the template");
+    let project = home.join("project");
+    std::fs::create_dir_all(&project).expect("a directory for the jars");
+    std::fs::write(project.join("pom.xml"), pom.replace("@VERSION@", version)).expect("writing pom.xml");
+    assert!(fetch_jars(&project, &home), "Maven is missing");
+    let mut command = Command::new("java");
+    command.arg("-cp").arg(home.join("libs").join("*"));
+    command
+}
+
 /// Fetches Apache Kafka's tools if necessary. Returns false if Maven is missing.
 fn fetch_kafka_tools() -> bool {
     fetch_jars(&root().join("tests").join("kafka-tools"), &root().join("target").join("kafka-tools"))

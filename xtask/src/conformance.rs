@@ -7,6 +7,7 @@
 //!
 //! `cargo xtask conformance exactly_once` runs only Kafka Streams, Kafka Connect and Flink in their
 //! exactly-once modes. `cargo xtask conformance security` runs only the tests with TLS, SASL and ACLs.
+//! `cargo xtask conformance migration` moves Kafka clusters to Tidemark and back.
 //! `cargo xtask conformance suites` runs the clients' own test suites, and
 //! `cargo xtask conformance integrations` the examples.
 //! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
@@ -52,6 +53,10 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "exactly_once",
         "--test",
         "security",
+        "--test",
+        "migration",
+        "--test",
+        "voters",
         "--no-fail-fast",
         "--",
     ]);

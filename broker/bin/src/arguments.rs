@@ -117,6 +117,19 @@ pub struct Format {
     #[arg(long)]
     pub replacement: bool,
 
+    /// Create a quorum with dynamic voters, in which this node is the only voter at first.
+    #[arg(short = 's', long, group = "voters", conflicts_with = "replacement")]
+    pub standalone: bool,
+
+    /// Create a quorum with these dynamic voters. Give the same list to all of them.
+    #[arg(short = 'I', long, value_name = "ID@HOST:PORT:DIRECTORY_ID,…", value_delimiter = ',')]
+    #[arg(group = "voters", conflicts_with = "replacement")]
+    pub initial_controllers: Vec<server::InitialController>,
+
+    /// Join the quorum at controller.quorum.bootstrap.servers as an observer.
+    #[arg(short = 'N', long, group = "voters")]
+    pub no_initial_controllers: bool,
+
     /// A SCRAM user of a new cluster, such as 'SCRAM-SHA-256=[name=admin,password=secret]'. May be repeated.
     /// Give the same users to all controllers.
     #[arg(short = 'S', long, value_name = "CREDENTIAL")]
@@ -250,10 +263,6 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
         "--property" | "--formatter-property" | "--reader-property" => {
             Some("use --key-separator and --print-key to produce and print keys")
         }
-        "--standalone" | "--no-initial-controllers" | "--initial-controllers" => Some(
-            "list the controllers in controller.quorum.voters, or omit that setting for a single-node \
-             cluster",
-        ),
         _ => None,
     }
 }

@@ -52,7 +52,6 @@ fn kafka_tool_options_get_a_hint_with_the_equivalent() {
         ("consume --topic tide --from-beginning", "tidemark consume orders"),
         ("topics --create --topic tide", "tidemark topics create orders"),
         ("consume tide --property print.key=true", "--print-key"),
-        ("format --standalone -t id", "controller.quorum.voters"),
     ] {
         let read = Arguments::from_words(["tidemark"].into_iter().chain(typed.split(' ')));
         let hint = kafka_option_hint(&read.expect_err(typed)).expect(typed);

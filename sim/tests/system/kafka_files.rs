@@ -149,7 +149,9 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
 
         let wrong =
             [("tidemark.cluster.id", "another"), ("controller.quorum.bootstrap.servers", "10.9.9.9:1")];
-        for (overrides, more) in [(&[][..], &[][..]), (&wrong, &["cluster another", "bootstrap.servers"])] {
+        for (overrides, more) in
+            [(&[][..], &[][..]), (&wrong, &["cluster another", "controller.listener.names"])]
+        {
             let error = fixture.start(overrides).await.unwrap().unwrap_err();
             fixture.node.ended().await;
             for reason in features.iter().chain(&["AccessControlEntryRecord"]).chain(more) {

@@ -27,6 +27,7 @@ pub enum Effect {
 pub const APIS: &[(&str, Effect)] = &[
     ("AddOffsetsToTxn", Effect::Transaction),
     ("AddPartitionsToTxn", Effect::Transaction),
+    ("AddRaftVoter", Effect::None),
     ("AlterClientQuotas", Effect::Metadata),
     ("AlterConfigs", Effect::Metadata),
     ("AlterPartitionReassignments", Effect::Metadata),
@@ -74,6 +75,7 @@ pub const APIS: &[(&str, Effect)] = &[
     ("OffsetFetch", Effect::None),
     ("OffsetForLeaderEpoch", Effect::None),
     ("Produce", Effect::Log),
+    ("RemoveRaftVoter", Effect::None),
     ("RenewDelegationToken", Effect::Metadata),
     ("SaslAuthenticate", Effect::None),
     ("SaslHandshake", Effect::None),

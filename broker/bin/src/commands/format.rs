@@ -10,7 +10,7 @@ use model::text::escape;
 use runtime::Runtime;
 use runtime_tokio::Threads;
 use sasl::scram::{ScramUser, parse_add_scram};
-use server::{Formatted, Formatting, StartError};
+use server::{Formatted, Formatting, InitialControllers, StartError};
 use std::hash::{BuildHasher, RandomState};
 
 /// Formats the data directory of one node.
@@ -24,10 +24,16 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
     local::reject_cluster_dir(&data_dir)?;
     let threads = Threads { workers: 1, ..Threads::default() };
+    let initial = match &options.initial_controllers[..] {
+        _ if options.standalone => Some(InitialControllers::Standalone),
+        _ if options.no_initial_controllers => Some(InitialControllers::None),
+        [] => None,
+        voters => Some(InitialControllers::Listed(voters.to_vec())),
+    };
     let credentials = options.add_scram.clone();
     let formatted = threads.run(&data_dir, |rt| async move {
         let users: Result<Vec<_>, _> = credentials.iter().map(|text| scram_user(&rt, text)).collect();
-        server::format_with_users(&rt, &settings, formatting, &users?).await
+        server::format_with_quorum(&rt, &settings, formatting, &users?, initial.as_ref()).await
     });
     let formatted =
         formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;

@@ -22,21 +22,28 @@ impl BrokerSettings {
         voters.map(|voter| &voter.endpoint).chain(self.other_bootstrap_servers())
     }
 
-    /// The address of this node's controller listener for a voter set. It comes from
-    /// `controller.quorum.voters`, `advertised.listeners` or `listeners`. A listener on all interfaces gets the
-    /// advertised host of the inter-broker listener. `None` if none of these gives a host.
-    pub fn controller_endpoint(&self) -> Option<Endpoint> {
+    /// The address of this node's controller listener for a voter set, from `controller.quorum.voters`,
+    /// `advertised.listeners` or `listeners`. `None` if none of them gives a host.
+    pub fn configured_controller_endpoint(&self) -> Option<Endpoint> {
         let bound = self.controller_listeners.first()?;
-        let advertised = |name: &str| self.advertised_listeners.iter().find(|listener| listener.name == name);
-        let voter = self.quorum_voters.iter().find(|voter| voter.id == self.node_id);
-        let of_broker = advertised(&self.inter_broker_listener)
-            .map(|broker| Endpoint { host: broker.endpoint.host.clone(), port: bound.endpoint.port });
-        let candidates = [
-            voter.map(|voter| voter.endpoint.clone()),
-            advertised(&bound.name).map(|listener| listener.endpoint.clone()),
-            Some(bound.endpoint.clone()),
-            of_broker,
-        ];
-        candidates.into_iter().flatten().find(|at| !at.host.is_empty() && !at.is_wildcard())
+        let voter =
+            self.quorum_voters.iter().find(|voter| voter.id == self.node_id).map(|voter| &voter.endpoint);
+        let candidates = voter.into_iter().chain(self.advertised_as(&bound.name)).chain([&bound.endpoint]);
+        candidates.into_iter().find(|at| !at.host.is_empty() && !at.is_wildcard()).cloned()
+    }
+
+    /// As [`BrokerSettings::configured_controller_endpoint`], or else with the broker's advertised host.
+    pub fn controller_endpoint(&self) -> Option<Endpoint> {
+        self.configured_controller_endpoint().or_else(|| {
+            let host = self.advertised_as(&self.inter_broker_listener)?.host.clone();
+            Some(Endpoint { host, port: self.controller_listeners.first()?.endpoint.port })
+        })
+    }
+
+    fn advertised_as(&self, name: &str) -> Option<&Endpoint> {
+        self.advertised_listeners
+            .iter()
+            .find(|listener| listener.name == name)
+            .map(|listener| &listener.endpoint)
     }
 }

@@ -141,7 +141,7 @@ impl<R: Runtime> Inspection for Inspector<R> {
         Box::pin(async move {
             let client = self.authorize(identity, Subject::Timeline(&query))?;
             let mut nodes = self.brokers();
-            nodes.extend(self.context.replicas.voters.keys());
+            nodes.extend(self.context.replicas.controllers.load().voters().keys());
             let part = |reply| if let Reply::Timeline(part) = reply { Some(part) } else { None };
             let Parts { replies, silent } =
                 self.gather(&client, nodes, Query::Timeline(query.clone()), part).await;

@@ -90,7 +90,7 @@ impl<R: Runtime> Peers<R> {
         let image = self.context.image();
         let endpoint = match image.broker(to) {
             Some(broker) => broker.endpoint(&settings.inter_broker_listener)?,
-            None => replicas.voters.get(&to)?,
+            None => &replicas.endpoint(to)?,
         };
         let idle = self.links.with(|links| match links.get(&to) {
             Some(Link::Idle(client)) if client.to() == endpoint => links.remove(&to),

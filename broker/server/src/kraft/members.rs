@@ -71,7 +71,11 @@ impl QuorumMembers {
             Controllers { configured: voters.collect(), bootstrap, listener, stored, leader: None };
         let known = controllers.endpoint(settings.node_id);
         let own = match controllers.are_dynamic() && settings.roles.controller {
-            true => settings.controller_endpoint().map(|own| at(&controllers.listener, &own)).or(known),
+            true => {
+                let listener = |own: Endpoint| at(&controllers.listener, &own);
+                let configured = settings.configured_controller_endpoint().map(listener);
+                configured.or(known).or_else(|| settings.controller_endpoint().map(listener))
+            }
             false => known,
         };
         let limit = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);

@@ -9,6 +9,8 @@ use records::control::{KRaftVersionFeature, Voter, VoterEndpoint};
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
+const NO_ADDRESS: &str = "add the address of the controller listener to advertised.listeners";
+
 /// The options of `kafka-storage format` for dynamic voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InitialControllers {
@@ -68,6 +70,11 @@ pub(super) fn voters(
             return Err("--no-initial-controllers needs another node in controller.quorum.bootstrap.servers"
                 .to_owned());
         }
+        Some(InitialControllers::None)
+            if settings.roles.controller && settings.controller_endpoint().is_none() =>
+        {
+            return Err(NO_ADDRESS.to_owned());
+        }
         None | Some(InitialControllers::None) => return Ok(Vec::new()),
         Some(_) if !settings.quorum_voters.is_empty() => {
             return Err("--standalone and --initial-controllers replace controller.quorum.voters: remove that setting".to_owned());
@@ -80,7 +87,7 @@ pub(super) fn voters(
         Some(InitialControllers::Listed(voters)) => voters.clone(),
         Some(InitialControllers::Standalone) => {
             let endpoint = settings.controller_endpoint();
-            let endpoint = endpoint.ok_or("add the controller listener's address to advertised.listeners")?;
+            let endpoint = endpoint.ok_or(NO_ADDRESS)?;
             vec![InitialController { key: ReplicaKey { id: settings.node_id, directory }, endpoint }]
         }
     };

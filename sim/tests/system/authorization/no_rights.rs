@@ -260,6 +260,9 @@ fn cluster_case(key: ApiKey, version: i16, topic: String) -> Option<Case> {
             describe_log_dirs::DescribeLogDirsRequest { topics: None },
         ),
         ApiKey::DescribeQuorum => case(CLUSTER, requests::describe_quorum()),
+        ApiKey::AddRaftVoter => case(CLUSTER, add_raft_voter::AddRaftVoterRequest::default()),
+        ApiKey::RemoveRaftVoter => case(CLUSTER, remove_raft_voter::RemoveRaftVoterRequest::default()),
+        ApiKey::UpdateRaftVoter => case(CLUSTER, update_raft_voter::UpdateRaftVoterRequest::default()),
         ApiKey::UnregisterBroker => {
             case(CLUSTER, unregister_broker::UnregisterBrokerRequest { broker_id: 2 })
         }

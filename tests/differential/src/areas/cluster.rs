@@ -74,6 +74,7 @@ pub fn case(catalog: &Catalog) -> Steps {
         ProducerId: sometimes(30, pick![0, 7]),
         ProducerEpoch: sometimes(30, pick![0, i16::MAX]),
     };
+    let cluster_id = || pick![NULL, "another"];
     let step = weighted(vec![
         (10, quotas(catalog)),
         (3, super::security::request(catalog)),
@@ -91,6 +92,9 @@ pub fn case(catalog: &Catalog) -> Steps {
         ),
         (2, catalog.request("FindCoordinator", find)),
         (2, catalog.request("InitProducerId", init)),
+        // The voters are static, so these change nothing.
+        (1, catalog.request("AddRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),
+        (1, catalog.request("RemoveRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),
         (1, catalog.request("UnregisterBroker", object! {BrokerId: pick![0, 2, -1]})),
     ]);
     repeated(step, 10..20)
