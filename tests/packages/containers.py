@@ -98,7 +98,7 @@ class Container:
             echo {name} >/proc/sys/kernel/hostname
             mount -t tmpfs none {layers}; cd {layers}; mkdir upper work root
             mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root
-            mount --rbind /dev root/dev; mount -t proc proc root/proc; mount -t tmpfs none root/tmp
+            mount --rbind /dev root/dev; mount -t proc proc root/proc; mount -t tmpfs none root/run
             mount --bind {network.hosts} root/etc/hosts
             if [ -d root{ROOT} ]; then mount -t tmpfs none root{ROOT}; fi
         """

@@ -90,8 +90,8 @@ class Chart(unittest.TestCase):
             sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
                 username="admin" password="{password}";
         """
-        pods[0].run("tee", "/tmp/admin.properties", stdin=login)
-        admin = ["-b", f"{SERVICE}:9092", "--command-config", "/tmp/admin.properties"]
+        pods[0].run("tee", "/run/admin.properties", stdin=login)
+        admin = ["-b", f"{SERVICE}:9092", "--command-config", "/run/admin.properties"]
         pods[0].produce("high", *admin)
         curl = ["curl", "-sS", "--cacert", "/etc/tidemark/tls/ca.crt", f"https://{SERVICE}:9092/topics"]
         self.assertIn("401", pods[0].run(*curl))

@@ -37,12 +37,12 @@ class Compose(unittest.TestCase):
 
     def test_the_image_reads_a_mounted_file(self):
         settings = self.network.volume("config")
-        (settings / "server.properties").write_text("log.dirs = /tmp/logs\nlisteners=PLAINTEXT://:19092\n")
+        (settings / "server.properties").write_text("log.dirs = /run/logs\nlisteners=PLAINTEXT://:19092\n")
         node = Container(self.network, "mounted")
         node.mount(settings, "/mnt/shared/config")
         node.start(node.load_image({}))
         node.wait_for("tidemark", "status", *BOOTSTRAP)
-        self.assertIn("meta.properties", node.run("ls", "/tmp/logs"))
+        self.assertIn("meta.properties", node.run("ls", "/run/logs"))
 
     def test_one_node_keeps_its_records_in_the_volume(self):
         [node] = self.up("one-node.yaml")
@@ -79,13 +79,13 @@ class Compose(unittest.TestCase):
     def start_prometheus(self, targets):
         settings = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-            "rule_files": ["/tmp/alerts.yaml"],
+            "rule_files": ["/run/alerts.yaml"],
             "scrape_configs": [{"job_name": "tidemark", "static_configs": [{"targets": targets}]}],
         }
         self.prometheus = Container(self.network, "prometheus")
-        self.prometheus.mount(given("PROMETHEUS") / "prometheus", "/tmp/prometheus")
-        self.prometheus.mount(MONITORING / "alerts.yaml", "/tmp/alerts.yaml")
-        self.prometheus.directory = "/tmp"
+        self.prometheus.mount(given("PROMETHEUS") / "prometheus", "/run/prometheus")
+        self.prometheus.mount(MONITORING / "alerts.yaml", "/run/alerts.yaml")
+        self.prometheus.directory = "/run"
         self.prometheus.run("tee", "prometheus.yml", stdin=yaml.dump(settings))
         self.prometheus.start(["./prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data"])
 

@@ -22,8 +22,8 @@ class Packages(unittest.TestCase):
 
     def test_the_service_keeps_records_and_settings_through_an_upgrade(self):
         machine = self.machine
-        machine.mount(given("DEB"), "/tmp/tidemark.deb")
-        machine.run("dpkg", "--install", "/tmp/tidemark.deb")
+        machine.mount(given("DEB"), "/run/tidemark.deb")
+        machine.run("dpkg", "--install", "/run/tidemark.deb")
         modes = machine.run("stat", "-c", "%a %U:%G", "/var/lib/tidemark", "/etc/tidemark/server.properties")
         self.assertEqual(modes, "700 tidemark:tidemark\n640 root:tidemark\n")
         self.start_service()
@@ -32,7 +32,7 @@ class Packages(unittest.TestCase):
         machine.stop()
 
         machine.run("sh", "-c", "echo num.partitions=4 >>/etc/tidemark/server.properties")
-        machine.run("dpkg", "--install", "/tmp/tidemark.deb")
+        machine.run("dpkg", "--install", "/run/tidemark.deb")
         self.assertIn("num.partitions=4", machine.run("cat", "/etc/tidemark/server.properties"))
         self.start_service()
         self.assertEqual(machine.consume(), ["high"])
@@ -44,9 +44,9 @@ class Packages(unittest.TestCase):
 
     def test_the_tarball_has_the_binary_the_manual_and_completions(self):
         machine = self.machine
-        machine.mount(given("TARBALL"), "/tmp/tidemark.tar.gz")
-        machine.run("tar", "-xf", "/tmp/tidemark.tar.gz", "-C", "/usr/local", "--strip-components=1")
-        machine.directory = "/tmp"
+        machine.mount(given("TARBALL"), "/run/tidemark.tar.gz")
+        machine.run("tar", "-xf", "/run/tidemark.tar.gz", "-C", "/usr/local", "--strip-components=1")
+        machine.directory = "/run"
         machine.start(["tidemark"])
         machine.wait_for("tidemark", "status")
         machine.produce("low")

@@ -1,5 +1,5 @@
-//! Moves clusters with Apache Kafka's default features to Tidemark and back. `cargo xtask conformance migration`
-//! runs these tests.
+//! Moves clusters with Apache Kafka's default features to Tidemark and back. `cargo xtask conformance
+//! migration` runs these tests.
 
 // Runs real processes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

@@ -32,7 +32,8 @@ struct Options {
     /// Package this binary, instead of building the release binary.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
-    /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root and helm.
+    /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root and
+    /// helm.
     #[arg(long)]
     test: bool,
 }

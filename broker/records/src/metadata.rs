@@ -4,8 +4,8 @@
 //! Tidemark reads every version of all types in Kafka's trunk of August 2026.
 //!
 //! It writes RegisterBrokerRecord 4 (cordoned directories), or 3 below `metadata.version` 4.3-IV0;
-//! PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas); and 0 for other types. Like Kafka's
-//! controller, it writes BrokerRegistrationChangeRecord at the lowest version that holds its content.
+//! PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas); and 0 for other types. Like
+//! Kafka's controller, it writes BrokerRegistrationChangeRecord at the lowest version that holds its content.
 //! UnregisterControllerRecord is only read.
 
 mod brokers;

@@ -221,7 +221,8 @@ impl Quorum {
         self.placed_end = id.end;
         let mut history = std::mem::take(&mut self.incoming_voters);
         if history.latest().is_none() {
-            // The snapshot precedes the log's first voter set, so that of the formatted directory still holds.
+            // The snapshot precedes the log's first voter set, so that of the formatted directory still
+            // holds.
             self.history.truncate(Offset::ZERO);
             history = std::mem::take(&mut self.history);
         }

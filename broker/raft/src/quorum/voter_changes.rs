@@ -1,9 +1,9 @@
 //! Changes of the voter set (KIP-853; chapter 4 of Ongaro's dissertation).
 //!
 //! The leader adds or removes one voter at a time, so that every majority of the old set overlaps every
-//! majority of the new one. It starts a change only when the previous change and a record of its own epoch are
-//! committed. Each replica uses the latest set in its own log, committed or not. Replicas therefore vote for
-//! candidates and follow leaders that are not in their set.
+//! majority of the new one. It starts a change only when the previous change and a record of its own epoch
+//! are committed. Each replica uses the latest set in its own log, committed or not. Replicas therefore vote
+//! for candidates and follow leaders that are not in their set.
 
 use super::{Placement, Quorum};
 use crate::effect::Effect;

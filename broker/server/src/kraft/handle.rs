@@ -183,7 +183,8 @@ impl Handle {
         async move { response.await.ok() }
     }
 
-    /// Reports the address that a leader's request gives. The task gets it before a request that is queued later.
+    /// Reports the address that a leader's request gives. The task gets it before a request that is queued
+    /// later.
     pub async fn report_leader(&self, leader: LeaderAddress) {
         // The task may have stopped.
         let _ = self.events.send(QuorumEvent::Leader(leader)).await;

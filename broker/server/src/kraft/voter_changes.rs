@@ -48,7 +48,8 @@ impl Handle {
         response.await.unwrap_or_else(|_| Err(not_leader("The node is stopping.")))
     }
 
-    /// Changes the levels of finalized features. The level of `kraft.version` is 1 once the log has the voters.
+    /// Changes the levels of finalized features. The level of `kraft.version` is 1 once the log has the
+    /// voters.
     pub async fn update_features(&self, request: UpdateFeatures) -> Result<(), ApiError> {
         let update = |request: UpdateFeatures| {
             self.change(move |context| context.controller.update_features(&request))

@@ -1,5 +1,5 @@
-//! The voters that a directory is formatted with (KIP-853). As in Kafka, they are in the snapshot at offset 0,
-//! and the first leader copies them to the log.
+//! The voters that a directory is formatted with (KIP-853). As in Kafka, they are in the snapshot at offset
+//! 0, and the first leader copies them to the log.
 
 use super::bootstrap::ZERO_SNAPSHOT;
 use model::config::{BrokerSettings, Endpoint};
