@@ -1,9 +1,13 @@
 //! Command-line arguments: the settings file, setting overrides and subcommands.
 
 use crate::commands::acls::Acls;
+use crate::commands::cluster::Cluster;
+use crate::commands::configs::Configs;
 use crate::commands::consume::Consume;
+use crate::commands::groups::Groups;
 use crate::commands::manual::{Completions, Man};
 use crate::commands::produce::Produce;
+use crate::commands::reassign::Reassign;
 use crate::commands::schemas::Schemas;
 use crate::commands::status::Status;
 use crate::commands::topics::Topics;
@@ -79,8 +83,16 @@ pub enum Command {
     Produce(Produce),
     /// Print a topic's records to standard output, one per line, or as JSON or CSV.
     Consume(Consume),
-    /// List, create, describe or delete topics.
+    /// List, create, describe or delete topics, add partitions, show offsets or delete records.
     Topics(Topics),
+    /// List, describe or delete consumer groups, show their lag or reset their offsets.
+    Groups(Groups),
+    /// Show or change the configs of a topic, a broker, a logger or a group.
+    Configs(Configs),
+    /// Plan, start, follow or cancel partition reassignments, to add or drain a broker.
+    Reassign(Reassign),
+    /// Show the brokers, their disks, the quorum and the features, or elect leaders.
+    Cluster(Cluster),
     /// List, show, register, check or delete the schemas in the schema registry.
     Schemas(Schemas),
     /// List, create, update or delete the users that log in with SCRAM.

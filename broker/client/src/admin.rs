@@ -76,6 +76,7 @@ pub struct Admin<R: Runtime> {
     peers: peers::Peers<R>,
     /// The cached coordinator of each group.
     coordinators: BTreeMap<String, i32>,
+    retry_timeout: Duration,
 }
 
 /// The current state of a topic.
@@ -183,7 +184,8 @@ impl<R: Runtime> Admin<R> {
                     // Further connections start with the server that has responded.
                     config.bootstrap.rotate_left(index);
                     let (peers, coordinators) = (peers::Peers::new(), BTreeMap::new());
-                    return Ok(Admin { runtime, link, config, security, peers, coordinators });
+                    let retry_timeout = routing::RETRY_TIMEOUT;
+                    return Ok(Admin { runtime, link, config, security, peers, coordinators, retry_timeout });
                 }
                 Err(error @ AdminError::Refused { .. }) => return Err(error),
                 Err(error) => last_error = error,
@@ -347,10 +349,10 @@ impl<R: Runtime> Admin<R> {
     /// Opens another client with the same settings, for calls that run concurrently with this client's.
     pub fn connect_again(&self) -> impl Future<Output = Result<Admin<R>, AdminError>> + use<R> {
         let (runtime, config, security) = (self.runtime.clone(), self.config.clone(), self.security.clone());
-        let connect_timeout = self.peers.connect_timeout;
+        let timeouts = (self.peers.connect_timeout, self.retry_timeout);
         async move {
             let mut admin = Admin::connect_secured(runtime, config, security).await?;
-            admin.peers.connect_timeout = connect_timeout;
+            (admin.peers.connect_timeout, admin.retry_timeout) = timeouts;
             Ok(admin)
         }
     }

@@ -2,13 +2,14 @@
 
 use super::acl_rules::{Rules, parse_principal};
 use super::bootstrap::{self, Bootstrap, Target};
+use super::report::{Output, Report};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, Subcommand};
 use client::admin::{AclFilter, AdminError};
 use model::security::{AclBinding, CLUSTER_NAME, ResourceType};
-use model::text::escape;
 use runtime_tokio::TokioRuntime;
+use serde_json::json;
 
 /// Options of `tidemark acls`.
 #[derive(Debug, Args)]
@@ -19,6 +20,9 @@ pub struct Acls {
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// The subcommands of `tidemark acls`.
@@ -67,15 +71,15 @@ pub fn run(arguments: &Arguments, options: &Acls) -> Result<(), Exit> {
 async fn acls(rt: TokioRuntime, target: Target, options: &Acls, bindings: &[AclBinding]) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
     let failed = |error: AdminError| bootstrap::admin_error(&error);
-    let output = match &options.command {
-        None => lines("", &admin.acls(&AclFilter::default()).await.map_err(failed)?),
-        Some(Command::List(filter)) => lines("", &admin.acls(&filter.to_request()).await.map_err(failed)?),
+    let report = match &options.command {
+        None => report("", &admin.acls(&AclFilter::default()).await.map_err(failed)?),
+        Some(Command::List(filter)) => report("", &admin.acls(&filter.to_request()).await.map_err(failed)?),
         Some(Command::Add(_)) => {
             let creating = admin.create_acls(bindings);
             bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, creating)
                 .await
                 .map_err(failed)?;
-            lines("added ", bindings)
+            report("added ", bindings)
         }
         Some(Command::Remove(_)) => {
             let deleting = admin.delete_acls(bindings);
@@ -87,14 +91,21 @@ async fn acls(rt: TokioRuntime, target: Target, options: &Acls, bindings: &[AclB
                     "no ACL matches these options exactly: list ACLs with `tidemark acls`".to_owned(),
                 ));
             }
-            lines("removed ", &deleted)
+            report("removed ", &deleted)
         }
     };
-    bootstrap::print(&output)
+    options.output.print(report)
 }
 
-fn lines(verb: &str, bindings: &[AclBinding]) -> String {
-    bindings.iter().map(|binding| format!("{verb}{}\n", escape(&binding.to_string()))).collect()
+fn report(verb: &str, bindings: &[AclBinding]) -> Report {
+    let objects = bindings.iter().map(|acl| {
+        json!({
+            "permission": acl.permission.to_string(), "principal": acl.principal, "host": acl.host,
+            "operation": acl.operation.to_string(), "resource_type": acl.resource_type.to_string(),
+            "pattern_type": acl.pattern_type.to_string(), "resource_name": acl.resource_name,
+        })
+    });
+    Report::lines(bindings.iter().map(|binding| format!("{verb}{binding}")), objects.collect())
 }
 
 impl Filter {

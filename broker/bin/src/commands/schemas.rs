@@ -1,6 +1,7 @@
 //! `tidemark schemas`: manages the subjects of a schema registry through its HTTP API.
 
 use super::bootstrap::{self, Bootstrap};
+use super::report::{Output, Report, json_document};
 use super::schema_file;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
@@ -8,9 +9,8 @@ use crate::output::{eprintln_escaped, escape_document};
 use crate::registry::{Reference, Registry, Stored, segment, version_path};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand, value_parser};
-use model::text::escape;
 use schema::Format;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -30,6 +30,9 @@ pub struct Schemas {
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
 
     /// The schema registry. Defaults to schema.registry.url in --command-config, or else to the brokers.
     #[arg(long, value_name = "URL", global = true)]
@@ -170,7 +173,7 @@ struct Verdict {
     messages: Vec<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Serialize)]
 struct SubjectVersion {
     subject: String,
     version: i32,
@@ -181,46 +184,65 @@ pub fn run(arguments: &Arguments, options: &Schemas) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
     options.bootstrap.run(arguments, "tidemark-schemas", |rt, target| async move {
         let registry = &mut Registry::new(&rt, &target, options.schema_registry.as_deref()).await?;
-        match options.command.as_ref().unwrap_or(&Command::List { subject: None, deleted: false }) {
-            Command::List { subject, deleted } => list(registry, subject.as_deref(), *deleted).await,
-            Command::Show { subject, version, id } => {
-                show(registry, subject.as_deref().unwrap_or_default(), version, *id).await
-            }
-            Command::Register { candidate, id, version } => {
-                register(registry, candidate, id.zip(*version)).await
-            }
-            Command::Check { candidate, version } => check(registry, candidate, version.as_deref()).await,
-            Command::References { subject, version } => references(registry, subject, version).await,
-            Command::Config { scope, compatibility } => {
-                let change = compatibility.as_ref().map(|level| (json!({"compatibility": level}), ""));
-                setting(registry, ("/config", "compatibilityLevel"), scope, change).await
-            }
-            Command::Mode { scope, mode, force } => {
-                let change = mode
-                    .as_ref()
-                    .map(|mode| (json!({"mode": mode}), if *force { "?force=true" } else { "" }));
-                setting(registry, ("/mode", "mode"), scope, change).await
-            }
-            Command::Delete { subject, version, permanent } => {
-                delete(registry, subject, *version, *permanent).await
-            }
-        }
+        let report =
+            match options.command.as_ref().unwrap_or(&Command::List { subject: None, deleted: false }) {
+                Command::List { subject, deleted } => list(registry, subject.as_deref(), *deleted).await,
+                Command::Show { subject, version, id } => {
+                    let subject = subject.as_deref().unwrap_or_default();
+                    return show(registry, subject, version, *id, options.output).await;
+                }
+                Command::Register { candidate, id, version } => {
+                    register(registry, candidate, id.zip(*version)).await
+                }
+                Command::Check { candidate, version } => {
+                    return check(registry, candidate, version.as_deref(), options.output).await;
+                }
+                Command::References { subject, version } => references(registry, subject, version).await,
+                Command::Config { scope, compatibility } => {
+                    let change = compatibility.as_ref().map(|level| (json!({"compatibility": level}), ""));
+                    setting(registry, ("/config", "compatibilityLevel"), scope, change).await
+                }
+                Command::Mode { scope, mode, force } => {
+                    let change = mode
+                        .as_ref()
+                        .map(|mode| (json!({"mode": mode}), if *force { "?force=true" } else { "" }));
+                    setting(registry, ("/mode", "mode"), scope, change).await
+                }
+                Command::Delete { subject, version, permanent } => {
+                    delete(registry, subject, *version, *permanent).await
+                }
+            };
+        options.output.print(report?)
     })
 }
 
-async fn list(registry: &mut Registry, subject: Option<&str>, deleted: bool) -> Result<(), Exit> {
+async fn list(registry: &mut Registry, subject: Option<&str>, deleted: bool) -> Result<Report, Exit> {
     let Some(subject) = subject else {
-        return print_lines(registry.get::<Vec<String>>(&format!("/subjects?deleted={deleted}")).await?);
+        let subjects: Vec<String> = registry.get(&format!("/subjects?deleted={deleted}")).await?;
+        return Ok(Report::lines(&subjects, json!(subjects)));
     };
     let versions: Vec<i32> =
         registry.get(&format!("/subjects/{}/versions?deleted={deleted}", segment(subject))).await?;
-    print_lines(versions.iter().map(i32::to_string))
+    Ok(Report::lines(versions.iter().map(i32::to_string), json!(versions)))
 }
 
-async fn show(registry: &mut Registry, subject: &str, version: &str, id: Option<i32>) -> Result<(), Exit> {
+async fn show(
+    registry: &mut Registry,
+    subject: &str,
+    version: &str,
+    id: Option<i32>,
+    output: Output,
+) -> Result<(), Exit> {
     let stored: Stored = registry
         .get(&id.map_or_else(|| version_path(subject, version), |id| format!("/schemas/ids/{id}")))
         .await?;
+    if output.is_json() {
+        return bootstrap::print(&json_document(&json!({
+            "id": id.unwrap_or(stored.id), "subject": id.is_none().then_some(subject),
+            "version": id.is_none().then_some(stored.version), "type": stored.schema_type,
+            "references": stored.references, "schema": stored.schema,
+        })));
+    }
     match id {
         Some(id) => eprintln_escaped!("schema {id}, {}", stored.schema_type),
         None => eprintln_escaped!(
@@ -239,7 +261,7 @@ async fn register(
     registry: &mut Registry,
     candidate: &Candidate,
     import: Option<(i32, i32)>,
-) -> Result<(), Exit> {
+) -> Result<Report, Exit> {
     let (body, subject) = (candidate.body(registry).await?, &candidate.subject);
     let mut request = body.clone();
     if let Some((id, version)) = import {
@@ -253,11 +275,17 @@ async fn register(
         let found = registry.send::<Registered>("POST", &format!("{path}?{query}"), Some(&body)).await;
         version = found.ok().and_then(|found| found.version);
     }
+    let json = json!({"id": id, "subject": subject, "version": version});
     let version = version.map_or("a version".to_owned(), |version| format!("version {version}"));
-    print_lines([format!("schema {id} is {version} of {subject}")])
+    Ok(Report::lines([format!("schema {id} is {version} of {subject}")], json))
 }
 
-async fn check(registry: &mut Registry, candidate: &Candidate, version: Option<&str>) -> Result<(), Exit> {
+async fn check(
+    registry: &mut Registry,
+    candidate: &Candidate,
+    version: Option<&str>,
+    output: Output,
+) -> Result<(), Exit> {
     let (body, subject) = (candidate.body(registry).await?, &candidate.subject);
     let version = version.map_or(String::new(), |version| format!("/{version}"));
     let path = format!(
@@ -266,30 +294,32 @@ async fn check(registry: &mut Registry, candidate: &Candidate, version: Option<&
         candidate.query()
     );
     let Verdict { is_compatible, messages } = registry.send("POST", &path, Some(&body)).await?;
+    let mut json =
+        json!({"subject": subject, "compatible": is_compatible, "messages": messages, "has_versions": true});
     if is_compatible {
         // A misspelt subject must not look like a passed check.
         let versions = registry.get::<Vec<i32>>(&format!("/subjects/{}/versions", segment(subject))).await;
         let remark =
             if versions.is_err_and(|error| error.is(&[40401])) { ", which has no versions" } else { "" };
-        return print_lines([format!("compatible with {subject}{remark}")]);
+        json["has_versions"] = remark.is_empty().into();
+        return output.print(Report::lines([format!("compatible with {subject}{remark}")], json));
     }
     let reasons = messages.iter().map(|message| format!("  {message}"));
-    print_lines([format!("incompatible with {subject}")].into_iter().chain(reasons))?;
+    output.print(Report::lines([format!("incompatible with {subject}")].into_iter().chain(reasons), json))?;
     Err(Exit::Incompatible)
 }
 
-async fn references(registry: &mut Registry, subject: &str, version: &str) -> Result<(), Exit> {
+async fn references(registry: &mut Registry, subject: &str, version: &str) -> Result<Report, Exit> {
     let stored: Stored = registry.get(&version_path(subject, version)).await?;
-    let mut lines: Vec<String> = stored.references.iter().map(describe).collect();
+    let mut referrers: Vec<SubjectVersion> = Vec::new();
     for id in registry.get::<Vec<i32>>(&(version_path(subject, stored.version) + "/referencedby")).await? {
-        let versions: Vec<SubjectVersion> = registry.get(&format!("/schemas/ids/{id}/versions")).await?;
-        lines.extend(
-            versions
-                .iter()
-                .map(|SubjectVersion { subject, version }| format!("referenced by {subject}:{version}")),
-        );
+        referrers.extend(registry.get::<Vec<SubjectVersion>>(&format!("/schemas/ids/{id}/versions")).await?);
     }
-    print_lines(lines)
+    let lines = referrers
+        .iter()
+        .map(|SubjectVersion { subject, version }| format!("referenced by {subject}:{version}"));
+    let json = json!({"references": stored.references, "referenced_by": referrers});
+    Ok(Report::lines(stored.references.iter().map(describe).chain(lines), json))
 }
 
 /// Applies `change`, a body and a query, and prints the value that is then in effect.
@@ -298,7 +328,7 @@ async fn setting(
     (resource, field): (&str, &str),
     Scope { subject, reset }: &Scope,
     change: Option<(Value, &str)>,
-) -> Result<(), Exit> {
+) -> Result<Report, Exit> {
     let path =
         subject.as_ref().map_or(resource.to_owned(), |subject| format!("{resource}/{}", segment(subject)));
     if let Some((body, query)) = change {
@@ -310,7 +340,8 @@ async fn setting(
     let value = current[field]
         .as_str()
         .ok_or_else(|| Exit::Client(format!("the registry's response has no {field}")))?;
-    print_lines([value.to_owned()])
+    let key = if field == "mode" { "mode" } else { "compatibility" };
+    Ok(Report::lines([value], json!({"subject": subject, key: value})))
 }
 
 async fn delete(
@@ -318,7 +349,7 @@ async fn delete(
     subject: &str,
     version: Option<i32>,
     permanent: bool,
-) -> Result<(), Exit> {
+) -> Result<Report, Exit> {
     let (path, what) = match version {
         Some(version) => (version_path(subject, version), format!("version {version} of {subject}")),
         None => (format!("/subjects/{}", segment(subject)), format!("subject {subject}")),
@@ -331,7 +362,8 @@ async fn delete(
         }
         result => result?,
     };
-    print_lines([format!("{} {what}", if permanent { "permanently deleted" } else { "soft-deleted" })])
+    let line = format!("{} {what}", if permanent { "permanently deleted" } else { "soft-deleted" });
+    Ok(Report::lines([line], json!({"subject": subject, "version": version, "permanent": permanent})))
 }
 
 impl Candidate {
@@ -355,10 +387,6 @@ impl Candidate {
 
 fn describe(Reference { name, subject, version }: &Reference) -> String {
     format!("references {name}={subject}:{version}")
-}
-
-fn print_lines(lines: impl IntoIterator<Item = String>) -> Result<(), Exit> {
-    bootstrap::print(&lines.into_iter().map(|line| format!("{}\n", escape(&line))).collect::<String>())
 }
 
 fn one_of(text: &str, names: &[&str]) -> Result<String, String> {

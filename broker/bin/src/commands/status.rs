@@ -3,13 +3,15 @@
 
 use super::bootstrap;
 use super::bootstrap::{Bootstrap, Target};
+use super::report::{Output, count, format_size, json_document, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::Args;
-use client::admin::{AdminError, PartitionDescription};
+use client::admin::PartitionDescription;
 use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
 use model::text::escape;
 use runtime_tokio::TokioRuntime;
+use serde_json::{Value, json};
 use std::fmt::Write as _;
 
 /// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
@@ -20,21 +22,49 @@ const LINES_MAX: usize = 10;
 pub struct Status {
     #[command(flatten)]
     pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// Prints the cluster's status.
 pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
-    options.bootstrap.run(arguments, "tidemark-status", status)
+    options.bootstrap.run(arguments, "tidemark-status", |rt, target| status(rt, target, options.output))
 }
 
-async fn status(rt: TokioRuntime, target: Target) -> Result<(), Exit> {
+async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
-    let slow = || "waiting for the brokers to respond".to_owned();
-    let status = bootstrap::with_progress(&rt, slow, admin.status()).await;
-    let status = status.map_err(|error: AdminError| bootstrap::admin_error(&error))?;
-    bootstrap::print(&render(&status))?;
+    let status = bootstrap::with_progress(&rt, waiting_for_brokers, admin.status()).await?;
+    bootstrap::print(&if output.is_json() { json_document(&to_json(&status)) } else { render(&status) })?;
     if status.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+}
+
+/// Unlike the text, the JSON has all unhealthy partitions and all groups.
+fn to_json(status: &ClusterStatus) -> Value {
+    let partitions =
+        || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
+    let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
+        json!({
+            "broker": id, "address": endpoint.as_ref().map(ToString::to_string), "stored_bytes": bytes,
+            "leaders": partitions().filter(|(_, at)| at.leader == Some(*id)).count(),
+            "replicas": partitions().filter(|(_, at)| at.replicas.contains(id)).count(),
+        })
+    };
+    let unhealthy = partitions().filter(|(_, at)| at.is_offline_or_under_replicated()).map(|(topic, at)| {
+        json!({
+            "topic": topic, "partition": at.index, "leader": at.leader, "replicas": at.replicas,
+            "isr": at.in_sync, "under_min_isr": status.is_under_min_isr(topic, at),
+        })
+    });
+    let group = |GroupStatus { name, state, members, lag }: &GroupStatus| json!({"group": name, "state": state, "members": members, "lag": lag});
+    json!({
+        "cluster_id": status.cluster_id, "healthy": status.is_healthy(), "controller": status.controller,
+        "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
+        "brokers": status.brokers.iter().map(broker).collect::<Value>(),
+        "unhealthy_partitions": unhealthy.collect::<Value>(),
+        "groups": status.groups.iter().map(group).collect::<Value>(),
+    })
 }
 
 fn render(status: &ClusterStatus) -> String {
@@ -127,20 +157,6 @@ fn describe_problem(partition: &PartitionDescription) -> String {
 
 fn list(ids: &[i32]) -> String {
     ids.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
-}
-
-fn count(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
-}
-
-/// Formats a byte count with a decimal unit.
-fn format_size(bytes: u64) -> String {
-    let units = ["B", "KB", "MB", "GB", "TB", "PB"];
-    let unit = (bytes.max(1).ilog10() / 3).min(5);
-    match unit {
-        0 => format!("{bytes} B"),
-        unit => format!("{:.1} {}", bytes as f64 / 10f64.powi(unit as i32 * 3), units[unit as usize]),
-    }
 }
 
 #[cfg(test)]

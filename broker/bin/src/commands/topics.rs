@@ -1,16 +1,17 @@
-//! `tidemark topics`: the most common operations of kafka-topics.
+//! `tidemark topics`: the operations of kafka-topics. `topics_partitions` has those on offsets and records.
 
-use super::bootstrap;
-use super::bootstrap::{Bootstrap, Target};
+use super::bootstrap::{self, Bootstrap, Target};
+use super::configs;
+use super::report::{Output, Report, comma_list, waiting_for_brokers};
+use super::topics_partitions::{self, DeleteRecords, Offsets};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
-use crate::output::eprintln_escaped;
-use crate::settings;
-use clap::{Args, Subcommand};
-use client::admin::{Admin, AdminError, NewTopic, TopicDescription};
-use model::config::{Effect, Lookup, Scope, lookup};
+use clap::{Args, Subcommand, value_parser};
+use client::admin::{Admin, ConfigResource, NewTopic, TopicDescription};
 use model::text::escape;
 use runtime_tokio::TokioRuntime;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Options of `tidemark topics`.
 #[derive(Debug, Args)]
@@ -21,6 +22,9 @@ pub struct Topics {
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// The subcommands of `tidemark topics`.
@@ -28,7 +32,7 @@ pub struct Topics {
 pub enum Command {
     /// List the names of all topics.
     List,
-    /// Create a topic. Use --set to override topic configs.
+    /// Create a topic. Use --config KEY=VALUE to override topic configs.
     Create {
         /// The topic to create.
         topic: String,
@@ -47,6 +51,18 @@ pub enum Command {
         /// The topic to describe. Defaults to all topics.
         topic: Option<String>,
     },
+    /// Add partitions to a topic. This changes the partition of most keys, and cannot be undone.
+    AddPartitions {
+        /// The topic.
+        topic: String,
+        /// The number of partitions that the topic has afterwards.
+        #[arg(long, value_name = "N", value_parser = value_parser!(i32).range(1..))]
+        total: i32,
+    },
+    /// Show the start offset, the last stable offset and the end offset of each partition.
+    Offsets(Offsets),
+    /// Preview the deletion of a topic's oldest records, or delete them with --execute.
+    DeleteRecords(DeleteRecords),
     /// Delete a topic.
     Delete {
         /// The topic to delete.
@@ -71,89 +87,119 @@ async fn topics(
     arguments: &Arguments,
     options: &Topics,
 ) -> Result<(), Exit> {
-    let mut admin = target.connect(&rt).await?;
-    let failed = |error: AdminError| bootstrap::admin_error(&error);
-    let output = match &options.command {
-        None | Some(Command::List) => {
-            let topics = admin.topics().await.map_err(failed)?;
-            topics.into_iter().map(|topic| format!("{}\n", escape(&topic.name))).collect()
+    let admin = &mut target.connect(&rt).await?;
+    let command = options.command.as_ref().unwrap_or(&Command::List);
+    let waiting = match command {
+        Command::Create { .. } | Command::AddPartitions { .. } | Command::Delete { .. } => {
+            bootstrap::waiting_for_controller
         }
-        Some(Command::Create { topic, partitions, replication_factor, if_not_exists }) => {
-            let new = NewTopic {
-                name: topic.clone(),
-                partitions: *partitions,
-                replication_factor: *replication_factor,
-                configs: arguments.set.clone(),
-            };
-            let creating = admin.create_topic(&new);
-            match bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, creating).await {
-                Err(error) if *if_not_exists && error.is_existing_topic() => String::new(),
-                created => {
-                    created.map_err(|error| creation_error(&new, &error))?;
-                    warn_of_ignored(&new);
-                    format!("created topic {}\n", escape(topic))
-                }
+        _ => waiting_for_brokers,
+    };
+    let running = async {
+        match command {
+            Command::List => Ok(list(&admin.topics().await?)),
+            Command::Create { topic, partitions, replication_factor, if_not_exists } => {
+                let new = NewTopic {
+                    name: topic.clone(),
+                    partitions: *partitions,
+                    replication_factor: *replication_factor,
+                    configs: arguments.set.clone(),
+                };
+                create(admin, &new, *if_not_exists).await
             }
-        }
-        Some(Command::Describe { topic }) => {
-            let topics = match topic {
-                Some(name) => {
-                    vec![admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?]
-                }
-                None => admin.topics().await.map_err(failed)?,
-            };
-            let mut output = String::new();
-            for topic in topics {
-                output += &describe_topic(&mut admin, &topic).await.map_err(failed)?;
+            Command::Describe { topic } => describe(admin, topic.as_deref()).await,
+            Command::AddPartitions { topic, total } => {
+                admin
+                    .add_partitions(topic, *total)
+                    .await
+                    .map_err(|error| bootstrap::topic_error(topic, &error))?;
+                let line = format!("topic {topic} now has {total} partitions");
+                Ok(Report::lines([line], json!({"topic": topic, "partitions": total})))
             }
-            output
-        }
-        Some(Command::Delete { topic, if_exists }) => {
-            let deleting = admin.delete_topic(topic);
-            match bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, deleting).await {
-                Err(error) if *if_exists && error.is_unknown_topic() => String::new(),
-                deleted => {
-                    deleted.map_err(|error| bootstrap::topic_error(topic, &error))?;
-                    format!("deleted topic {}\n", escape(topic))
-                }
-            }
+            Command::Offsets(offsets) => topics_partitions::offsets(admin, offsets).await,
+            Command::DeleteRecords(records) => topics_partitions::delete_records(admin, records).await,
+            Command::Delete { topic, if_exists } => delete(admin, topic, *if_exists).await,
         }
     };
-    bootstrap::print(&output)
+    options.output.print(bootstrap::with_progress(&rt, waiting, running).await?)
 }
 
-/// Warns about the configs of a new topic that Tidemark stores but ignores.
-fn warn_of_ignored(new: &NewTopic) {
-    let is_ignored = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Known(entry) if entry.effect == Effect::AcceptedWithoutEffect);
-    let ignored: Vec<&str> = new.configs.iter().map(|(name, _)| name.as_str()).filter(is_ignored).collect();
-    if !ignored.is_empty() {
-        eprintln_escaped!("Tidemark stores these configs but ignores them: {}", ignored.join(", "));
+fn list(topics: &[TopicDescription]) -> Report {
+    let objects = topics.iter().map(|topic| {
+        json!({
+            "topic": topic.name, "internal": topic.internal, "partitions": topic.partitions.len(),
+            "replication_factor": replication_factor(topic),
+        })
+    });
+    Report::lines(topics.iter().map(|topic| &topic.name), objects.collect())
+}
+
+async fn create(
+    admin: &mut Admin<TokioRuntime>,
+    new: &NewTopic,
+    if_not_exists: bool,
+) -> Result<Report, Exit> {
+    let (name, resource) = (&new.name, ConfigResource::Topic(new.name.clone()));
+    let keys: Vec<&str> = new.configs.iter().map(|(key, _)| key.as_str()).collect();
+    match admin.create_topic(new).await {
+        Ok(()) => {
+            configs::warn_of_ignored(&resource, &keys);
+            Ok(Report::lines([format!("created topic {name}")], json!({"topic": name, "created": true})))
+        }
+        Err(error) if if_not_exists && error.is_existing_topic() => {
+            Ok(Report::new(String::new(), json!({"topic": name, "created": false})))
+        }
+        Err(error) => Err(configs::with_suggestion(bootstrap::topic_error(name, &error), &resource, &keys)),
     }
 }
 
-/// The exit for a failed topic creation, with a suggestion if an unknown config looks misspelt.
-fn creation_error(new: &NewTopic, error: &AdminError) -> Exit {
-    let why = bootstrap::topic_error(&new.name, error);
-    let message = why.to_string();
-    let is_unknown = |name: &&str| matches!(lookup(Scope::Topic, name), Lookup::Unknown);
-    let names = new.configs.iter().map(|(name, _)| name.as_str());
-    let rejected = names.filter(is_unknown).find(|name| message.contains(*name));
-    match rejected.and_then(|name| settings::closest_name(Scope::Topic, name)) {
-        Some(suggestion) => Exit::Client(format!("{message}; did you mean {suggestion}?")),
-        None => why,
+async fn delete(admin: &mut Admin<TokioRuntime>, name: &str, if_exists: bool) -> Result<Report, Exit> {
+    match admin.delete_topic(name).await {
+        Ok(()) => {
+            Ok(Report::lines([format!("deleted topic {name}")], json!({"topic": name, "deleted": true})))
+        }
+        Err(error) if if_exists && error.is_unknown_topic() => {
+            Ok(Report::new(String::new(), json!({"topic": name, "deleted": false})))
+        }
+        Err(error) => Err(bootstrap::topic_error(name, &error)),
     }
+}
+
+async fn describe(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result<Report, Exit> {
+    let topics = match name {
+        Some(name) => vec![admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?],
+        None => admin.topics().await?,
+    };
+    let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+    let mut overrides = admin.topic_overrides(&names).await?;
+    let (mut text, mut objects) = (String::new(), Vec::new());
+    for topic in &topics {
+        let configs = match overrides.remove(&topic.name) {
+            Some(configs) => configs,
+            // The request for this topic alone returns the reason.
+            None => admin.topic_configs(&topic.name).await?.into_iter().collect(),
+        };
+        text += &describe_topic(topic, &configs);
+        let partitions = topic.partitions.iter().map(|at| {
+            json!({
+                "partition": at.index, "leader": at.leader, "leader_epoch": at.leader_epoch,
+                "replicas": at.replicas, "isr": at.in_sync,
+            })
+        });
+        objects.push(json!({
+            "topic": topic.name, "id": topic.id.to_string(), "internal": topic.internal, "configs": configs,
+            "replication_factor": replication_factor(topic), "partitions": partitions.collect::<Value>(),
+        }));
+    }
+    Ok(Report::new(text, objects.into()))
 }
 
 /// Formats a topic as `kafka-topics --describe` does.
-async fn describe_topic(
-    admin: &mut Admin<TokioRuntime>,
-    topic: &TopicDescription,
-) -> Result<String, AdminError> {
+fn describe_topic(topic: &TopicDescription, configs: &BTreeMap<String, String>) -> String {
     let TopicDescription { name, id, partitions, .. } = topic;
-    let configs = admin.topic_configs(name).await?;
     let configs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
-    let replicas = partitions.first().map_or(0, |partition| partition.replicas.len());
+    let replicas = replication_factor(topic);
     let mut output = format!(
         "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {configs}\n",
         partitions.len(),
@@ -163,13 +209,13 @@ async fn describe_topic(
         output += &format!(
             "\tTopic: {name}\tPartition: {}\tLeader: {leader}\tReplicas: {}\tIsr: {}\n",
             partition.index,
-            list(&partition.replicas),
-            list(&partition.in_sync)
+            comma_list(&partition.replicas),
+            comma_list(&partition.in_sync)
         );
     }
-    Ok(output)
+    output
 }
 
-fn list(brokers: &[i32]) -> String {
-    brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(",")
+fn replication_factor(topic: &TopicDescription) -> usize {
+    topic.partitions.first().map_or(0, |partition| partition.replicas.len())
 }

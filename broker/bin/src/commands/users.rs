@@ -2,6 +2,7 @@
 //! users of the machine can read those.
 
 use super::bootstrap::{self, Bootstrap, Target};
+use super::report::{Output, Report};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::settings;
@@ -12,6 +13,7 @@ use model::security::{ScramMechanism, Secret};
 use model::text::escape;
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
+use serde_json::{Value, json};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
@@ -24,6 +26,9 @@ pub struct Users {
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// The subcommands of `tidemark users`.
@@ -98,16 +103,19 @@ async fn users(
         |name: &str| Exit::Client(format!("user {name:?} does not exist: list users with `tidemark users`"));
     let (verb, credential, old) = match &options.command {
         None | Some(Command::List) => {
-            return bootstrap::print(&users.iter().map(describe).collect::<String>());
+            let (text, json) = (users.iter().map(describe).collect(), users.iter().map(to_json).collect());
+            return options.output.print(Report::new(text, json));
         }
         Some(Command::Delete { user, if_exists }) => {
             let Some(old) = mechanisms(user) else {
-                return if *if_exists { Ok(()) } else { Err(unknown(user)) };
+                let report = Report::new(String::new(), json!({"user": user, "deleted": false}));
+                return if *if_exists { options.output.print(report) } else { Err(unknown(user)) };
             };
             let deleting = delete(&mut admin, user, &old);
             let deleted = bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, deleting).await;
             deleted.map_err(|error| bootstrap::admin_error(&error))?;
-            return bootstrap::print(&format!("deleted user {}\n", escape(user)));
+            let json = json!({"user": user, "deleted": true});
+            return options.output.print(Report::lines([format!("deleted user {user}")], json));
         }
         Some(Command::Create(Credential { user, .. })) if mechanisms(user).is_some() => {
             let why =
@@ -119,16 +127,18 @@ async fn users(
             ("updated", new, mechanisms(&new.user).ok_or_else(|| unknown(&new.user))?)
         }
     };
-    let mut output = format!("{verb} user {}\n", escape(&credential.user));
+    let user = &credential.user;
+    let mut report = Report::lines([format!("{verb} user {user}")], json!({"user": user, verb: true}));
     let password = password.unwrap_or_else(|| {
         let password = generate_password(&rt);
-        output += &format!("password: {}\n", password.expose());
+        report.text += &format!("password: {}\n", password.expose());
+        report.json["password"] = json!(password.expose());
         password
     });
     let storing = store(&mut admin, credential, &password, old);
     let stored = bootstrap::with_progress(&rt, bootstrap::waiting_for_controller, storing).await;
     stored.map_err(|error| bootstrap::admin_error(&error))?;
-    bootstrap::print(&output)
+    options.output.print(report)
 }
 
 /// Stores the password, and deletes those of the `old` credentials that would still accept the old one.
@@ -166,6 +176,11 @@ fn describe(ScramUser { name, credentials }: &ScramUser) -> String {
         format!("{} ({iterations} iterations)", mechanism.name())
     };
     format!("{}\t{}\n", escape(name), credentials.iter().map(describe).collect::<Vec<_>>().join(", "))
+}
+
+fn to_json(ScramUser { name, credentials }: &ScramUser) -> Value {
+    let credential = |(mechanism, iterations): &(ScramMechanism, i32)| json!({"mechanism": mechanism.name(), "iterations": iterations});
+    json!({"user": name, "credentials": credentials.iter().map(credential).collect::<Value>()})
 }
 
 /// A password of 128 random bits, which needs no quoting in a shell, a properties file or JAAS.

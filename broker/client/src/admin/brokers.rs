@@ -4,6 +4,7 @@ use super::{Admin, AdminError, TopicDescription, TopicPartition, check};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
 use model::time::Duration;
+use protocol::ErrorCode;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse,
@@ -11,6 +12,7 @@ use protocol::messages::describe_log_dirs::{
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
 };
+use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use runtime::Runtime;
 use std::collections::BTreeMap;
@@ -135,6 +137,16 @@ impl<R: Runtime> Admin<R> {
         let mut brokers: Vec<BrokerDescription> = brokers.collect();
         brokers.sort_by_key(|broker| broker.id);
         Ok(brokers)
+    }
+
+    /// Removes a broker's registration. Its replicas stay assigned to it.
+    pub async fn unregister_broker(&mut self, broker_id: i32) -> Result<(), AdminError> {
+        let request = UnregisterBrokerRequest { broker_id };
+        let (response, was_repeated) = self.call_controller(&request, |response| response.error_code).await?;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::BrokerIdNotRegistered if was_repeated => Ok(()),
+            _ => check(response.error_code, response.error_message),
+        }
     }
 
     /// The log directories of each live broker, with the replicas of one topic or of all topics.

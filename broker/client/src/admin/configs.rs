@@ -154,6 +154,13 @@ pub enum ConfigChange {
 }
 
 impl ConfigChange {
+    /// The config's name.
+    pub fn name(&self) -> &str {
+        use ConfigChange::{Append, Delete, Set, Subtract};
+        let (Set(name, _) | Delete(name) | Append(name, _) | Subtract(name, _)) = self;
+        name
+    }
+
     fn on_wire(&self) -> AlterableConfig {
         let (config_operation, name, value) = match self {
             ConfigChange::Set(name, value) => (0, name, Some(value)),
@@ -207,20 +214,43 @@ impl<R: Runtime> Admin<R> {
         topics: &[String],
         keys: &[&str],
     ) -> Result<BTreeMap<String, BTreeMap<String, String>>, AdminError> {
-        let keys: Vec<String> = keys.iter().map(ToString::to_string).collect();
+        let keys = keys.iter().map(ToString::to_string).collect();
+        self.many_topic_configs(topics, Some(keys), |_| true).await
+    }
+
+    /// The configs that are set on each topic itself, by topic and key. A topic that the broker does not
+    /// describe is left out.
+    pub async fn topic_overrides(
+        &mut self,
+        topics: &[String],
+    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, AdminError> {
+        self.many_topic_configs(topics, None, |source| source == ConfigSource::Topic).await
+    }
+
+    async fn many_topic_configs(
+        &mut self,
+        topics: &[String],
+        keys: Option<Vec<String>>,
+        is_wanted: fn(ConfigSource) -> bool,
+    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, AdminError> {
         let mut values = BTreeMap::new();
         for batch in topics.chunks(KEYS_PER_REQUEST) {
             let resource = |name: &String| DescribeConfigsResource {
                 resource_type: TOPIC_RESOURCE,
                 resource_name: name.clone(),
-                configuration_keys: Some(keys.clone()),
+                configuration_keys: keys.clone(),
             };
             let resources = batch.iter().map(resource).collect();
             let response = self.call(&DescribeConfigsRequest { resources, ..Default::default() }).await?;
             for topic in response.results.into_iter().filter(|topic| topic.error_code == 0) {
-                let configs =
-                    topic.configs.into_iter().filter_map(|config| Some((config.name, config.value?)));
-                values.insert(topic.resource_name, configs.collect());
+                let wanted = topic
+                    .configs
+                    .into_iter()
+                    .filter(|config| is_wanted(ConfigSource::from_wire(config.config_source)));
+                values.insert(
+                    topic.resource_name,
+                    wanted.filter_map(|config| Some((config.name, config.value?))).collect(),
+                );
             }
         }
         Ok(values)

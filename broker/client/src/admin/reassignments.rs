@@ -160,8 +160,8 @@ impl<R: Runtime> Admin<R> {
         Ok(results)
     }
 
-    /// Limits the rate at which each broker sends and receives the copies that `plan` needs. `current` has
-    /// the replicas before the reassignment. The limit stays until
+    /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments in
+    /// progress. `current` has the replicas before `plan`. The limit stays until
     /// [`Admin::remove_reassignment_throttle`].
     pub async fn throttle_reassignment(
         &mut self,
@@ -169,9 +169,14 @@ impl<R: Runtime> Admin<R> {
         plan: &Assignment,
         bytes_per_second: u64,
     ) -> Result<(), AdminError> {
+        let (mut current, mut plan) = (current.clone(), plan.clone());
+        for running in self.reassignments().await? {
+            plan.entry(running.partition.clone()).or_insert_with(|| running.target());
+            current.insert(running.partition.clone(), running.original());
+        }
         let mut brokers = BTreeSet::new();
         let mut replicas: BTreeMap<&str, (Vec<String>, Vec<String>)> = BTreeMap::new();
-        for (at, target) in plan {
+        for (at, target) in &plan {
             let sources = current.get(at).map_or(&[][..], Vec::as_slice);
             let added: Vec<i32> = target.iter().copied().filter(|id| !sources.contains(id)).collect();
             if !added.is_empty() {
@@ -197,19 +202,21 @@ impl<R: Runtime> Admin<R> {
         self.alter_topic_configs(&changes).await
     }
 
-    /// Removes the throttled replicas of `topics`. If no reassignment is in progress, it also removes the
-    /// rates of all live brokers.
+    /// Removes the throttled replicas of those `topics` that have no reassignment in progress. If the cluster
+    /// has none at all, it also removes the rates of all live brokers.
     pub async fn remove_reassignment_throttle(&mut self, topics: &[String]) -> Result<(), AdminError> {
         let delete = |names: [&str; 2]| names.map(|name| ConfigChange::Delete(name.to_owned())).to_vec();
+        let running = self.reassignments().await?;
+        let busy: BTreeSet<&String> = running.iter().map(|at| &at.partition.topic).collect();
         let mut changes = Vec::new();
         for (topic, values) in self.topic_config_values(topics, &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?
         {
-            if values.values().any(|value| !value.is_empty()) {
+            if !busy.contains(&topic) && values.values().any(|value| !value.is_empty()) {
                 changes.push((ConfigResource::Topic(topic), delete([LEADER_REPLICAS, FOLLOWER_REPLICAS])));
             }
         }
         self.alter_topic_configs(&changes).await?;
-        if self.reassignments().await?.is_empty() {
+        if running.is_empty() {
             let rates = delete([LEADER_RATE, FOLLOWER_RATE]);
             for broker in self.live_brokers().await? {
                 self.alter_configs(&ConfigResource::Broker(broker), &rates, false).await?;

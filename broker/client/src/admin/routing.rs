@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of keys in one request. Longer lists are split, so that no request keeps a broker busy
 /// for long.
 pub(super) const KEYS_PER_REQUEST: usize = 1_000;
-/// The time for which the client repeats a request while a leader or a coordinator changes.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
+/// The default time for which the client repeats a request while a leader or a coordinator changes.
+pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result for each key of one response.
 pub(super) type Parsed<K, T> = Vec<(K, Result<T, AdminError>)>;
@@ -29,6 +29,12 @@ pub(super) struct Batched<'a, K, Q: Request, T> {
 }
 
 impl<R: Runtime> Admin<R> {
+    /// Sets the time for which a call waits while a leader or a coordinator changes. A partition that has no
+    /// leader fails at once.
+    pub fn set_retry_timeout(&mut self, timeout: Duration) {
+        self.retry_timeout = timeout;
+    }
+
     /// Sends a request for each partition to its leader. `known` saves the first Metadata request.
     pub(super) async fn call_leaders<Q: Request, T>(
         &mut self,
@@ -37,7 +43,7 @@ impl<R: Runtime> Admin<R> {
         call: &Batched<'_, TopicPartition, Q, T>,
     ) -> Result<PerPartition<T>, AdminError> {
         let mut results = PerPartition::new();
-        let mut attempts = Attempts::new(&self.runtime);
+        let mut attempts = Attempts::until(self.runtime.now() + self.retry_timeout);
         while !partitions.is_empty() {
             let mut routes: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
             for (partition, leader) in self.leaders(std::mem::take(&mut partitions), known.take()).await? {
@@ -97,7 +103,7 @@ impl<R: Runtime> Admin<R> {
     ) -> Result<PerGroup<T>, AdminError> {
         let mut groups: BTreeSet<String> = groups.iter().cloned().collect();
         let mut results = PerGroup::new();
-        let mut attempts = Attempts::new(&self.runtime);
+        let mut attempts = Attempts::until(self.runtime.now() + self.retry_timeout);
         loop {
             let not_found = self.find_coordinators(&groups).await?;
             let mut routes: BTreeMap<i32, Vec<String>> = BTreeMap::new();
@@ -238,8 +244,8 @@ struct Attempts {
 }
 
 impl Attempts {
-    fn new(runtime: &impl Runtime) -> Attempts {
-        Attempts { failed: 0, deadline: runtime.now() + RETRY_TIMEOUT }
+    fn until(deadline: Instant) -> Attempts {
+        Attempts { failed: 0, deadline }
     }
 
     /// Waits before the next attempt. Returns false at once if it would start after the deadline.
