@@ -13,7 +13,7 @@ defaults differ from Kafka's, and what happens to other names.
 | update mode | how the value changes |
 |---|---|
 | static | with a restart |
-| dynamic | also with `kafka-configs`, for one broker or for all brokers |
+| dynamic | also with `tidemark configs`, for one broker or for all brokers |
 
 *max* is the largest value of the type, and – means that the config is unset by default.
 ";
