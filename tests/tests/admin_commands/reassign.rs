@@ -26,7 +26,7 @@ fn broker_is_drained_and_refilled_and_a_throttled_move_is_cancelled() {
     cli.fails("cluster unregister 3", "broker 3 has 2 replicas");
     let drain = cli.text("reassign plan --drain-broker 3");
     let half_valid = drain.replace("\n]}", r#", {"topic": "ebb", "partition": 0, "replicas": [1]}]}"#);
-    assert!(start("", &half_valid).stderr.contains("ebb-0 does not exist; no reassignment was started"));
+    assert!(start("", &half_valid).stderr.contains("\"ebb\" does not exist; no reassignment was started"));
     assert_eq!((cli.json("reassign list"), replicas()), (json!([]), original.clone()));
 
     start(" --throttle 1KB --no-wait", &drain).expect("start");

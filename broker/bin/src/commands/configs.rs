@@ -173,7 +173,6 @@ async fn alter(
     }
     if changes.iter().all(|change| !matches!(change, ConfigChange::Delete(_))) {
         warn_of_ignored(resource, &keys);
-        warn_of_unknown(resource, &keys);
     }
     let verb = if dry_run { "would change" } else { "changed" };
     let line = format!("{verb} {} on {resource}", keys.join(", "));
@@ -217,16 +216,6 @@ pub fn warn_of_ignored(resource: &ConfigResource, keys: &[&str]) {
     let ignored: Vec<&str> = keys.iter().copied().filter(is_ignored).collect();
     if !ignored.is_empty() {
         eprintln_escaped!("Tidemark stores these configs but ignores them: {}", ignored.join(", "));
-    }
-}
-
-/// As in Kafka, a broker accepts dynamic configs that it does not know, so a misspelt key has no effect.
-fn warn_of_unknown(resource: &ConfigResource, keys: &[&str]) {
-    for key in keys {
-        let suggestion = suggestion(resource, key);
-        if !suggestion.is_empty() {
-            eprintln_escaped!("{key} is not a known config{suggestion}");
-        }
     }
 }
 

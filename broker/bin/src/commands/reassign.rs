@@ -243,7 +243,9 @@ async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Ass
     let invalid = |why: String| Exit::Client(format!("{why}; no reassignment was started"));
     let mut resized = 0;
     for (at, replicas) in plan {
-        let before = current.get(at).ok_or_else(|| invalid(format!("partition {at} does not exist")))?;
+        let before = current.get(at).ok_or_else(|| {
+            invalid(format!("partition {} of topic {:?} does not exist", at.partition, at.topic))
+        })?;
         if let Some(id) = replicas.iter().find(|id| !registered.contains(id) && !before.contains(id)) {
             return Err(invalid(format!("the plan puts {at} on broker {id}, which is not registered")));
         }

@@ -12,6 +12,8 @@ use std::path::Path;
 
 /// The maximum size of a plan file. It is enough for a million partitions.
 const PLAN_BYTES_MAX: u64 = 256 << 20;
+/// How much of the text on each side of an error the message quotes.
+const EXCERPT_BYTES: usize = 30;
 
 #[derive(Deserialize)]
 #[serde(expecting = "an object with \"version\" and \"partitions\"")]
@@ -57,7 +59,7 @@ fn parse(text: &str) -> Result<Assignment, String> {
                    proposed configuration";
         return Err(why.to_owned());
     }
-    let file: PlanFile = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    let file: PlanFile = serde_json::from_str(text).map_err(|error| json_error(text, &error))?;
     if let Some(version) = file.version.filter(|version| *version != 1) {
         return Err(format!("version {version} is not supported: expected 1"));
     }
@@ -80,6 +82,15 @@ fn parse(text: &str) -> Result<Assignment, String> {
         return Err(format!("partition {at} {problem}"));
     }
     Ok(plan)
+}
+
+/// Describes an error with the text around it, because Kafka's tool writes a whole plan on one line.
+fn json_error(text: &str, error: &serde_json::Error) -> String {
+    let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+    let is_near = |(index, _): &(usize, char)| index.abs_diff(error.column()) <= EXCERPT_BYTES;
+    let excerpt: String = line.char_indices().filter(is_near).map(|(_, c)| c).collect();
+    let problem = if error.is_data() { "invalid plan" } else { "invalid JSON" };
+    format!("{problem}: {error}, near: {}", excerpt.trim())
 }
 
 /// Formats a plan with one line for each partition, which is easy to edit and to compare.

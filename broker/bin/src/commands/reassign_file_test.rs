@@ -26,6 +26,7 @@ fn error_names_the_problem_of_an_invalid_plan() {
         (plan(&entry(r#""replicas":[-1]"#)), "a-0 has a negative"),
         (plan(&entry(r#""replicas":[1],"log_dirs":["/data"]"#)), "a-0 names a log directory"),
         (plan(&vec![entry(r#""replicas":[1]"#); 2].join(",")), "a-0 is listed twice"),
+        (format!("# moves\n{}", plan("")), "invalid JSON: expected value at line 1 column 1, near: # moves"),
         (plan("") + &plan(""), "trailing characters at line 1"),
     ] {
         let error = parse(&text).unwrap_err();
