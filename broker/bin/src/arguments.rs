@@ -5,7 +5,9 @@ use crate::commands::cluster::Cluster;
 use crate::commands::configs::Configs;
 use crate::commands::consume::Consume;
 use crate::commands::groups::Groups;
+use crate::commands::local_control::Action;
 use crate::commands::manual::{Completions, Man};
+use crate::commands::perf::Perf;
 use crate::commands::produce::Produce;
 use crate::commands::reassign::Reassign;
 use crate::commands::schemas::Schemas;
@@ -20,6 +22,9 @@ use std::process::ExitCode;
 
 /// Maximum number of nodes in a `tidemark local` cluster.
 pub const NODES_MAX: u16 = 9;
+
+/// The default directory of a `tidemark local` cluster.
+pub const LOCAL_DATA: &str = "tidemark-cluster";
 
 /// The version and, if the build knows it, the commit. `build.rs` defines it.
 pub const VERSION: &str = env!("TIDEMARK_VERSION");
@@ -77,11 +82,12 @@ pub enum Command {
     /// Run a test cluster on this machine, with one process per node on loopback.
     ///
     /// Each node is both a broker and a controller, and stores its data in ./tidemark-cluster/node-N.
-    /// --config and --set apply to all nodes. Press Ctrl-C to stop the cluster.
+    /// --config and --set apply to all nodes. Press Ctrl-C to stop the cluster. The subcommands control its
+    /// nodes from another terminal.
     Local(Local),
     /// Write each line of standard input to a topic as a record, or convert CSV or JSON to records.
     Produce(Produce),
-    /// Print a topic's records to standard output, one per line, or as JSON or CSV.
+    /// Print the records of topics to standard output: as lines, by a format string, or as JSON or CSV.
     Consume(Consume),
     /// List, create, describe or delete topics, add partitions, show offsets or delete records.
     Topics(Topics),
@@ -104,6 +110,8 @@ pub enum Command {
     /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
     /// and 8 if no broker responds.
     Status(Status),
+    /// Measure the throughput and the latency of a cluster.
+    Perf(Perf),
     /// Print a random ID for a new cluster.
     RandomUuid,
     /// Print a completion script for a shell.
@@ -151,6 +159,10 @@ pub struct Format {
 /// Options of `tidemark local`.
 #[derive(Debug, Args)]
 pub struct Local {
+    /// An action on the cluster that is running in --data. Without one, the command runs the cluster.
+    #[command(subcommand)]
+    pub action: Option<Action>,
+
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=i64::from(NODES_MAX)))]
     pub nodes: u16,
@@ -161,7 +173,7 @@ pub struct Local {
     pub port: u16,
 
     /// Parent directory of the nodes' data directories.
-    #[arg(long, value_name = "DIR", default_value = "tidemark-cluster")]
+    #[arg(long, value_name = "DIR", default_value = LOCAL_DATA, global = true)]
     pub data: PathBuf,
 
     /// Require TLS, a login and ACLs. The first start creates certificates and an admin user in DIR/security.
@@ -273,7 +285,7 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
             Some("for example: tidemark acls add alice --producer --topic orders [--prefixed] [--deny]")
         }
         "--property" | "--formatter-property" | "--reader-property" => {
-            Some("use --key-separator and --print-key to produce and print keys")
+            Some("use --key-separator and --print-key to produce and print keys, or a format string with -f")
         }
         _ => None,
     }

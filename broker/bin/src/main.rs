@@ -10,12 +10,14 @@ mod arguments;
 mod commands;
 mod encoding;
 mod exit;
+mod format_string;
 mod logging;
 mod output;
 mod registry;
 mod separator;
 mod settings;
 mod signals;
+mod times;
 
 use arguments::{Arguments, Command};
 use commands::{acls, consume, format, local, local_node, produce, schemas, status, topics, users};
@@ -89,6 +91,7 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
         Some(Command::Local(options)) => local::run(arguments, options),
         Some(Command::Produce(options)) => produce::run(arguments, options),
         Some(Command::Consume(options)) => consume::run(arguments, options),
+        Some(Command::Perf(options)) => commands::perf::run(arguments, options),
         Some(Command::Status(options)) => status::run(arguments, options),
         Some(Command::Topics(options)) => topics::run(arguments, options),
         Some(Command::Groups(options)) => commands::groups::run(arguments, options),

@@ -54,7 +54,7 @@ pub use connection::{Connection, Pending, RawConnection, attempt_deadline};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError, SecuredLinkError};
-pub use metadata::{Freshness, Leader, Metadata, Topic};
+pub use metadata::{Freshness, Leader, Metadata, TOPICS_MAX, Topic};
 pub use security::{AuthenticationError, Lookup, OpenError, Security, SecurityConfigError};
 
 #[doc(hidden)]

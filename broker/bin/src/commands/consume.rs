@@ -1,50 +1,81 @@
-//! `tidemark consume`: prints a topic's records to standard output, one per line, or as JSON or CSV.
+//! `tidemark consume`: prints the records of topics to standard output.
 
 use super::bootstrap::{Bootstrap, Target};
 use super::consume_output::{OutputOptions, Printer};
-use super::progress::{Wait, Waits};
-use super::{bootstrap, consume_group};
+use super::consume_reader::Reader;
+use super::produce_file::FileFormat;
+use super::{bootstrap, consume_group, consume_last};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
-use crate::output::eprintln_escaped;
-use crate::separator::Separator;
 use crate::signals::Signals;
+use crate::times;
 use clap::{Args, ValueEnum};
-use client::consumer::{
-    ConsumeError, ConsumeErrorKind, Consumer, ConsumerConfig, IsolationLevel, Reset, Start,
-};
-use client::group::MemberError;
-use model::time::{Duration, Instant};
-use runtime::Runtime;
+use client::TOPICS_MAX;
+use client::admin::TopicDescription;
+use client::consumer::{ConsumeError, ConsumeErrorKind, IsolationLevel, Start};
+use client::group::{MemberError, TopicPartition};
+use model::time::Duration;
+use regex_lite::Regex;
 use runtime_tokio::TokioRuntime;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 
 /// Timeout of one poll, and therefore the interval at which the exit conditions are checked.
 pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// Shown at the end of `--help`.
+const EXAMPLES: &str = "\
+Examples:
+  tidemark consume orders --last 10                     the last ten records
+  tidemark consume orders --from-time -1h -e            the records of the last hour
+  tidemark consume orders refunds --output json         new records of two topics, with their metadata
+  tidemark consume orders -f '%p@%o:%k=%s\\n'            new records in your own format
+  tidemark consume orders -g billing -e                 what the group has not read yet";
+
 /// Options of `tidemark consume`.
 #[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
 pub struct Consume {
-    /// The topic to read.
-    pub topic: String,
+    /// The topics to read.
+    #[arg(required = true, value_name = "TOPIC")]
+    pub topics: Vec<String>,
+
+    /// Each TOPIC is a regular expression for whole names. It selects from the topics that exist at the
+    /// start, except internal ones.
+    #[arg(short, long)]
+    pub regex: bool,
 
     #[command(flatten)]
     pub bootstrap: Bootstrap,
 
     /// Join this consumer group: share the partitions with its other members, resume from its committed
     /// offsets, and commit the offsets of printed records.
-    #[arg(short, long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["offset", "partition", "exit_at_end"])]
+    #[arg(short, long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["offset", "partition", "last"])]
     pub group: Option<String>,
 
     /// Start at the earliest record instead of the end. With --group, applies only to partitions without a
     /// committed offset.
-    #[arg(long, conflicts_with = "offset")]
+    #[arg(long, group = "start")]
     pub from_beginning: bool,
 
-    /// Start at this offset: a number, `earliest` or `latest`.
-    #[arg(short, long, value_name = "OFFSET", value_parser = start, allow_hyphen_values = true)]
-    pub offset: Option<Start>,
+    /// Start at this offset: a number, `earliest`, `latest`, or -N for N offsets before the end of each
+    /// partition.
+    #[arg(short, long, value_name = "OFFSET", value_parser = offset, allow_hyphen_values = true, group = "start")]
+    pub offset: Option<Origin>,
+
+    /// Print the last N records of all partitions together, ordered by their timestamps, and exit.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), group = "start", conflicts_with = "max_messages")]
+    pub last: Option<u32>,
+
+    /// Start at the first record at or after this time: 2025-01-31T12:00:00Z, 2025-01-31 (UTC), -1h30m, or
+    /// milliseconds since the epoch. With --group, applies only to partitions without a committed offset.
+    #[arg(long, alias = "since", value_name = "TIME", value_parser = times::parse, allow_hyphen_values = true, group = "start")]
+    pub from_time: Option<i64>,
+
+    /// Stop each partition before its first record at or after this time, and then exit. Without a start
+    /// option or --group, start at the earliest record.
+    #[arg(long, alias = "until", value_name = "TIME", value_parser = times::parse, allow_hyphen_values = true)]
+    pub to_time: Option<i64>,
 
     /// Read only this partition. May be repeated.
     #[arg(short, long, value_name = "N")]
@@ -55,7 +86,7 @@ pub struct Consume {
     pub isolation_level: Isolation,
 
     /// Exit after this many records.
-    #[arg(long, value_name = "N")]
+    #[arg(short = 'n', long, value_name = "N")]
     pub max_messages: Option<u64>,
 
     /// Exit at the end offsets that the partitions had when the command started.
@@ -66,25 +97,17 @@ pub struct Consume {
     #[arg(long, value_name = "MS")]
     pub timeout_ms: Option<u64>,
 
-    /// Print the partition at the start of each line.
-    #[arg(long)]
-    pub print_partition: bool,
-
-    /// Print the offset before the record.
-    #[arg(long)]
-    pub print_offset: bool,
-
-    /// Print the key before the value.
-    #[arg(long)]
-    pub print_key: bool,
-
-    /// Separator between the printed partition, offset, key and value. Escapes: \t, \n, \r, \0, \\, \xHH and
-    /// \uHHHH.
-    #[arg(short = 'K', long, value_name = "TEXT", default_value = "\\t", value_parser = Separator::parse)]
-    pub key_separator: Separator,
-
     #[command(flatten)]
     pub output: OutputOptions,
+}
+
+/// Where the partitions start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// A position that the consumer resolves.
+    At(Start),
+    /// This many offsets before the end.
+    BeforeEnd(i64),
 }
 
 /// The values of Kafka's `isolation.level` setting.
@@ -106,62 +129,134 @@ impl From<Isolation> for IsolationLevel {
     }
 }
 
+impl Consume {
+    /// The start that the options give or imply.
+    pub fn start(&self) -> Option<Origin> {
+        let is_earliest = self.from_beginning || self.to_time.is_some() && self.group.is_none();
+        let start = self.from_time.map(Start::Time).or(is_earliest.then_some(Start::Earliest));
+        self.offset.or(self.last.map(|count| Origin::BeforeEnd(count.into()))).or(start.map(Origin::At))
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if self.from_time.zip(self.to_time).is_some_and(|(from, to)| from > to) {
+            return Err("--from-time is later than --to-time".to_owned());
+        }
+        if self.output.format == Some(FileFormat::Csv) && (self.topics.len() > 1 || self.regex) {
+            return Err("--format csv prints one topic: use --output json for several".to_owned());
+        }
+        self.output.check()
+    }
+}
+
 /// Consumes until an exit condition is met or a signal arrives.
 pub fn run(arguments: &Arguments, options: &Consume) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
-    options.output.check().map_err(Exit::Usage)?;
+    options.check().map_err(Exit::Usage)?;
     options.bootstrap.run(arguments, "tidemark-consume", |rt, target| consume(rt, target, options))
 }
 
 async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Result<(), Exit> {
-    let mut admin = target.connect(&rt).await?;
-    let topic = admin.topic(&options.topic);
-    let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
-    let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
-    drop(admin);
-    let existing: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
-    if let Some(missing) = options.partition.iter().find(|wanted| !existing.contains(wanted)) {
-        let count = existing.len();
-        return Err(Exit::Client(format!(
-            "topic {:?} has {count} partitions: partition {missing} does not exist",
-            options.topic
-        )));
+    let mut partitions = Vec::new();
+    for topic in topics(&rt, &target, options).await? {
+        partitions.extend(selected_partitions(&topic, &options.partition)?);
     }
     // Consuming must not auto-create a topic that has been deleted.
     target.cluster.create_topics = false;
     let mut printer = Printer::new(&rt, &target, options).await?;
-    if let Some(group) = &options.group {
-        let result = consume_group::read(rt, options, target, group, &mut printer).await;
-        return finish(result, printer).await;
-    }
-    let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
-    let Target { cluster, security, .. } = target;
-    let brokers = bootstrap::brokers(&cluster);
-    let consumer = Consumer::secured(rt.clone(), cluster, security, config, options.isolation_level.into());
-    let start = match (options.from_beginning, options.offset) {
-        (true, _) => Start::Earliest,
-        (false, start) => start.unwrap_or(Start::Latest),
+    let mut reader = Reader::new(rt.clone(), target.clone(), options, partitions);
+    let mut signals = Signals::listen();
+    let result = match &options.group {
+        Some(group) => consume_group::read(rt, options, target, group, reader, signals, &mut printer).await,
+        None => tokio::select! { biased;
+            () = signals.next() => Ok(()),
+            result = read(&mut reader, options, &mut printer) => result,
+        },
     };
-    let wanted = if options.partition.is_empty() { existing } else { options.partition.clone() };
-    let (signals, last_record_at, waits) = (Signals::listen(), rt.now(), Waits::new());
-    let only_new = !options.from_beginning && options.offset.is_none();
-    let mut consume_loop = ConsumeLoop {
-        rt,
-        result: options,
-        consumer,
-        partitions: wanted,
-        signals,
-        last_record_at,
-        only_new,
-        brokers,
-        waits,
-    };
-    let result = consume_loop.run(start, &mut printer).await;
     finish(result, printer).await
 }
 
+/// Describes the topics that the options name or match.
+async fn topics(
+    rt: &TokioRuntime,
+    target: &Target,
+    options: &Consume,
+) -> Result<Vec<TopicDescription>, Exit> {
+    let whole_name = |pattern: &String| {
+        let compiled = Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$")));
+        compiled.map_err(|why| Exit::Usage(format!("{pattern} is not a regular expression: {why}")))
+    };
+    let patterns = options.topics.iter().filter(|_| options.regex).map(whole_name);
+    let patterns: Vec<Regex> = patterns.collect::<Result<_, _>>()?;
+    let (mut admin, mut topics) = (target.connect(rt).await?, Vec::new());
+    if options.regex {
+        topics = admin.topics().await.map_err(|error| bootstrap::admin_error(&error))?;
+        topics
+            .retain(|topic| !topic.internal && patterns.iter().any(|pattern| pattern.is_match(&topic.name)));
+    } else {
+        for name in BTreeSet::from_iter(&options.topics) {
+            let topic =
+                bootstrap::with_progress(rt, || bootstrap::waiting_for(name), admin.topic(name)).await;
+            topics.push(topic.map_err(|error| bootstrap::topic_error(name, &error))?);
+        }
+    }
+    match topics.len() {
+        0 => Err(Exit::Client(format!("no topic matches {}", options.topics.join(" or ")))),
+        1..=TOPICS_MAX => Ok(topics),
+        count => Err(Exit::Client(format!("{count} topics are selected, but the limit is {TOPICS_MAX}"))),
+    }
+}
+
+/// The `wanted` partitions of a topic, or all if that is empty.
+pub fn selected_partitions(topic: &TopicDescription, wanted: &[i32]) -> Result<Vec<TopicPartition>, Exit> {
+    let existing: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
+    if let Some(missing) = wanted.iter().find(|index| !existing.contains(index)) {
+        let (name, count) = (&topic.name, existing.len());
+        return Err(Exit::Client(format!(
+            "topic {name:?} has {count} partitions: partition {missing} does not exist"
+        )));
+    }
+    let selected = existing.into_iter().filter(|index| wanted.is_empty() || wanted.contains(index));
+    Ok(selected.map(|index| (topic.name.clone(), index)).collect())
+}
+
+/// The poll loop of a consumer without a group.
+async fn read(
+    reader: &mut Reader<'_>,
+    options: &Consume,
+    printer: &mut Printer<'_>,
+) -> Result<(), ConsumeFailure> {
+    reader.locate_ends().await?;
+    if let Some(count) = options.last {
+        return printer.print(&consume_last::read(reader, count).await?).await.1;
+    }
+    match options.start().unwrap_or(Origin::At(Start::Latest)) {
+        Origin::At(start) => reader.partitions.clone().iter().for_each(|key| reader.assign(key, start)),
+        Origin::BeforeEnd(count) => {
+            let ends =
+                if reader.has_ends() { reader.ends.clone() } else { reader.locate(Start::Latest).await? };
+            for (key, first) in reader.locate(Start::Earliest).await? {
+                reader.assign(&key, Start::At((ends[&key] - count).max(first)));
+            }
+        }
+    }
+    let mut remaining = options.max_messages.unwrap_or(u64::MAX);
+    reader.unassign_finished();
+    while remaining > 0 && !reader.is_finished() {
+        let mut records = reader.poll().await?;
+        records.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
+        printer.print(&records).await.1?;
+        remaining -= records.len() as u64;
+        reader.locate_ends().await?;
+        reader.unassign_finished();
+        reader.check_idle_timeout()?;
+        // A poll that has buffered records does not yield, and the caller must see a signal.
+        tokio::task::yield_now().await;
+    }
+    Ok(())
+}
+
 async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>) -> Result<(), Exit> {
-    if result.is_ok() {
+    if matches!(result, Ok(()) | Err(ConsumeFailure::Idle)) {
         result = printer.finish().await;
     }
     match result {
@@ -175,8 +270,8 @@ async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>
         }
         Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
         Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
-        Err(ConsumeFailure::Conversion(why)) => Err(Exit::Client(why)),
-        Ok(()) => Ok(()),
+        Err(ConsumeFailure::Other(why)) => Err(Exit::Client(why)),
+        Ok(()) | Err(ConsumeFailure::Idle) => Ok(()),
     }
 }
 
@@ -185,144 +280,10 @@ pub enum ConsumeFailure {
     Output(io::Error),
     Consumer(ConsumeError),
     Group(MemberError),
-    /// A record cannot be printed in the chosen format.
-    Conversion(String),
-}
-
-/// The poll loop of a consumer without a group.
-struct ConsumeLoop<'a> {
-    rt: TokioRuntime,
-    result: &'a Consume,
-    consumer: Consumer<TokioRuntime>,
-    /// Partitions that still have records to read.
-    partitions: Vec<i32>,
-    signals: Signals,
-    /// When the last record arrived.
-    last_record_at: Instant,
-    /// No start position was given and no record has arrived, so the user may be expecting existing records.
-    only_new: bool,
-    /// The bootstrap servers, for messages.
-    brokers: String,
-    waits: Waits<Wait>,
-}
-
-impl ConsumeLoop<'_> {
-    async fn run(&mut self, start: Start, printer: &mut Printer<'_>) -> Result<(), ConsumeFailure> {
-        let mut ends = BTreeMap::new();
-        if self.result.exit_at_end {
-            let Some(found) = self.ends().await? else { return Ok(()) };
-            ends = found;
-        }
-        for partition in &self.partitions {
-            self.consumer.assign(&self.result.topic, *partition, start);
-        }
-        let mut remaining = self.result.max_messages.unwrap_or(u64::MAX);
-        while remaining > 0 && !self.partitions.is_empty() {
-            let mut records = tokio::select! { biased;
-                () = self.signals.next() => break,
-                polled = self.consumer.poll(self.rt.now() + POLL_TIMEOUT) => polled.map_err(ConsumeFailure::Consumer)?,
-            };
-            if !records.is_empty() {
-                (self.last_record_at, self.only_new) = (self.rt.now(), false);
-            }
-            records.retain(|record| ends.get(&record.partition).is_none_or(|end| record.offset < *end));
-            records.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
-            let (printed, result) = tokio::select! { biased;
-                printed = printer.print(&records) => printed,
-                () = self.signals.next() => break,
-            };
-            result?;
-            remaining -= printed as u64;
-            self.unassign_finished(&ends);
-            self.report_waits();
-            if self.idle_timeout_expired() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Lists the partitions' current end offsets from their leaders. The high watermark in a fetch response
-    /// is not used, because it can be stale right after an election. Returns `None` on a signal or the idle
-    /// timeout.
-    async fn ends(&mut self) -> Result<Option<BTreeMap<i32, i64>>, ConsumeFailure> {
-        for partition in &self.partitions {
-            self.consumer.locate(&self.result.topic, *partition, Start::Latest);
-        }
-        loop {
-            let located = tokio::select! { biased;
-                () = self.signals.next() => return Ok(None),
-                located = self.consumer.located(self.rt.now() + POLL_TIMEOUT) => located.map_err(ConsumeFailure::Consumer)?,
-            };
-            if located {
-                let end = |partition: &i32| self.consumer.position(&self.result.topic, *partition);
-                let ends =
-                    self.partitions.iter().map(|partition| (*partition, end(partition).expect("located")));
-                return Ok(Some(ends.collect()));
-            }
-            self.report_waits();
-            if self.idle_timeout_expired() {
-                return Ok(None);
-            }
-        }
-    }
-
-    /// Unassigns the partitions that have reached their end offsets.
-    fn unassign_finished(&mut self, ends: &BTreeMap<i32, i64>) {
-        let ConsumeLoop { consumer, result: Consume { topic, .. }, partitions: wanted, .. } = self;
-        wanted.retain(|partition| {
-            let (Some(end), Some(at)) = (ends.get(partition), consumer.position(topic, *partition)) else {
-                return true;
-            };
-            // For a start offset past the end, wait for a fetch response, which reports an offset out of
-            // range.
-            let done = at == *end || (at > *end && consumer.high_watermark(topic, *partition).is_some());
-            if done {
-                consumer.unassign(topic, *partition);
-            }
-            !done
-        });
-    }
-
-    /// Prints progress messages for long waits.
-    fn report_waits(&mut self) {
-        let (metadata, topic) = (self.consumer.metadata(), &self.result.topic);
-        let mut waits = BTreeSet::new();
-        match metadata.topic(topic) {
-            _ if !metadata.is_known() => _ = waits.insert(Wait::Broker),
-            Some(known) if metadata.unknown_for(topic).is_none() => {
-                let led =
-                    |index: &i32| known.partitions.get(index).is_some_and(|leader| leader.node.is_some());
-                waits.extend(
-                    self.partitions.iter().filter(|index| !led(index)).map(|index| Wait::Leader(*index)),
-                );
-            }
-            _ => _ = waits.insert(Wait::Topic),
-        }
-        if waits.is_empty() && self.only_new {
-            waits.insert(Wait::NewRecords);
-        }
-        for wait in self.waits.update(&waits, self.rt.now()) {
-            match wait {
-                Wait::Broker => eprintln_escaped!("waiting for a broker to respond at {}", self.brokers),
-                Wait::Topic => eprintln_escaped!("{}", bootstrap::waiting_for(topic)),
-                Wait::Leader(index) => {
-                    eprintln_escaped!("partition {index} of topic {topic} has no leader: waiting for one")
-                }
-                Wait::NewRecords => {
-                    eprintln_escaped!(
-                        "waiting for new records: use --from-beginning to read the existing records too"
-                    )
-                }
-            }
-        }
-    }
-
-    /// Whether no record has arrived for `--timeout-ms`.
-    fn idle_timeout_expired(&self) -> bool {
-        let timeout = self.result.timeout_ms.map(Duration::from_millis);
-        timeout.is_some_and(|timeout| self.rt.now() - self.last_record_at >= timeout)
-    }
+    /// `--timeout-ms` has expired, which ends the command with success.
+    Idle,
+    /// Any other cause, such as a record that cannot be printed in the chosen format.
+    Other(String),
 }
 
 /// The message for `error`, with a remedy if there is one.
@@ -338,13 +299,13 @@ fn error_message(error: &ConsumeError) -> String {
     }
 }
 
-fn start(text: &str) -> Result<Start, String> {
-    match text {
-        "earliest" | "beginning" => Ok(Start::Earliest),
-        "latest" | "end" => Ok(Start::Latest),
-        number => match number.parse::<i64>() {
-            Ok(offset) if offset >= 0 => Ok(Start::At(offset)),
-            _ => Err("expected a non-negative offset, `earliest` or `latest`".to_owned()),
-        },
+fn offset(text: &str) -> Result<Origin, String> {
+    match (text, text.parse::<i64>()) {
+        ("earliest" | "beginning", _) => Ok(Origin::At(Start::Earliest)),
+        ("latest" | "end", _) => Ok(Origin::At(Start::Latest)),
+        (_, Ok(offset @ 0..)) => Ok(Origin::At(Start::At(offset))),
+        (_, Ok(negative)) => Ok(Origin::BeforeEnd(negative.saturating_neg())),
+        _ if text.contains('@') => Err("give a time with --from-time or --to-time".to_owned()),
+        _ => Err("expected an offset, -N, `earliest` or `latest`".to_owned()),
     }
 }

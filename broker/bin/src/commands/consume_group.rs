@@ -6,13 +6,14 @@
 //! next consumer would reset to the end again and skip the records that were produced in between.
 
 use super::bootstrap::Target;
-use super::consume::{Consume, ConsumeFailure, POLL_TIMEOUT};
+use super::consume::{Consume, ConsumeFailure, Origin, POLL_TIMEOUT};
 use super::consume_output::Printer;
+use super::consume_reader::Reader;
 use super::progress::Waits;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
-use client::consumer::{Consumed, ConsumerConfig, Reset};
-use client::group::{Change, GroupConfig, Member, Offsets, Polled, TopicPartition};
+use client::consumer::{Consumed, ConsumerConfig, Start};
+use client::group::{Change, GroupConfig, Member, Offsets, TopicPartition};
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -22,6 +23,9 @@ use std::collections::BTreeSet;
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 /// Timeout for committing offsets and for leaving the group.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a member without partitions waits before it counts as being at the end. In a cooperative
+/// rebalance, a new member gets its partitions only in the second generation.
+const EMPTY_ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The conditions that a member reports waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,51 +41,53 @@ struct GroupConsumeLoop<'a> {
     options: &'a Consume,
     group: &'a str,
     member: Member,
+    reader: Reader<'a>,
     /// Offsets of printed records that are not committed yet.
     written: Offsets,
+    /// The start positions of the assigned partitions that had no valid committed offset.
+    starts: Offsets,
     /// Start positions that have been committed.
     committed_starts: Offsets,
-    /// Partitions revoked or lost since the last assignment. Their new owner may already have committed later
-    /// offsets.
-    revoked: Vec<TopicPartition>,
     last_commit_at: Instant,
-    /// When the last record arrived.
-    last_record_at: Instant,
     /// Number of assigned partitions, or `None` before the first assignment.
     assigned_count: Option<usize>,
+    /// When the current assignment arrived, or `None` during a rebalance.
+    assigned_at: Option<Instant>,
     waits: Waits<Wait>,
 }
 
 /// Consumes until an exit condition is met or a signal arrives, then leaves the group.
-pub async fn read(
+pub async fn read<'a>(
     rt: TokioRuntime,
-    options: &Consume,
+    options: &'a Consume,
     Target { cluster, security, .. }: Target,
-    group: &str,
+    group: &'a str,
+    reader: Reader<'a>,
+    mut signals: Signals,
     printer: &mut Printer<'_>,
 ) -> Result<(), ConsumeFailure> {
-    let reset = if options.from_beginning { Reset::Earliest } else { Reset::Latest };
-    let consumer = ConsumerConfig { reset, ..ConsumerConfig::default() };
-    let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, vec![options.topic.clone()]) };
-    let member =
-        Member::start_secured(&rt, cluster, security, consumer, config, options.isolation_level.into())
-            .expect("the group and topic names are not empty");
-    let now = rt.now();
-    let (written, committed_starts, waits) = (Offsets::new(), Offsets::new(), Waits::new());
+    let config = GroupConfig { auto_commit: None, ..GroupConfig::new(group, reader.topics.clone()) };
+    let isolation = options.isolation_level.into();
+    let member = Member::start_secured(&rt, cluster, security, ConsumerConfig::default(), config, isolation)
+        .expect("the group and topic names are not empty");
     let mut consume_loop = GroupConsumeLoop {
+        last_commit_at: rt.now(),
         rt,
         options,
         group,
         member,
-        written,
-        committed_starts,
-        revoked: Vec::new(),
-        last_commit_at: now,
-        last_record_at: now,
+        reader,
+        written: Offsets::new(),
+        starts: Offsets::new(),
+        committed_starts: Offsets::new(),
         assigned_count: None,
-        waits,
+        assigned_at: None,
+        waits: Waits::new(),
     };
-    let ended = consume_loop.run(printer).await;
+    let ended = tokio::select! { biased;
+        () = signals.next() => Ok(()),
+        ended = consume_loop.run(printer) => ended,
+    };
     consume_loop.commit().await;
     let GroupConsumeLoop { member, rt, .. } = consume_loop;
     member.leave(rt.now() + REQUEST_TIMEOUT).await;
@@ -89,32 +95,40 @@ pub async fn read(
 }
 
 impl GroupConsumeLoop<'_> {
+    /// The poll loop. If its future is dropped, [`Self::written`] has exactly the printed records.
     async fn run(&mut self, printer: &mut Printer<'_>) -> Result<(), ConsumeFailure> {
-        let mut signals = Signals::listen();
         let mut remaining = self.options.max_messages.unwrap_or(u64::MAX);
-        while remaining > 0 {
-            let polled = tokio::select! { biased;
-                () = signals.next() => break,
-                polled = self.member.poll(self.rt.now() + POLL_TIMEOUT) => polled.map_err(ConsumeFailure::Group)?,
-            };
-            match polled {
-                Polled::Change(change) => self.on_rebalance(change).await,
-                Polled::Records(records) => tokio::select! { biased;
-                    printed = self.write(&records, remaining, printer) => remaining -= printed?,
-                    () = signals.next() => break,
-                },
+        while remaining > 0 && !self.is_at_end() {
+            self.reader.locate_ends().await?;
+            tokio::select! { biased;
+                change = self.member.poll_change(self.rt.now() + 2 * POLL_TIMEOUT) => {
+                    if let Some(change) = change.map_err(ConsumeFailure::Group)? {
+                        self.on_rebalance(change).await;
+                    }
+                }
+                records = self.reader.poll() => remaining -= self.write(&records?, remaining, printer).await?,
+            }
+            // At the limit, some polled records may not have been printed.
+            if remaining > 0 && !self.reader.ends.is_empty() {
+                self.starts.extend(self.reader.resolved_starts());
+                self.written.extend(self.reader.unassign_finished());
             }
             let now = self.rt.now();
             if now - self.last_commit_at >= COMMIT_INTERVAL {
                 self.commit().await;
             }
             self.report_waits(now);
-            let idle_timeout = self.options.timeout_ms.map(Duration::from_millis);
-            if idle_timeout.is_some_and(|timeout| now - self.last_record_at >= timeout) {
-                break;
-            }
+            self.reader.check_idle_timeout()?;
+            tokio::task::yield_now().await;
         }
         Ok(())
+    }
+
+    /// Whether the member has an assignment, and all its partitions have reached their ends.
+    fn is_at_end(&self) -> bool {
+        let Some(assigned_at) = self.assigned_at.filter(|_| self.reader.is_finished()) else { return false };
+        self.assigned_count != Some(0)
+            || self.reader.has_ends() && self.rt.now() - assigned_at >= EMPTY_ASSIGNMENT_TIMEOUT
     }
 
     /// Prints up to `limit` records and returns how many it printed.
@@ -128,17 +142,22 @@ impl GroupConsumeLoop<'_> {
         let (printed, result) = printer.print(records).await;
         let read = |record: &Consumed| ((record.topic.clone(), record.partition), record.progress());
         self.written.extend(records[..printed].iter().map(read));
-        if !records.is_empty() {
-            self.last_record_at = self.rt.now();
-        }
         result.map(|()| printed as u64)
     }
 
     async fn on_rebalance(&mut self, change: Change) {
+        self.assigned_at = None;
         match change {
             Change::Assigned(assignment) => {
+                let default = match self.options.start() {
+                    Some(Origin::At(start)) => start,
+                    _ => Start::Latest,
+                };
+                for (partition, committed) in &assignment.added {
+                    self.reader.assign(partition, committed.map_or(default, Start::After));
+                }
                 self.assigned_count = Some(assignment.kept.len() + assignment.added.len());
-                self.revoked.clear();
+                self.assigned_at = Some(self.rt.now());
             }
             Change::Revoked(partitions) => {
                 self.commit().await;
@@ -148,21 +167,22 @@ impl GroupConsumeLoop<'_> {
         }
     }
 
-    /// Drops the offsets of partitions that this member no longer owns.
+    /// Drops the partitions that this member no longer owns. Their new owner may commit later offsets.
     fn drop_partitions(&mut self, partitions: &[TopicPartition]) {
-        self.written.retain(|partition, _| !partitions.contains(partition));
-        self.committed_starts.retain(|partition, _| !partitions.contains(partition));
-        self.revoked.extend_from_slice(partitions);
+        for partition in partitions {
+            self.reader.unassign(partition);
+            self.written.remove(partition);
+            self.starts.remove(partition);
+            self.committed_starts.remove(partition);
+        }
     }
 
     /// Commits the pending offsets. If the commit fails, the partition's next owner reads those records
     /// again.
     async fn commit(&mut self) {
         self.last_commit_at = self.rt.now();
-        let mut starts = self.member.starts().await;
-        // The member still lists revoked partitions until its next poll.
-        starts.retain(|partition, _| !self.revoked.contains(partition));
-        let due = due(&self.written, &starts, &self.committed_starts);
+        self.starts.extend(self.reader.resolved_starts());
+        let due = due(&self.written, &self.starts, &self.committed_starts);
         if due.is_empty() {
             return;
         }
@@ -170,7 +190,7 @@ impl GroupConsumeLoop<'_> {
         match self.member.commit(&due, until).await {
             Ok(()) => {
                 self.written.clear();
-                self.committed_starts = starts;
+                self.committed_starts = self.starts.clone();
             }
             // The next commit includes these offsets or later ones.
             Err(error) => eprintln_escaped!("offset commit failed: {error}"),

@@ -1,19 +1,10 @@
-//! `tidemark local`: runs a cluster on one machine, in one terminal.
-//!
-//! ```text
-//! format ─▶ start all ─▶ all are ready ─▶ Ctrl-C, SIGTERM, or all have exited ─▶ stop all ─▶ exit code
-//!              └─ a node exits before that: the others are stopped
-//! ```
-//!
-//! A node that is killed is not restarted, so that the user can watch the cluster run without it.
+//! `tidemark local`: plans and formats the nodes of a cluster on one machine, and starts their supervisor.
 
-use super::local_node::{Node, NodeEvent};
 use super::local_security::{self, SecurityFiles};
+use super::{local_control, local_supervisor};
 use crate::arguments::{Arguments, Local, NODES_MAX};
 use crate::exit::Exit;
-use crate::output::eprintln_escaped;
 use crate::settings;
-use crate::signals::Signals;
 use model::config::BrokerSettings;
 use model::{BrokerId, ClusterId};
 use runtime::Runtime;
@@ -22,18 +13,19 @@ use server::{Formatting, random_cluster_id};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
-use tokio::sync::mpsc;
-use tracing::{error, info, warn};
-
-/// Capacity of the channel for node events.
-const EVENTS_MAX: usize = 64;
 
 /// Default replication factor, if the cluster has enough nodes.
 const REPLICAS: u16 = 3;
 
 /// Runs the cluster until a signal stops it or all nodes have exited.
 pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
+    if let Some(action) = options.action {
+        if arguments.config.is_some() || !arguments.set.is_empty() {
+            let why = "a node keeps its settings: --config and --set apply only to the start of the cluster";
+            return Err(Exit::Usage(why.to_owned()));
+        }
+        return local_control::run(&options.data, action);
+    }
     let dir_error = |why: &str| Exit::Directory { path: options.data.clone(), why: why.to_owned() };
     if options.data.join("meta.properties").exists() {
         return Err(dir_error(
@@ -60,7 +52,10 @@ pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
     let planned = |id| NodePlan::new(arguments, options, &common, &ports, security.as_ref(), id);
     let nodes: Vec<NodePlan> = (1..=options.nodes).map(planned).collect();
     Threads { workers: 1, ..Threads::default() }
-        .run(&options.data, |rt| supervise(rt, arguments, nodes, security))
+        .run(&options.data, |rt| async move {
+            format(&rt, arguments, &nodes, security.as_ref()).await?;
+            local_supervisor::run(&options.data, nodes, security).await
+        })
         .map_err(failed)?
 }
 
@@ -91,16 +86,16 @@ fn common(arguments: &Arguments, nodes: u16, file: &[(String, String)]) -> Vec<(
 }
 
 /// The configuration of a node to start.
-struct NodePlan {
-    id: u16,
+pub struct NodePlan {
+    pub id: u16,
     dir: PathBuf,
     /// The client port.
-    port: u16,
+    pub port: u16,
     /// The settings that the node gets in addition to the file.
     settings: Vec<(String, String)>,
-    arguments: Vec<String>,
+    pub arguments: Vec<String>,
     /// The environment variables that pass secret settings, which a command line would show to all users.
-    secrets: Vec<(String, String)>,
+    pub secrets: Vec<(String, String)>,
 }
 
 impl NodePlan {
@@ -188,38 +183,6 @@ fn check_free(ports: &[u16]) -> Result<(), Exit> {
     Ok(())
 }
 
-async fn supervise(
-    rt: TokioRuntime,
-    arguments: &Arguments,
-    planned: Vec<NodePlan>,
-    security: Option<SecurityFiles>,
-) -> Result<(), Exit> {
-    format(&rt, arguments, &planned, security.as_ref()).await?;
-    let mut signals = Signals::listen();
-    let (changes, changed) = mpsc::channel(EVENTS_MAX);
-    let mut cluster = Cluster {
-        serving: BTreeMap::new(),
-        nodes: BTreeMap::new(),
-        changed,
-        failed: Vec::new(),
-        stopping: false,
-        security,
-    };
-    for node in &planned {
-        cluster.serving.insert(node.id, false);
-        match Node::start(node.id, &node.arguments, &node.secrets, &changes) {
-            Ok(started) => drop(cluster.nodes.insert(node.id, started)),
-            Err(error) => {
-                cluster.failed.push(format!("cannot start node {}: {error}", node.id));
-                cluster.stop();
-                break;
-            }
-        }
-    }
-    let addresses: Vec<String> = planned.iter().map(|node| format!("127.0.0.1:{}", node.port)).collect();
-    cluster.run(&mut signals, &addresses.join(",")).await
-}
-
 /// Formats the nodes' directories. In an existing cluster, an unformatted directory is formatted as a
 /// replacement disk.
 async fn format(
@@ -262,96 +225,6 @@ async fn format(
         formatted.map_err(|error| Exit::start(&error, &node.dir))?;
     }
     Ok(())
-}
-
-/// The running nodes.
-struct Cluster {
-    /// Whether each node has reported that it is ready.
-    serving: BTreeMap<u16, bool>,
-    nodes: BTreeMap<u16, Node>,
-    changed: mpsc::Receiver<(u16, NodeEvent)>,
-    /// Failure messages for the final error.
-    failed: Vec<String>,
-    stopping: bool,
-    security: Option<SecurityFiles>,
-}
-
-impl Cluster {
-    /// Supervises the nodes until all have exited.
-    async fn run(mut self, signals: &mut Signals, addresses: &str) -> Result<(), Exit> {
-        while !self.nodes.is_empty() {
-            tokio::select! { biased;
-                () = signals.next() => {
-                    if self.stopping {
-                        return self.abort().await;
-                    }
-                    self.stop();
-                }
-                changed = self.changed.recv() => {
-                    let (id, change) = changed.expect("every running node reports its exit");
-                    self.handle_event(id, change, addresses);
-                }
-            }
-        }
-        match self.failed.is_empty() {
-            true => Ok(()),
-            false => Err(Exit::Node(self.failed.join("; "))),
-        }
-    }
-
-    fn handle_event(&mut self, id: u16, change: NodeEvent, addresses: &str) {
-        match change {
-            NodeEvent::Ready => {
-                self.serving.insert(id, true);
-                if self.serving.values().all(|serves| *serves) && !self.stopping {
-                    let usage = self.security.as_ref().map(|files| files.write_client_files(addresses));
-                    info!(
-                        "{} nodes are ready: connect to {addresses}; Ctrl-C stops them",
-                        self.serving.len()
-                    );
-                    match usage.transpose() {
-                        Ok(lines) => lines.iter().flatten().for_each(|line| eprintln_escaped!("{line}")),
-                        Err(error) => warn!("cannot write the admin's client properties: {error}"),
-                    }
-                }
-            }
-            NodeEvent::Exited(status) => {
-                self.nodes.remove(&id);
-                self.on_exit(id, status);
-            }
-        }
-    }
-
-    fn on_exit(&mut self, id: u16, status: ExitStatus) {
-        if self.stopping && status.success() {
-            return;
-        }
-        let why = format!("node {id} exited ({status})");
-        if self.serving.values().all(|serves| *serves) || self.stopping {
-            warn!("{why} and will not be restarted");
-        } else {
-            error!("{why} before the cluster was ready");
-            self.stop();
-        }
-        self.failed.push(why);
-    }
-
-    fn stop(&mut self) {
-        self.stopping = true;
-        self.nodes.values_mut().for_each(Node::stop);
-    }
-
-    /// Interrupts the shutdown of the remaining nodes and waits for them to exit.
-    async fn abort(mut self) -> Result<(), Exit> {
-        self.nodes.values_mut().for_each(Node::abort);
-        while !self.nodes.is_empty() {
-            let changed = self.changed.recv().await;
-            if let Some((id, NodeEvent::Exited(_))) = changed {
-                self.nodes.remove(&id);
-            }
-        }
-        Err(Exit::ShutdownInterrupted)
-    }
 }
 
 #[cfg(test)]

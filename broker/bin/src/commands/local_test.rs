@@ -24,7 +24,8 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
         set: pairs(set),
         supervised: false,
     };
-    let options = Local { nodes: count, port: 9092, data: PathBuf::from("data"), secure: false };
+    let options =
+        Local { action: None, nodes: count, port: 9092, data: PathBuf::from("data"), secure: false };
     let ports = ports(&options).expect("enough ports");
     let common = common(&arguments, count, &pairs(file));
     let node = |id| {

@@ -1,12 +1,14 @@
 //! `tidemark produce`: writes each line of standard input to a topic as a record, or the records of a CSV
 //! or JSON file.
 
-use super::ack_gaps::{Gap, Gaps};
 use super::bootstrap::{Bootstrap, Target};
+use super::consume_output::Output;
 use super::produce_file::{self, FileOptions};
 use super::produce_input::{Input, Item};
+use super::produce_record::RecordOptions;
+use super::produce_report::{DeliveryResult, Report};
 use super::stdin_lines::Reservation;
-use super::{bootstrap, produce_transactions, stdin_lines};
+use super::{bootstrap, consume, produce_transactions, stdin_lines};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -14,10 +16,8 @@ use crate::separator::Separator;
 use crate::signals::Signals;
 use clap::{Args, ValueEnum};
 use client::admin::Admin;
-use client::producer::{
-    self, Acks, Compression, Delivered, Producer, ProducerConfig, Record, TransactionConfig, Undelivered,
-};
-use model::time::{Duration, Instant};
+use client::producer::{Acks, Compression, Producer, ProducerConfig, Record, TransactionConfig};
+use model::time::Duration;
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use std::io::IsTerminal;
@@ -26,11 +26,7 @@ use tokio::sync::mpsc;
 /// Capacity of the channel for delivery results.
 const RESULTS_MAX: usize = 1_024;
 /// Timeout for the auto-creation of the topic.
-const TOPIC_CREATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum number of failed records that are reported individually.
-const REPORTED_ERRORS_MAX: u64 = 10;
-/// Minimum length of an acknowledgement gap that `--report-gaps` prints when it ends.
-const GAP_MIN: Duration = Duration::from_millis(200);
+pub const TOPIC_CREATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A line of up to this many bytes is always sent, and the broker decides whether the topic allows it.
 const LINE_BYTES_MIN: usize = 1 << 20;
@@ -40,8 +36,17 @@ const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
 /// An upper bound on the bytes that a record takes in a batch besides its key and value.
 const RECORD_OVERHEAD: usize = 64;
 
+/// Shown at the end of `--help`.
+const EXAMPLES: &str = "\
+Examples:
+  echo alice:1 | tidemark produce scores -K : -H source=shop     a record with a key and a header
+  echo alice: | tidemark produce scores -K : -Z                  a tombstone for that key
+  tidemark produce scores -f '%T,%k,%s' < scores.txt             a timestamp and a key on each line
+  tidemark produce images --one-record < logo.png                a whole file as one record";
+
 /// Options of `tidemark produce`.
 #[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
 pub struct Produce {
     /// The topic to write to.
     pub topic: String,
@@ -114,6 +119,13 @@ pub struct Produce {
     #[arg(long, value_name = "MS", default_value_t = 60_000, requires = "transactional_id")]
     pub transaction_timeout_ms: u64,
 
+    /// With `json`, print a line for each record: its partition and offset, or why it was not delivered.
+    #[arg(long, value_enum, value_name = "FORMAT", conflicts_with_all = ["transactional_id", "dry_run"])]
+    pub output: Option<Output>,
+
+    #[command(flatten)]
+    pub record: RecordOptions,
+
     #[command(flatten)]
     pub file: FileOptions,
 }
@@ -141,6 +153,28 @@ pub enum Codec {
     Snappy,
     Lz4,
     Zstd,
+}
+
+impl From<Acknowledgements> for Acks {
+    fn from(acks: Acknowledgements) -> Acks {
+        match acks {
+            Acknowledgements::None => Acks::None,
+            Acknowledgements::Leader => Acks::Leader,
+            Acknowledgements::All => Acks::All,
+        }
+    }
+}
+
+impl From<Codec> for Compression {
+    fn from(codec: Codec) -> Compression {
+        match codec {
+            Codec::None => Compression::None,
+            Codec::Gzip => Compression::Gzip,
+            Codec::Snappy => Compression::Snappy,
+            Codec::Lz4 => Compression::Lz4,
+            Codec::Zstd => Compression::Zstd,
+        }
+    }
 }
 
 /// Produces until standard input ends or a signal arrives.
@@ -172,21 +206,13 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
     let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
-    if let Some(partition) =
-        options.partition.filter(|wanted| !topic.partitions.iter().any(|p| p.index == *wanted))
-    {
-        let count = topic.partitions.len();
-        return Err(Exit::Client(format!(
-            "topic {:?} has {count} partitions: partition {partition} does not exist",
-            options.topic
-        )));
-    }
+    consume::selected_partitions(&topic, options.partition.as_slice())?;
     let format = stdin_lines::Format {
         keep_bytes: options.keep_bytes,
         bytes_max: line_bytes_max(&mut admin, options).await,
     };
     drop(admin);
-    if std::io::stdin().is_terminal() && file.is_none() {
+    if std::io::stdin().is_terminal() && file.is_none() && !options.record.one_record {
         eprintln_escaped!(
             "each line is written to topic {} as a record; press Ctrl-D to finish",
             options.topic
@@ -195,7 +221,7 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let config = options.config(format.bytes_max);
     let start_input = || match file {
         Some(file) => Input::file(options, file, format.bytes_max),
-        None => Input::lines(options, format),
+        None => Input::lines(options, format, topic.partitions.len()),
     };
     if let Some(transactions) = options.transactions() {
         return produce_transactions::write(rt, options, target, (config, transactions), start_input).await;
@@ -219,9 +245,6 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> u
         COMPRESSED_LINE_BYTES_MIN
     })
 }
-
-/// A line number and the delivery result of its record.
-type DeliveryResult = (u64, Result<Delivered, Undelivered>);
 
 /// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
 struct ProduceLoop {
@@ -314,135 +337,16 @@ impl Produce {
     }
 
     fn config(&self, line_bytes_max: usize) -> ProducerConfig {
-        let acks = match self.acks {
-            Acknowledgements::None => Acks::None,
-            Acknowledgements::Leader => Acks::Leader,
-            Acknowledgements::All => Acks::All,
-        };
-        let compression = match self.compression_type {
-            Codec::None => Compression::None,
-            Codec::Gzip => Compression::Gzip,
-            Codec::Snappy => Compression::Snappy,
-            Codec::Lz4 => Compression::Lz4,
-            Codec::Zstd => Compression::Zstd,
-        };
+        let (acks, compression) = (self.acks.into(), self.compression_type.into());
         ProducerConfig {
             acks,
             idempotent: acks == Acks::All && !self.no_idempotence,
             linger: Duration::from_millis(self.linger_ms),
             batch_bytes: self.batch_size as usize,
             compression,
-            request_bytes_max: line_bytes_max + RECORD_OVERHEAD,
+            request_bytes_max: line_bytes_max + RECORD_OVERHEAD + self.record.bytes_max(),
             delivery_timeout: Duration::from_millis(self.delivery_timeout_ms),
             ..ProducerConfig::default()
         }
     }
-}
-
-/// Delivery counts, and the messages about them.
-struct Report {
-    /// Whether to print the number of records after a success too.
-    prints_count: bool,
-    report_gaps: bool,
-    gaps: Gaps,
-    sent: u64,
-    delivered: u64,
-    /// Records that were definitely not written.
-    undelivered: u64,
-    /// Records that may or may not have been written.
-    unknown: u64,
-}
-
-impl Report {
-    fn new(options: &Produce) -> Report {
-        let (report_gaps, gaps) = (options.report_gaps, Gaps::default());
-        let prints_count = options.file.format.is_some() && !report_gaps;
-        Report { prints_count, report_gaps, gaps, sent: 0, delivered: 0, undelivered: 0, unknown: 0 }
-    }
-
-    fn sent(&mut self, now: Instant) {
-        self.sent += 1;
-        self.gaps.on_send(now);
-    }
-
-    fn on_result(&mut self, (line, result): DeliveryResult, now: Instant) {
-        let gap = self.gaps.on_result(result.is_ok(), now);
-        match result {
-            Ok(_) => self.delivered += 1,
-            Err(why) => self.failed(line, &why),
-        }
-        if let Some(gap) = gap.filter(|gap| self.report_gaps && gap.length >= GAP_MIN) {
-            eprintln_escaped!("nothing was acknowledged for {}", format_gap(gap));
-        }
-    }
-
-    /// Counts a line that was not sent because of its length.
-    fn too_long(&mut self, line: u64, why: &str) {
-        self.sent += 1;
-        self.print_error(line, &why);
-        self.undelivered += 1;
-    }
-
-    fn failed(&mut self, line: u64, why: &Undelivered) {
-        self.print_error(line, why);
-        let is_unsupported = matches!(why.cause, producer::Cause::NoProducerId(_)) && !why.cause.is_denied();
-        if is_unsupported && self.undelivered + self.unknown == 0 {
-            eprintln_escaped!("(this cluster does not support idempotent producers: use --no-idempotence)");
-        }
-        match why.definite {
-            true => self.undelivered += 1,
-            false => self.unknown += 1,
-        }
-    }
-
-    fn print_error(&self, line: u64, why: &dyn std::fmt::Display) {
-        let reported = self.undelivered + self.unknown;
-        if reported < REPORTED_ERRORS_MAX {
-            eprintln_escaped!("line {line} was not delivered: {why}");
-        } else if reported == REPORTED_ERRORS_MAX {
-            eprintln_escaped!("further delivery errors are not shown");
-        }
-    }
-
-    /// The final message after a second signal.
-    fn interrupted_message(&self, input_error: Option<String>) -> String {
-        let Report { sent, delivered, undelivered, .. } = self;
-        let unknown = sent - delivered - undelivered;
-        let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");
-        format!(
-            "{input_error}interrupted by a second signal: of {sent} records, {delivered} were \
-             delivered, {undelivered} were not, and {unknown} may or may not have been"
-        )
-    }
-
-    fn end(self, input_error: Option<String>) -> Result<(), Exit> {
-        let Report { prints_count, report_gaps, gaps, delivered, undelivered, unknown, .. } = self;
-        if report_gaps {
-            eprintln_escaped!("{delivered} records delivered");
-            if let Some(gap) = gaps.longest() {
-                eprintln_escaped!("the longest time without an acknowledgement: {}", format_gap(gap));
-            }
-        }
-        if undelivered + unknown == 0 && input_error.is_none() {
-            if prints_count {
-                eprintln_escaped!("{delivered} records were delivered");
-            }
-            return Ok(());
-        }
-        let input_error = input_error.map_or(String::new(), |input_error| input_error + "; ");
-        let undelivered = match undelivered + unknown {
-            0 => String::new(),
-            _ => format!(", {undelivered} were not"),
-        };
-        let unknown = match unknown {
-            0 => String::new(),
-            unknown => format!(", and {unknown} may or may not have been"),
-        };
-        Err(Exit::Client(format!("{input_error}{delivered} records were delivered{undelivered}{unknown}")))
-    }
-}
-
-fn format_gap(gap: Gap) -> String {
-    let (length, at) = (gap.length.as_millis(), gap.at.as_secs_f64());
-    format!("{length} ms, {at:.1} s after the first record")
 }

@@ -2,9 +2,8 @@
 
 use super::produce::Produce;
 use super::produce_file::{self, File, Records};
+use super::produce_record;
 use super::stdin_lines::{self, Line, Lines, Reservation, unsent_lines_message};
-use crate::separator::Separator;
-use bytes::Bytes;
 use client::producer::Record;
 
 /// What the input holds next.
@@ -25,18 +24,18 @@ pub struct Input<'a> {
 }
 
 enum Source {
-    Lines { lines: Lines, bytes_max: usize },
+    Lines { lines: Lines, bytes_max: usize, partitions: usize },
     File(Records),
 }
 
 impl<'a> Input<'a> {
-    /// Starts to read one record from each line.
-    pub fn lines(options: &'a Produce, format: stdin_lines::Format) -> Input<'a> {
-        Input {
-            options,
-            source: Source::Lines { lines: stdin_lines::read(format), bytes_max: format.bytes_max },
-            line: 0,
-        }
+    /// Starts to read one record from each line, or from all input, for a topic with this many partitions.
+    pub fn lines(options: &'a Produce, format: stdin_lines::Format, partitions: usize) -> Input<'a> {
+        let lines = match options.record.one_record {
+            true => stdin_lines::read_whole(format.bytes_max),
+            false => stdin_lines::read(format),
+        };
+        Input { options, source: Source::Lines { lines, bytes_max: format.bytes_max, partitions }, line: 0 }
     }
 
     /// Starts to read a file. `bytes_max` is the largest record that the topic may accept.
@@ -51,13 +50,16 @@ impl<'a> Input<'a> {
 
     /// The next item, or `None` at the end of the input. This function is cancel-safe.
     pub async fn next(&mut self) -> Option<Item> {
-        let (lines, bytes_max) = match &mut self.source {
-            Source::Lines { lines, bytes_max } => (lines, *bytes_max),
+        let (lines, bytes_max, partitions) = match &mut self.source {
+            Source::Lines { lines, bytes_max, partitions } => (lines, *bytes_max, *partitions),
             Source::File(records) => {
                 return Some(match records.recv().await? {
                     Ok((formats::Record { line, key, value, headers }, reservation)) => {
                         self.line = line;
-                        Item::Record(Record { headers, ..record(self.options, key, value) }, reservation)
+                        let mut record = Record { value, ..produce_record::blank(self.options) };
+                        record.key = key.or(record.key);
+                        record.headers.extend(headers);
+                        Item::Record(record, reservation)
                     }
                     Err(why) => Item::Invalid(why),
                 });
@@ -69,14 +71,16 @@ impl<'a> Input<'a> {
             let why = match line {
                 // An empty line holds neither a key nor a value, and editors leave one at the end of a file.
                 Ok(Line { bytes: Ok(bytes), .. })
-                    if bytes.is_empty() && self.options.key_separator.is_some() =>
+                    if bytes.is_empty() && produce_record::has_fields(self.options) =>
                 {
                     continue;
                 }
-                Ok(Line { bytes: Ok(bytes), reservation }) => match split(self.options, bytes.into()) {
-                    Some(record) => return Some(Item::Record(record, reservation)),
-                    None => "the key separator is missing".to_owned(),
-                },
+                Ok(Line { bytes: Ok(bytes), reservation }) => {
+                    match produce_record::from_line(self.options, bytes.into(), partitions) {
+                        Ok(record) => return Some(Item::Record(record, reservation)),
+                        Err(why) => why,
+                    }
+                }
                 Ok(Line { bytes: Err(length), .. }) => {
                     return Some(Item::TooLong(format!(
                         "it has {length} bytes, but the limit is {bytes_max}: raise the topic's max.message.bytes"
@@ -100,17 +104,4 @@ impl<'a> Input<'a> {
             Source::File(_) => Some(format!("interrupted after the record on line {line}")),
         }
     }
-}
-
-/// Parses a line into a record. Returns `None` if it lacks the key separator.
-fn split(options: &Produce, line: Bytes) -> Option<Record> {
-    let Some(Separator(separator)) = &options.key_separator else {
-        return Some(record(options, None, Some(line)));
-    };
-    let at = line.windows(separator.len()).position(|window| window == separator)?;
-    Some(record(options, Some(line.slice(..at)), Some(line.slice(at + separator.len()..))))
-}
-
-fn record(options: &Produce, key: Option<Bytes>, value: Option<Bytes>) -> Record {
-    Record { topic: options.topic.clone(), partition: options.partition, key, value, ..Record::default() }
 }

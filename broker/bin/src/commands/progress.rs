@@ -7,19 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Time after which a wait is reported.
 pub const REPORT_AFTER: Duration = Duration::from_secs(1);
 
-/// A condition that a command waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wait {
-    /// A response from any broker.
-    Broker,
-    /// The topic's metadata.
-    Topic,
-    /// A leader for this partition.
-    Leader(i32),
-    /// A new record.
-    NewRecords,
-}
-
 /// Tracks how long a command has waited for each condition, and which waits it has reported.
 #[derive(Debug)]
 pub struct Waits<W> {

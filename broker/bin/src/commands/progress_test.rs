@@ -2,6 +2,12 @@
 
 use super::*;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Wait {
+    Broker,
+    Leader(i32),
+}
+
 #[test]
 fn wait_is_reported_once_after_a_second() {
     let at = |ms: u64| Instant(ms * 1_000_000);

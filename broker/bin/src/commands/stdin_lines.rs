@@ -5,7 +5,7 @@
 //! pipe.
 
 use crate::encoding::{UTF8_BOM, Wide};
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, Read};
 use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
 
@@ -54,6 +54,20 @@ pub fn read(format: Format) -> Lines {
             }
         }
     });
+    lines
+}
+
+/// Starts a thread that reads all of standard input as one line, with every byte kept.
+pub fn read_whole(bytes_max: usize) -> Lines {
+    let (sender, lines) = mpsc::channel(1);
+    let read = move || {
+        let (mut input, mut bytes) = (io::stdin().lock(), Vec::new());
+        (&mut input).take(bytes_max as u64).read_to_end(&mut bytes)?;
+        let excess = io::copy(&mut input, &mut io::sink())? as usize;
+        let bytes = if excess == 0 { Ok(bytes) } else { Err(bytes_max + excess) };
+        Ok(Line { bytes, reservation: budget()(0) })
+    };
+    std::thread::spawn(move || sender.blocking_send(read()).is_ok());
     lines
 }
 

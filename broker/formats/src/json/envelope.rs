@@ -6,7 +6,7 @@ use crate::error::Cause;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// Parses compact JSON. The partition, offset and timestamp belong to the original record and are ignored.
+/// Parses compact JSON. The topic, partition, offset and timestamp are the original record's and are ignored.
 pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
     let shape = Cause::Envelope(
         "expected an object with \"value\", and optionally \"key\", \"headers\", \"encoding\", \"partition\", \
@@ -21,7 +21,7 @@ pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
             "value" => value = Some(member.json),
             "encoding" => encoding = Some(member.json),
             "headers" => headers = parse_headers(member.json)?,
-            "partition" | "offset" | "timestamp" => {}
+            "topic" | "partition" | "offset" | "timestamp" => {}
             _ => return Err(shape),
         }
     }
