@@ -5,8 +5,14 @@
 
 #[path = "commands/formats.rs"]
 mod formats;
+#[path = "commands/perf.rs"]
+mod perf;
+#[path = "commands/records.rs"]
+mod records;
 #[path = "commands/schemas.rs"]
 mod schemas;
+#[path = "commands/setup.rs"]
+mod setup;
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};

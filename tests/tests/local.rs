@@ -145,6 +145,49 @@ fn cluster_survives_node_kill_and_leaves_no_processes() {
 }
 
 #[test]
+fn nodes_are_killed_stopped_and_started_again() {
+    if tidemark_tests::Broker::skips_own() {
+        return;
+    }
+    // The path is longer than a socket's may be.
+    let data = "d".repeat(120);
+    let mut local = LocalCluster::start(directory(), &["--port", "0", "--data", &data]);
+    let (addresses, dir) = (local.ready(), local.directory.path().to_owned());
+    let tidemark = |typed: &str, input: &str| {
+        run(Command::new(binary()).args(typed.split(' ')).current_dir(&dir), input.as_bytes())
+    };
+    let control = |typed: &str| tidemark(&format!("local {typed} --data {data}"), "");
+    let pids = local.nodes();
+    let status = control("status --output json").text();
+    for ((id, pid), address) in (1..).zip(&pids).zip(addresses.split(',')) {
+        assert!(local.output().contains(&format!("node {id} has pid {pid} and listens on {address}")));
+        let expected = format!(r#"{{"node":{id},"state":"running","pid":{pid},"address":"{address}"}}"#);
+        assert!(status.contains(&expected), "{status}");
+    }
+    tidemark(&format!("produce tide -b {addresses}"), "before\n").expect("producing");
+
+    signal("-KILL", pids[0]);
+    wait_until("the exit is reported", || local.output().contains("`tidemark local start 1").then_some(()));
+    assert!(control("start 1").expect("starting").text().starts_with("node 1 is running with pid "));
+    control("kill 2").expect("killing");
+    assert!(!is_running(pids[1]) && control("status").text().contains("2     stopped   -"));
+    control("start 2").expect("starting");
+    control("restart 3").expect("restarting");
+    assert!(local.nodes().len() == 3 && !pids.iter().any(|pid| is_running(*pid)));
+    assert_eq!(tidemark(&format!("consume tide --last 1 -b {addresses}"), "").text(), "before\n");
+    assert!(control("kill 4").stderr.contains("the nodes are 1 to 3"));
+
+    // A node that was killed on request, or was started again, has not failed.
+    for id in 1..=3 {
+        control(&format!("kill {id}")).expect("killing");
+    }
+    control("status").expect("the supervisor waits for a start");
+    local.signal("-TERM");
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert!(control("status").stderr.contains("no local cluster is ready"));
+}
+
+#[test]
 fn nodes_exit_when_parent_is_killed() {
     if tidemark_tests::Broker::skips_own() {
         return;
