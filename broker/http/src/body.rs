@@ -53,7 +53,7 @@ pub(crate) struct BodyLimits {
 
 /// A complete request body. It must be the last argument of a handler. It counts against the memory for
 /// bodies until it is dropped, so a handler keeps it for as long as it holds what it has parsed from it.
-pub(crate) struct RequestBody {
+pub struct RequestBody {
     bytes: Bytes,
     _lease: Option<Lease>,
 }

@@ -199,7 +199,7 @@ impl hyper::service::Service<Request<Incoming>> for Handler {
         watch.begin_response(monitoring::is_responsible(method, path));
         Box::pin(async move {
             let arrived = service.node.now();
-            let response = service.respond(&*client, request.map(Body::new)).await;
+            let response = service.respond(&client, request.map(Body::new)).await;
             service.count(response.status(), arrived);
             Ok(response.map(|body| WatchedBody { body, watch }))
         })

@@ -8,14 +8,16 @@ use serde::Serialize;
 /// An error response in Confluent's format. A handler returns `Result<Response, ApiError>`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct ApiError {
+pub struct ApiError {
+    /// The status of the response.
     #[serde(skip)]
     pub status: StatusCode,
     /// Confluent's code, such as 40401. It equals the status if there is no specific one.
     pub error_code: u32,
+    /// The cause, for a person.
     pub message: String,
     #[serde(skip)]
-    pub content_type: &'static str,
+    pub(crate) content_type: &'static str,
 }
 
 impl ApiError {

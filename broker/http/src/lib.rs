@@ -9,6 +9,8 @@
 //! 2. `monitoring` responds to `/health`, `/ready` and `/metrics`.
 //! 3. For any other path, `origin` checks `Host` and `Origin`, and the node logs the [`Client`] in.
 //! 4. A route of `registry` or `rest` handles the request with a `Session` of the client's principal.
+//!
+//! The web console is a [`Frontend`]. It takes its requests after step 2, and does step 3 itself.
 
 mod body;
 mod connection;
@@ -18,6 +20,7 @@ mod extract;
 #[path = "fixture_test.rs"]
 mod fixture;
 pub mod inspection;
+mod frontend;
 mod monitoring;
 mod node;
 mod openapi;
@@ -33,10 +36,17 @@ mod session_runtime;
 mod stats;
 mod transport;
 
+pub use body::RequestBody;
 pub use connection::is_request;
+pub use error::ApiError;
+pub use frontend::{Frontend, Gateway};
 pub use monitoring::Readiness;
 pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};
+pub use response::{BodySender, Closed, streamed};
+pub use rest::{Framed, InvalidTimestamp, Millis, SchemaCache, Side};
 pub use service::{Config, Service};
+pub use session::Session;
+pub use session_runtime::SessionRuntime;
 pub use stats::Stats;

@@ -39,13 +39,23 @@ impl AllowedHosts {
 
     /// Checks the headers of a request.
     pub(crate) fn check(&self, headers: &HeaderMap) -> Result<(), ApiError> {
-        let forbidden = |message: String| Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        self.check_host(headers)?;
+        self.check_origin(headers)
+    }
+
+    /// Checks that a request addresses this node by one of its names.
+    pub(crate) fn check_host(&self, headers: &HeaderMap) -> Result<(), ApiError> {
         if let Some(host) = headers.get_all(HOST).iter().find(|host| !self.allows_host(host)) {
             let host = shown(host);
             return forbidden(format!(
                 "Host {host} is not a name of this node: to allow it, add the name to {SETTING}"
             ));
         }
+        Ok(())
+    }
+
+    /// Checks that a request does not come from a page of another site.
+    pub(crate) fn check_origin(&self, headers: &HeaderMap) -> Result<(), ApiError> {
         let host = headers.get(HOST);
         if let Some(origin) = headers.get_all(ORIGIN).iter().find(|origin| !self.allows_origin(origin, host))
         {
@@ -86,6 +96,10 @@ impl AllowedHosts {
         host.is_some_and(|host| host.as_bytes().eq_ignore_ascii_case(authority.as_bytes()))
             || host_of(authority).is_some_and(|name| !name.contains('*') && self.configured.contains(&name))
     }
+}
+
+fn forbidden(message: String) -> Result<(), ApiError> {
+    Err(ApiError::new(StatusCode::FORBIDDEN, message))
 }
 
 /// The normalized host of `host` or `host:port`.

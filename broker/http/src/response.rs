@@ -24,7 +24,7 @@ pub(crate) fn json(status: StatusCode, content_type: &'static str, value: &impl 
 }
 
 /// A 200 response of unknown length, and the sender of its body. The body ends when the sender is dropped.
-pub(crate) fn streamed(content_type: &'static str) -> (BodySender, Response) {
+pub fn streamed(content_type: &'static str) -> (BodySender, Response) {
     // With room for one chunk, a client that reads slowly makes the sender wait and holds little memory.
     let (sender, chunks) = mpsc::channel(1);
     (BodySender(sender), with_body(StatusCode::OK, content_type, Body::new(Streamed(chunks))))
@@ -40,10 +40,10 @@ fn with_body(status: StatusCode, content_type: &'static str, body: Body) -> Resp
 /// The connection of a streamed response has closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the connection has closed")]
-pub(crate) struct Closed;
+pub struct Closed;
 
 /// Writes the body of a streamed response.
-pub(crate) struct BodySender(mpsc::Sender<Result<Bytes, Closed>>);
+pub struct BodySender(mpsc::Sender<Result<Bytes, Closed>>);
 
 impl BodySender {
     /// Sends a chunk, once the connection has taken the previous one.

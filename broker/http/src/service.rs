@@ -6,6 +6,7 @@
 
 use crate::body::BodyLimits;
 use crate::error::ApiError;
+use crate::frontend::{Frontend, Gateway};
 use crate::monitoring;
 use crate::node::{Client, Identity, Node};
 use crate::origin::AllowedHosts;
@@ -44,6 +45,7 @@ pub struct Service {
     pub(crate) node: Arc<dyn Node>,
     pub(crate) config: Config,
     pub(crate) routes: OnceCell<RouteSet>,
+    frontend: Option<Arc<dyn Frontend>>,
     pub(crate) stats: Arc<Stats>,
     /// Each connection that hyper serves holds a permit.
     pub(crate) connections: Semaphore,
@@ -54,7 +56,12 @@ impl Service {
     pub fn new(node: Arc<dyn Node>, config: Config) -> Service {
         let stats = Arc::new(Stats::new(config.memory_bytes));
         let connections = Semaphore::new(CONNECTIONS_MAX as usize);
-        Service { node, config, routes: OnceCell::new(), stats, connections }
+        Service { node, config, routes: OnceCell::new(), frontend: None, stats, connections }
+    }
+
+    /// Adds pages for browsers.
+    pub fn with_frontend(self, frontend: Arc<dyn Frontend>) -> Service {
+        Service { frontend: Some(frontend), ..self }
     }
 
     /// The counters for `/metrics`.
@@ -69,20 +76,30 @@ impl Service {
     }
 
     /// Responds to a request on a connection that hyper serves.
-    pub(crate) async fn respond(&self, client: &dyn Client, mut request: Request) -> Response {
+    pub(crate) async fn respond(self: &Arc<Self>, client: &Arc<dyn Client>, mut request: Request) -> Response {
         let (method, path) = (request.method().as_str().as_bytes(), request.uri().path().as_bytes());
         if monitoring::is_responsible(method, path) {
             let authorization = request.headers().get(AUTHORIZATION).map(HeaderValue::as_bytes);
-            let text = monitoring::respond(&*self.node, client, (method, path), authorization);
+            let text = monitoring::respond(&*self.node, &**client, (method, path), authorization);
             return closing(text.await);
         }
         if let Some(uri) = without_extra_slashes(request.uri()) {
             *request.uri_mut() = uri;
         }
-        let (parts, body) = request.into_parts();
-        let mut response = match self.admit(client, parts.uri.path(), &parts.headers).await {
-            Ok(identity) => self.route(identity, client.uses_tls(), Request::from_parts(parts, body)).await,
-            Err(response) => closing(*response),
+        let mut response = match self.frontend.as_ref().filter(|frontend| frontend.serves(&request)) {
+            Some(frontend) => {
+                request.extensions_mut().insert(self.body_limits());
+                frontend.respond(Gateway::new(self.clone(), client.clone()), request).await
+            }
+            None => {
+                let (parts, body) = request.into_parts();
+                match self.admit(&**client, parts.uri.path(), &parts.headers).await {
+                    Ok(identity) => {
+                        self.route(identity, client.uses_tls(), Request::from_parts(parts, body)).await
+                    }
+                    Err(response) => closing(*response),
+                }
+            }
         };
         // Records and schemas are text from clients, which a browser must not run as a page.
         response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -101,10 +118,7 @@ impl Service {
             return Err(reject(ApiError::of_status(StatusCode::NOT_FOUND)));
         }
         self.config.hosts.check(headers).map_err(reject)?;
-        let readiness = self.node.readiness();
-        if let Some(why) = readiness.not_ready_reason().filter(|_| !readiness.is_open) {
-            return Err(reject(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)));
-        }
+        self.check_open().map_err(reject)?;
         client.log_in(headers.get(AUTHORIZATION).map(HeaderValue::as_bytes)).await.map_err(|challenges| {
             let message = "log in as a Kafka client of this listener would";
             let mut response = reject(ApiError::new(StatusCode::UNAUTHORIZED, message));
@@ -113,6 +127,24 @@ impl Service {
             }
             response
         })
+    }
+
+    /// Fails until the broker has joined the cluster.
+    pub(crate) fn check_open(&self) -> Result<(), ApiError> {
+        let readiness = self.node.readiness();
+        match readiness.not_ready_reason().filter(|_| !readiness.is_open) {
+            Some(why) => Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)),
+            None => Ok(()),
+        }
+    }
+
+    fn body_limits(&self) -> BodyLimits {
+        BodyLimits {
+            node: self.node.clone(),
+            memory: self.stats.request_memory.clone(),
+            bytes_max: self.config.body_bytes_max,
+            idle_max: self.config.idle_max,
+        }
     }
 
     /// Passes the request of a client that has logged in to its route.
@@ -124,14 +156,8 @@ impl Service {
     ) -> Response {
         let session =
             Session::new(self.node.clone(), identity, uses_tls, request.headers().get(HOST).cloned());
-        let limits = BodyLimits {
-            node: self.node.clone(),
-            memory: self.stats.request_memory.clone(),
-            bytes_max: self.config.body_bytes_max,
-            idle_max: self.config.idle_max,
-        };
         request.extensions_mut().insert(session);
-        request.extensions_mut().insert(limits);
+        request.extensions_mut().insert(self.body_limits());
         let mut router = self.routes().await.router.clone();
         let Ok(response) = router.call(request).await;
         response

@@ -23,6 +23,9 @@ use tokio::sync::{Notify, oneshot};
 /// The host name that stands for this node. No broker can advertise it, because it has a space.
 const LOCAL_HOST: &str = "this node";
 
+/// The start of a host name that ends with a broker's ID.
+const BROKER_HOST_PREFIX: &str = "broker ";
+
 /// A runtime whose connections run as one principal.
 #[derive(Clone)]
 pub struct SessionRuntime {
@@ -38,6 +41,11 @@ impl SessionRuntime {
     /// The endpoint of the node that serves the request.
     pub fn local_endpoint() -> Endpoint {
         Endpoint { host: LOCAL_HOST.to_owned(), port: 1 }
+    }
+
+    /// The endpoint of the broker with this ID.
+    pub fn broker_endpoint(broker: i32) -> Endpoint {
+        Endpoint { host: format!("{BROKER_HOST_PREFIX}{broker}"), port: 1 }
     }
 }
 
@@ -101,6 +109,7 @@ impl Runtime for SessionRuntime {
     async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
         let broker = match host {
             LOCAL_HOST => Some(self.node.id()),
+            _ if host.starts_with(BROKER_HOST_PREFIX) => host[BROKER_HOST_PREFIX.len()..].parse().ok(),
             _ => self.node.broker_at(&self.identity.listener, host, port),
         };
         let broker = broker.ok_or(io::ErrorKind::NotFound)?;

@@ -76,9 +76,25 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     Layer::shell(
+        "tidemark-console",
+        &[
+            "tidemark-client",
+            "tidemark-formats",
+            "tidemark-http",
+            "tidemark-model",
+            "tidemark-protocol",
+            "tidemark-records",
+            "tidemark-registry",
+            "tidemark-runtime",
+            "tidemark-schema",
+            "tidemark-sync",
+        ],
+    ),
+    Layer::shell(
         "tidemark-server",
         &[
             "tidemark-client",
+            "tidemark-console",
             "tidemark-controller",
             "tidemark-coordinator",
             "tidemark-http",

@@ -24,6 +24,9 @@ mod v2;
 mod v3;
 mod yielder;
 
+pub use schemas::{Framed, SchemaCache, Side};
+pub use timestamp::{InvalidTimestamp, Millis};
+
 use crate::node::Node;
 use crate::routes::RouteSet;
 use std::sync::Arc;

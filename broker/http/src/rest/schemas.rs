@@ -18,12 +18,15 @@ const NAMED_PROTOBUF_BYTES_MAX: usize = 16 << 10;
 
 /// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Side {
+pub enum Side {
+    /// The key.
     Key,
+    /// The value.
     Value,
 }
 
 impl Side {
+    /// `key` or `value`.
     pub fn name(self) -> &'static str {
         match self {
             Side::Key => "key",
@@ -31,6 +34,7 @@ impl Side {
         }
     }
 
+    /// This side of a record, or `None` if it is null.
     pub fn of(self, record: &Consumed) -> Option<&Bytes> {
         match self {
             Side::Key => record.key.as_ref(),
@@ -206,19 +210,22 @@ async fn look_up_or_register(
 }
 
 /// A key or value with the schema that it names.
-pub(super) struct Framed<'a> {
+pub struct Framed<'a> {
+    /// The writer's schema.
     pub schema: Schema,
+    /// The encoded data, without the schema's ID.
     pub payload: Cow<'a, [u8]>,
 }
 
 /// The schemas of the records in one response, or in one chunk of a streamed response.
-pub(super) struct SchemaCache {
+pub struct SchemaCache {
     session: Session,
     /// `None` for a key that the registry does not know.
     schemas: BTreeMap<SchemaKey, Option<Schema>>,
 }
 
 impl SchemaCache {
+    /// Creates an empty cache.
     pub fn new(session: &Session) -> SchemaCache {
         SchemaCache { session: session.clone(), schemas: BTreeMap::new() }
     }

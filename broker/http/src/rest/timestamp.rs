@@ -6,11 +6,12 @@ use time::format_description::well_known::Rfc3339;
 
 /// Milliseconds since the Unix epoch. A client writes them as a number or as RFC 3339 text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Millis(pub i64);
+pub struct Millis(pub i64);
 
+/// A text is not a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a time from 1970 on, such as 2025-01-31T12:00:00Z or milliseconds since the epoch")]
-pub(super) struct InvalidTimestamp;
+pub struct InvalidTimestamp;
 
 impl FromStr for Millis {
     type Err = InvalidTimestamp;

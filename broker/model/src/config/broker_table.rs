@@ -205,6 +205,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.cluster.id", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.group.metadata.max.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.http.allowed.hosts", Kind::List, "").obeyed(),
+    Entry::broker("tidemark.http.console.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("tidemark.http.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("tidemark.http.listeners", Kind::List, "").obeyed(),
     Entry::broker("tidemark.http.max.request.bytes", Kind::Int, "16777216").check(Check::AtLeast(1)).obeyed(),

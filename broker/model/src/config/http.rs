@@ -14,6 +14,8 @@ const ALLOWED_HOSTS: &str = "tidemark.http.allowed.hosts";
 pub struct HttpSettings {
     /// `tidemark.http.enable`: whether there are routes besides `/health`, `/ready` and `/metrics`.
     pub is_enabled: bool,
+    /// `tidemark.http.console.enable`: whether the web console is among those routes.
+    pub has_console: bool,
     /// `tidemark.http.listeners`: ports for HTTP alone, each named after the Kafka listener whose security it
     /// has. Empty on a node that is not a broker.
     pub listeners: Vec<Listener>,
@@ -56,6 +58,7 @@ impl HttpSettings {
         let bytes = |name| usize::try_from(given.number(name)).unwrap_or(usize::MAX / 2);
         Ok(HttpSettings {
             is_enabled: given.value("tidemark.http.enable").bool(),
+            has_console: given.value("tidemark.http.console.enable").bool(),
             listeners,
             allowed_hosts,
             body_bytes_max: bytes("tidemark.http.max.request.bytes"),

@@ -14,6 +14,7 @@ use super::login::pending::PendingLogin;
 use crate::context::Context;
 use crate::handlers::ListenerType;
 use crate::support::node_security::NodeSecurity;
+use console::Console;
 use http::{AllowedHosts, Config, Duplex, Service};
 use model::time::Duration;
 use node::HttpNode;
@@ -79,11 +80,11 @@ impl HttpServer {
         let running = Arc::new(Semaphore::new(0));
         let sessions = Sessions::new(rt.clone(), context.clone(), security.clone(), permits, force_close);
         let node = HttpNode::new(rt.clone(), context.clone(), sessions, security, running.clone());
-        HttpServer {
-            context: context.clone(),
-            service: Arc::new(Service::new(Arc::new(node), config)),
-            running,
+        let mut service = Service::new(Arc::new(node), config);
+        if http.has_console {
+            service = service.with_frontend(Arc::new(Console::default()));
         }
+        HttpServer { context: context.clone(), service: Arc::new(service), running }
     }
 
     /// Serves a connection of this listener until it ends.

@@ -1,0 +1,7 @@
+//! The pages of consumer groups.
+
+use crate::prelude::*;
+
+pub(crate) fn routes() -> Router {
+    Router::new()
+}

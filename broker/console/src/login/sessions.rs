@@ -1,0 +1,80 @@
+//! The table of login sessions. It is in memory, so a restart of the node ends them.
+
+use model::security::{KafkaPrincipal, Secret};
+use model::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// Maximum number of sessions. At the limit, the principal with the most loses its least recently used one.
+const SESSIONS_MAX: usize = 1024;
+/// A session ends after this time without a request.
+const IDLE_MAX: Duration = Duration::from_secs(3600);
+/// A session ends at this age.
+const AGE_MAX: Duration = Duration::from_secs(12 * 3600);
+
+/// 128 random bits.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SessionId(u128);
+
+impl SessionId {
+    pub fn new([high, low]: [u64; 2]) -> SessionId {
+        SessionId(u128::from(high) << 64 | u128::from(low))
+    }
+
+    pub fn parse(text: &str) -> Option<SessionId> {
+        u128::from_str_radix(text, 16).ok().map(SessionId)
+    }
+}
+
+impl fmt::Display for SessionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", self.0)
+    }
+}
+
+struct Entry {
+    principal: KafkaPrincipal,
+    authorization: Secret,
+    created: Instant,
+    used: Instant,
+}
+
+#[derive(Default)]
+pub(super) struct Sessions(BTreeMap<SessionId, Entry>);
+
+impl Sessions {
+    pub fn insert(&mut self, id: SessionId, principal: KafkaPrincipal, authorization: Secret, now: Instant) {
+        self.expire(now);
+        if self.0.len() >= SESSIONS_MAX {
+            self.evict();
+        }
+        self.0.insert(id, Entry { principal, authorization, created: now, used: now });
+    }
+
+    /// The `Authorization` header of a session that has not ended.
+    pub fn resume(&mut self, id: SessionId, now: Instant) -> Option<Secret> {
+        self.expire(now);
+        let entry = self.0.get_mut(&id)?;
+        entry.used = now;
+        Some(entry.authorization.clone())
+    }
+
+    pub fn remove(&mut self, id: SessionId) {
+        self.0.remove(&id);
+    }
+
+    fn expire(&mut self, now: Instant) {
+        self.0.retain(|_, entry| now < entry.used + IDLE_MAX && now < entry.created + AGE_MAX);
+    }
+
+    fn evict(&mut self) {
+        let mut counts = BTreeMap::<_, usize>::new();
+        for entry in self.0.values() {
+            *counts.entry(&entry.principal).or_default() += 1;
+        }
+        let rank = |entry: &Entry| (std::cmp::Reverse(counts[&entry.principal]), entry.used);
+        if let Some((&id, _)) = self.0.iter().min_by_key(|(_, entry)| rank(entry)) {
+            self.0.remove(&id);
+        }
+    }
+}
