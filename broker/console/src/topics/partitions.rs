@@ -1,0 +1,56 @@
+//! The Partitions tab of a topic.
+
+use super::usage::Usage;
+use super::{Tab, health, topic_page};
+use crate::prelude::*;
+use protocol::messages::metadata::MetadataResponsePartition;
+
+#[derive(Template)]
+#[template(path = "topics/partitions.html")]
+struct Partitions<'a> {
+    topic: &'a str,
+    is_internal: bool,
+    rows: Vec<Row>,
+    pager: Pager,
+    offsets: Option<i64>,
+    size: Option<u64>,
+    in_sync: usize,
+    total: usize,
+}
+
+struct Row {
+    index: i32,
+    badge: Option<(&'static str, &'static str)>,
+    leader: Option<i32>,
+    replicas: String,
+    in_sync: String,
+    /// The log start offset and the high watermark.
+    offsets: Option<(i64, i64)>,
+    bytes: Option<u64>,
+}
+
+pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Paging) -> Result<Page> {
+    let topic = cx.topic(&name).await?;
+    let usage = Usage::of(&cx, &mut cx.admin().await?, std::slice::from_ref(&topic)).await?;
+    let row = |partition: &MetadataResponsePartition| Row {
+        index: partition.partition_index,
+        badge: health(partition).badge(),
+        leader: Some(partition.leader_id).filter(|id| *id >= 0),
+        replicas: format::list(&partition.replica_nodes),
+        in_sync: format::list(&partition.isr_nodes),
+        offsets: usage.offsets(&name, partition.partition_index).map(|it| (it.start, it.end)),
+        bytes: usage.bytes(&name, partition.partition_index),
+    };
+    let ((shown, pager), (offsets, bytes)) = (paging.cut(topic.partitions.iter().collect()), usage.totals(&topic));
+    let content = Partitions {
+        topic: &name,
+        is_internal: topic.is_internal,
+        rows: shown.into_iter().map(row).collect(),
+        pager,
+        offsets,
+        size: bytes,
+        in_sync: topic.partitions.iter().filter(|it| health(it).badge().is_none()).count(),
+        total: topic.partitions.len(),
+    };
+    Ok(topic_page(&name, &topic, Tab::Partitions, &content).live())
+}
