@@ -20,6 +20,8 @@ const ALL_WORKLOADS: &str = "workloads";
 const SECURITY: &str = "security";
 /// The group for the schema registry, REST and schema validation. It runs only if it is named.
 const REGISTRY: &str = "registry";
+/// The group for the web console. It runs only if it is named.
+const CONSOLE: &str = "console";
 /// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -32,8 +34,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but security and registry. sync-many and inline-write must
-    /// stand alone
+    /// Rows or groups to measure, by default all but security, registry and console. sync-many and
+    /// inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for every paired row, and of runs for every workload
@@ -81,7 +83,7 @@ pub(super) struct Options {
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
     let groups =
-        [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY].into_iter().chain(Page::WORKLOADS.map(Page::name));
+        [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE].into_iter().chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
 }
 
@@ -181,8 +183,13 @@ impl Options {
         self.has_name(REGISTRY)
     }
 
-    pub(super) fn selects_only_registry(&self) -> bool {
-        self.names == [REGISTRY]
+    pub(super) fn selects_console(&self) -> bool {
+        self.has_name(CONSOLE)
+    }
+
+    /// Whether the selection needs neither the load generator nor Apache Kafka.
+    pub(super) fn brings_its_own_clients(&self) -> bool {
+        !self.names.is_empty() && self.names.iter().all(|name| name == REGISTRY || name == CONSOLE)
     }
 
     fn has_name(&self, name: &str) -> bool {

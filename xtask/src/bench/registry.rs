@@ -2,8 +2,7 @@
 //!
 //! The group brings its own clients, so it needs neither the load generator nor Apache Kafka.
 
-mod loads;
-mod wire;
+pub(super) mod loads;
 
 use super::options::Options;
 use super::report::{self, Line};

@@ -1,11 +1,11 @@
 //! The loads of the registry's benchmark. Each starts its own brokers.
 
-use super::wire::{Connection, Request, varint};
 use crate::bench::Programs;
 use crate::bench::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
 use crate::bench::machine::{back_page_cache_of, free_port};
 use crate::bench::rows::Mode;
 use crate::bench::usage::{SECONDS_PER_TICK, Usage, resident_peak};
+use crate::bench::wire::{Connection, Request, varint};
 use serde_json::{Value, json};
 use std::error::Error;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-pub(super) type Measurement<T> = Result<T, Box<dyn Error + Send + Sync>>;
+pub(crate) type Measurement<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// The connections of every load.
 const CONNECTIONS: u32 = 4;
@@ -21,7 +21,7 @@ const LOOKUPS_PER_SECOND: u32 = 5000;
 /// The schemas that the lookups cycle through.
 const LOOKED_UP_SCHEMAS: u32 = 1000;
 const BATCH_RECORDS: u64 = 100;
-pub(super) const RECORD_BYTES: usize = 1024;
+pub(crate) const RECORD_BYTES: usize = 1024;
 /// The string fields of a produced record.
 const FIELDS: usize = 8;
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -192,7 +192,7 @@ fn start(programs: &Programs, mode: Mode) -> Measurement<Broker> {
     wait_until_ready(broker.addr()).map(|()| broker)
 }
 
-fn wait_until_ready(addr: SocketAddr) -> Measurement<()> {
+pub(crate) fn wait_until_ready(addr: SocketAddr) -> Measurement<()> {
     let began = Instant::now();
     loop {
         match Connection::open(addr).and_then(|mut connection| connection.call(&Request::get("/ready"))) {
@@ -209,7 +209,7 @@ fn schema(name: &str) -> String {
     format!(r#"{{"type":"record","name":"{name}","fields":[{}]}}"#, fields.join(","))
 }
 
-fn register(addr: SocketAddr, subject: &str) -> Measurement<i32> {
+pub(crate) fn register(addr: SocketAddr, subject: &str) -> Measurement<i32> {
     let body = json!({"schema": schema("Event")}).to_string();
     let request = Request::post(&format!("/subjects/{subject}/versions"), "application/json", &body);
     let response: Value = serde_json::from_slice(&Connection::open(addr)?.call(&request)?)?;
@@ -217,7 +217,7 @@ fn register(addr: SocketAddr, subject: &str) -> Measurement<i32> {
 }
 
 /// Writes the schemas with the ids 2 to `last` to `_schemas` as a client, each in its own subject.
-fn append_schemas(leader: SocketAddr, last: u32) -> Measurement<()> {
+pub(crate) fn append_schemas(leader: SocketAddr, last: u32) -> Measurement<()> {
     let record = |id: &u32| {
         let key = format!(r#"{{"keytype":"SCHEMA","subject":"topic-{id}-value","version":1,"magic":1}}"#);
         let text = Value::from(schema(&format!("Event{id}")));
@@ -238,13 +238,13 @@ fn lengths(total: usize) -> impl Iterator<Item = usize> {
     (0..FIELDS).map(move |at| (total + at) / FIELDS)
 }
 
-pub(super) fn json_value() -> Value {
+pub(crate) fn json_value() -> Value {
     let overhead = FIELDS * r#""field0":"","#.len() + 1;
     let field = |(at, length)| (format!("field{at}"), Value::from("x".repeat(length)));
     lengths(RECORD_BYTES - overhead).enumerate().map(field).collect()
 }
 
-pub(super) fn avro_value(id: i32) -> Vec<u8> {
+pub(crate) fn avro_value(id: i32) -> Vec<u8> {
     let mut value = [&[0][..], &id.to_be_bytes()].concat();
     for length in lengths(RECORD_BYTES - value.len() - 2 * FIELDS) {
         value.extend(varint(length as i64));

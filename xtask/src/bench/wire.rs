@@ -1,5 +1,5 @@
-//! The two clients of the registry's benchmark: HTTP/1.1 and Produce. Each sends requests that were encoded
-//! in advance, so it takes almost no CPU from the broker.
+//! The clients of the benchmarks of the registry and the console: HTTP/1.1 and Kafka's protocol. Each sends
+//! requests that were encoded in advance, so it takes almost no CPU from the broker.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -12,6 +12,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) enum Request {
     Http(Vec<u8>),
     Produce(Vec<u8>),
+    /// Any other Kafka request. The caller checks the response.
+    Kafka(Vec<u8>),
 }
 
 impl Request {
@@ -23,6 +25,13 @@ impl Request {
         let headers =
             format!("Host: localhost\r\nContent-Type: {content_type}\r\nContent-Length: {}", body.len());
         Request::Http(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").into_bytes())
+    }
+
+    /// A request of a version without flexible fields.
+    pub(super) fn kafka(api_key: i16, version: i16, body: &[u8]) -> Request {
+        // The correlation id, and no client id.
+        let header = [api_key, version, 0, 0, -1].map(i16::to_be_bytes).concat();
+        Request::Kafka(with_length(&[&header, body].concat()))
     }
 
     /// Produce version 3 with acks=all, and one batch for partition 0. An empty key stands for null.
@@ -52,11 +61,12 @@ impl Connection {
 
     /// Returns the body of the response. A status other than 200 and an error code are failures.
     pub(super) fn call(&mut self, request: &Request) -> io::Result<Vec<u8>> {
-        let (Request::Http(bytes) | Request::Produce(bytes)) = request;
+        let (Request::Http(bytes) | Request::Produce(bytes) | Request::Kafka(bytes)) = request;
         self.0.get_mut().write_all(bytes)?;
         match request {
             Request::Http(_) => self.http_response(),
             Request::Produce(_) => self.produce_response(),
+            Request::Kafka(_) => self.kafka_response(),
         }
     }
 
@@ -78,10 +88,14 @@ impl Connection {
         Ok(body)
     }
 
-    fn produce_response(&mut self) -> io::Result<Vec<u8>> {
+    fn kafka_response(&mut self) -> io::Result<Vec<u8>> {
         let mut length = [0; 4];
         self.0.read_exact(&mut length)?;
-        let body = self.read(u32::from_be_bytes(length) as usize)?;
+        self.read(u32::from_be_bytes(length) as usize)
+    }
+
+    fn produce_response(&mut self) -> io::Result<Vec<u8>> {
+        let body = self.kafka_response()?;
         // The error code precedes the base offset, the append time and the throttle time.
         match body.last_chunk::<22>().map(|end| i16::from_be_bytes([end[0], end[1]])) {
             Some(0) => Ok(body),
