@@ -9,6 +9,8 @@ use crate::commands::local_control::Action;
 use crate::commands::manual::{Completions, Man};
 use crate::commands::perf::Perf;
 use crate::commands::produce::Produce;
+use crate::commands::quotas::Quotas;
+use crate::commands::transactions::Transactions;
 use crate::commands::reassign::Reassign;
 use crate::commands::schemas::Schemas;
 use crate::commands::status::Status;
@@ -97,6 +99,10 @@ pub enum Command {
     Configs(Configs),
     /// Plan, start, follow or cancel partition reassignments, to add or drain a broker.
     Reassign(Reassign),
+    /// List, set or delete client quotas.
+    Quotas(Quotas),
+    /// List, describe or abort transactions, or find hanging ones.
+    Transactions(Transactions),
     /// Show the brokers, their disks, the quorum and the features, or elect leaders.
     Cluster(Cluster),
     /// List, show, register, check or delete the schemas in the schema registry.

@@ -97,6 +97,8 @@ fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
         Some(Command::Groups(options)) => commands::groups::run(arguments, options),
         Some(Command::Configs(options)) => commands::configs::run(arguments, options),
         Some(Command::Reassign(options)) => commands::reassign::run(arguments, options),
+        Some(Command::Quotas(options)) => commands::quotas::run(arguments, options),
+        Some(Command::Transactions(options)) => commands::transactions::run(arguments, options),
         Some(Command::Cluster(options)) => commands::cluster::run(arguments, options),
         Some(Command::Schemas(options)) => schemas::run(arguments, options),
         Some(Command::Users(options)) => users::run(arguments, options),

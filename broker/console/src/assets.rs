@@ -20,12 +20,15 @@ const STYLES: &[Asset] = assets![
     "layout.css",
     "console.css",
     "chart.css",
+    "diagnosis.css",
+    "pages.css",
 ];
 
 const SCRIPTS: &[Asset] = assets![
     "chart.js",
     "console.js",
     "live.js",
+    "records.js",
     "theme.js",
 ];
 

@@ -84,7 +84,12 @@ impl Frontend for Console {
 fn routes() -> Router {
     let wrong_method = async || PageError::new(StatusCode::METHOD_NOT_ALLOWED, "This address is not a page.");
     overview::routes()
+        .merge(crate::brokers::routes())
+        .merge(crate::diagnosis::routes())
         .merge(crate::groups::routes())
+        .merge(crate::reassignments::routes())
+        .merge(crate::records::routes())
+        .merge(crate::transactions::routes())
         .merge(crate::schemas::routes())
         .merge(crate::security::routes())
         .merge(crate::topics::routes())

@@ -12,10 +12,15 @@
 //! | `assets` | the styles and scripts in `assets/`, which the binary contains |
 //! | all others | the pages, with their HTML in `templates/` |
 
-#![allow(dead_code, unused_imports, reason = "the pages that use the components are being added")]
-
 mod assets;
+mod brokers;
 mod context;
+mod diagnosis;
+mod json_text;
+mod partial;
+mod reassignments;
+mod records;
+mod transactions;
 mod cookie;
 mod dispatch;
 mod error;

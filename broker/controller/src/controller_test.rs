@@ -463,10 +463,10 @@ fn invalid_records_fail_replay_and_leave_image_unchanged() {
     };
     let expected = format!("partition {unknown_id}-0 does not have one directory per replica");
     assert_eq!(rejected(partition.into()), expected);
-    let level = FeatureLevelRecord { name: "metadata.version".to_owned(), feature_level: 31 };
+    let level = FeatureLevelRecord { name: "metadata.version".to_owned(), feature_level: 34 };
     assert_eq!(
         rejected(level.into()),
-        "feature metadata.version is finalized at level 31, which is not supported"
+        "feature metadata.version is finalized at level 34, which is not supported"
     );
     assert_eq!(
         rejected(EndTransactionRecord {}.into()),

@@ -73,7 +73,11 @@ fn invalid_update_fails_whole_request() {
         (unknown_direction, "The controller does not support the given upgrade type."),
         (update(ELR, -1, down), "A feature version cannot be less than 0."),
         (update(ELR, 2, up), "Local controller 1 only supports versions 0-1"),
-        (update("metadata.version", 29, down), "Local controller 1 only supports versions 30"),
+        (update("metadata.version", 34, up), "Local controller 1 only supports versions 23-33"),
+        (
+            update("metadata.version", 29, down),
+            "Refusing to perform the requested downgrade because it might delete metadata information.",
+        ),
         (update("no.such.feature", 0, down), "Feature no.such.feature not found."),
         (update("group.version", 1, up), "Local controller 1 does not support this feature."),
         (update("transaction.version", 3, up), "Local controller 1 only supports versions 0-2"),

@@ -46,8 +46,7 @@ proptest! {
         }
         for subject in ["s", "t", ":.c:s"] {
             if let Ok((id, _)) = f.register(subject, record("Ab")) {
-                let subject = f.registry.follow_alias(subject);
-                prop_assert_eq!(&f.by_id(id, Some(&subject)).unwrap().schema, &record("Ab")["schema"]);
+                prop_assert_eq!(&f.by_id(id, Some(subject)).unwrap().schema, &record("Ab")["schema"]);
             }
             let _ = f.send(crate::Request::Resolve(crate::Selector::Id { id: 1, subject: Some(subject.into()) }));
             let _ = (f.delete_version(subject, 1, false), f.delete(subject, false), f.delete(subject, true));

@@ -148,9 +148,9 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
         assert!(before.contains_key(Path::new(".kafka_cleanshutdown")));
 
         let wrong =
-            [("tidemark.cluster.id", "another"), ("controller.quorum.bootstrap.servers", "10.9.9.9:1")];
+            [("tidemark.cluster.id", "another"), ("listeners", "PLAINTEXT://0.0.0.0:9092")];
         for (overrides, more) in
-            [(&[][..], &[][..]), (&wrong, &["cluster another", "controller.listener.names"])]
+            [(&[][..], &[][..]), (&wrong, &["cluster another", "wildcard address"])]
         {
             let error = fixture.start(overrides).await.unwrap().unwrap_err();
             fixture.node.ended().await;

@@ -1,6 +1,17 @@
-//! The first page: the health of the cluster.
+//! The first page: the health of the cluster, and its throughput, latency and lag over the last hour.
 
+mod health;
+
+use crate::diagnosis::warn_of_silent;
+use crate::partial;
 use crate::prelude::*;
+use futures_util::future::join3;
+use health::Health;
+use http::inspection::{History, HistoryPoint};
+
+/// The shortest and the longest time that the charts show.
+const SPAN_MS_MIN: i64 = 300_000;
+const SPAN_MS_MAX: i64 = 3_600_000;
 
 pub(crate) fn routes() -> Router {
     Router::new().route(url::ROOT, get(overview))
@@ -9,11 +20,55 @@ pub(crate) fn routes() -> Router {
 #[derive(Template)]
 #[template(path = "overview/overview.html")]
 struct Overview {
-    brokers: usize,
-    topics: usize,
+    health: Health,
+    controller: String,
+    /// This node's address for clients.
+    address: String,
+    charts: Vec<Chart>,
 }
 
 async fn overview(cx: Context) -> Result<Page> {
-    let overview = Overview { brokers: cx.brokers().await?.brokers.len(), topics: cx.topics().await?.len() };
-    Ok(Page::new("Overview", &overview).live())
+    let (node, mut admin) = (cx.session.node(), partial::admin(&cx).await?);
+    let (mut for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
+    let brokers = admin.brokers().await?;
+    let history = node.inspection().history(cx.session.identity());
+    let (topics, quorum, history) = join3(admin.topics(), partial::in_time(&cx, for_quorum.quorum()), history).await;
+    // A principal without Describe on the cluster sees neither the quorum nor the history.
+    let is_denied = history.is_err();
+    let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
+    let health = Health::of(&brokers, &topics?, controller.is_some() || is_denied);
+    let (state, tone) = health.summary();
+    let own = cluster.brokers.iter().find(|broker| broker.node_id == node.id());
+    let overview = Overview {
+        health,
+        controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
+        address: own.map_or_else(|| "localhost:9092".to_owned(), |own| format!("{}:{}", own.host, own.port)),
+        charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),
+    };
+    let page = Page::new("Overview", &overview).badge(state, tone).live();
+    let page = page.subtitle(format!("Cluster {}", cluster.cluster_id.unwrap_or_default()));
+    Ok(match history {
+        Ok(history) => warn_of_silent(page, &history.silent, "throughput and lag"),
+        Err(_) => page.warning("The charts and the active controller need Describe on the cluster."),
+    })
+}
+
+fn charts(history: &History, now_ms: i64) -> Vec<Chart> {
+    let recorded_ms = history.points.first().map_or(0, |first| now_ms - first.time_ms);
+    let chart = |title: &str, unit| Chart::new(title, unit, now_ms - recorded_ms.clamp(SPAN_MS_MIN, SPAN_MS_MAX), now_ms);
+    let points = |value: fn(&HistoryPoint) -> Option<f64>| {
+        history.points.iter().filter_map(|point| Some((point.time_ms, value(point)?))).collect()
+    };
+    vec![
+        chart("Throughput", Unit::BytesPerSecond)
+            .series("In", points(|point| Some(point.bytes_in_per_second)))
+            .series("Out", points(|point| Some(point.bytes_out_per_second))),
+        chart("Records and requests", Unit::PerSecond)
+            .series("Records in", points(|point| Some(point.records_in_per_second)))
+            .series("Requests", points(|point| Some(point.requests_per_second))),
+        chart("Produce latency", Unit::Millis)
+            .series("p50", points(|point| point.produce_p50_ms))
+            .series("p99", points(|point| point.produce_p99_ms)),
+        chart("Consumer lag", Unit::Count).series("Records", points(|point| Some(point.lag? as f64))),
+    ]
 }

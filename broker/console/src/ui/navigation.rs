@@ -5,11 +5,18 @@ use crate::url;
 /// The links, in the order in which their sections show them.
 pub(super) const NAVIGATION: &[Entry] = &[
     Entry::new(Section::Top, "Overview", "overview", "/console"),
-    // Data.
-
-    // Cluster.
-
-    // Security.
+    Entry::new(Section::Data, "Topics", "topics", "/console/topics"),
+    Entry::new(Section::Data, "Groups", "groups", "/console/groups"),
+    Entry::new(Section::Data, "Schemas", "schemas", "/console/schemas"),
+    Entry::new(Section::Data, "Transactions", "transactions", "/console/transactions"),
+    Entry::new(Section::Cluster, "Brokers", "brokers", "/console/brokers"),
+    Entry::new(Section::Cluster, "Quorum", "quorum", "/console/quorum"),
+    Entry::new(Section::Cluster, "Reassignments", "reassignments", "/console/reassignments"),
+    Entry::new(Section::Cluster, "Connections", "connections", "/console/connections"),
+    Entry::new(Section::Cluster, "Timeline", "timeline", "/console/timeline"),
+    Entry::new(Section::Security, "Users", "users", "/console/users"),
+    Entry::new(Section::Security, "ACLs", "acls", "/console/acls"),
+    Entry::new(Section::Security, "Quotas", "quotas", "/console/quotas"),
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq)]

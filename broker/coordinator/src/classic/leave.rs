@@ -1,6 +1,6 @@
 //! LeaveGroup and DeleteGroups.
 
-use super::group::Group;
+use super::group::{Group, State};
 use crate::step_context::StepContext;
 use crate::{GroupError, Leave, RebalanceCause};
 use records::group::{GroupRecord, OffsetCommitKey};
@@ -47,7 +47,7 @@ impl Group {
 
     /// Deletes the group and its offsets, including pending ones. Fails unless the group is empty.
     pub(crate) fn delete(&mut self, context: &mut StepContext) -> Result<(), GroupError> {
-        if self.member_count() > 0 {
+        if self.member_count() > 0 || !matches!(self.state, State::Empty) {
             return Err(GroupError::NonEmptyGroup);
         }
         let partitions = self.persisted.partitions().into_iter();

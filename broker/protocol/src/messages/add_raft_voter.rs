@@ -17,7 +17,7 @@ records::message! {
         /// The voter's controller listeners.
         listeners: Vec<Listener>, "0+";
         /// Whether to respond only when the change is committed.
-        ack_when_committed: bool, "1+", default(1);
+        ack_when_committed: bool, "1+", default_true;
     }
 
     /// One listener of the voter.

@@ -57,13 +57,15 @@ fn metadata_change_responses_start_with_throttle_time() {
         starts_with_throttle_time::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
         starts_with_throttle_time::<messages::elect_leaders::ElectLeadersRequest>(),
         starts_with_throttle_time::<messages::unregister_broker::UnregisterBrokerRequest>(),
+        starts_with_throttle_time::<messages::add_raft_voter::AddRaftVoterRequest>(),
+        starts_with_throttle_time::<messages::remove_raft_voter::RemoveRaftVoterRequest>(),
         starts_with_throttle_time::<messages::update_features::UpdateFeaturesRequest>(),
         starts_with_throttle_time::<messages::create_acls::CreateAclsRequest>(),
         starts_with_throttle_time::<messages::delete_acls::DeleteAclsRequest>(),
         starts_with_throttle_time::<messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest>(
         ),
     ];
-    assert_eq!(changes, [true; 13]);
+    assert_eq!(changes, [true; 15]);
     assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
     assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "the Produce handler sets it");
     assert_eq!(

@@ -1,0 +1,110 @@
+//! One broker: its log directories, its replicas and its configs.
+
+use super::{Counts, LIST, disk_usage, log_bytes, state};
+use crate::partial::{self, SessionAdmin};
+use crate::prelude::*;
+use client::admin::{AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, LogDir};
+use futures_util::future::join;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+#[derive(Template)]
+#[template(path = "brokers/replicas.html")]
+struct Replicas<'a> {
+    counts: Counts,
+    directories: &'a [LogDir],
+    rows: Vec<Replica<'a>>,
+    pager: Pager,
+}
+
+struct Replica<'a> {
+    topic: &'a str,
+    partition: i32,
+    is_leader: bool,
+    is_in_sync: bool,
+    bytes: Option<u64>,
+}
+
+#[derive(Template)]
+#[template(path = "brokers/configs.html")]
+struct Configs {
+    rows: Vec<ConfigEntry>,
+    pager: Pager,
+}
+
+/// The broker's replicas: those that are out of sync, and then the largest first.
+pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -> Result<Page> {
+    let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
+    let broker = find(&mut admin, id).await?;
+    let (topics, directories) = join(admin.topics(), sizes.broker_log_dirs(id)).await;
+    let (topics, error) = (topics?, directories.as_ref().err());
+    let directories = directories.as_deref().unwrap_or_default();
+    let logs = directories.iter().flat_map(|directory| &directory.replicas);
+    let bytes: BTreeMap<_, _> = logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect();
+    let mut rows = Vec::new();
+    for topic in topics.iter().filter(|topic| paging.matches(&topic.name)) {
+        rows.extend(topic.partitions.iter().filter(|at| at.replicas.contains(&id)).map(|at| Replica {
+            topic: &topic.name,
+            partition: at.index,
+            is_leader: at.leader == Some(id),
+            is_in_sync: at.in_sync.contains(&id),
+            bytes: bytes.get(&(&topic.name, at.index)).copied(),
+        }));
+    }
+    rows.sort_by_key(|row| (row.is_in_sync, Reverse(row.bytes)));
+    let (rows, pager) = paging.cut(rows);
+    let content = Replicas { counts: Counts::of(id, &topics), directories, rows, pager };
+    let page = frame(&broker, &content, false, error).live();
+    Ok(partial::warn(page, "log directories", error.map(|error| (&id, error))))
+}
+
+/// The broker's configs: those that are set, and then the defaults.
+pub(super) async fn configs(cx: Context, paging: Paging, Path(id): Path<i32>) -> Result<Page> {
+    let mut admin = partial::admin(&cx).await?;
+    let broker = find(&mut admin, id).await?;
+    let (mut rows, error) = match admin.describe_configs(&ConfigResource::Broker(id)).await {
+        Ok(rows) => (rows, None),
+        Err(error) if error.code().is_none() => (Vec::new(), Some(error)),
+        Err(error) => return Err(error.into()),
+    };
+    rows.retain(|config| paging.matches(&config.name));
+    rows.sort_by_key(|config| config.source == ConfigSource::Default);
+    let (rows, pager) = paging.cut(rows);
+    let page = frame(&broker, &Configs { rows, pager }, true, error.as_ref());
+    Ok(partial::warn(page, "configs", error.as_ref().map(|error| (&id, error))))
+}
+
+async fn find(admin: &mut SessionAdmin, id: i32) -> Result<BrokerDescription> {
+    let broker = admin.brokers().await?.into_iter().find(|broker| broker.id == id);
+    broker.ok_or_else(|| PageError::not_found(format!("Broker {id} is not registered.")))
+}
+
+/// The title and the tabs that the pages of a broker share. `error` is that of a request to the broker.
+fn frame(
+    broker: &BrokerDescription,
+    content: &impl Template,
+    shows_configs: bool,
+    error: Option<&AdminError>,
+) -> Page {
+    let (state, tone) = state(broker, error.is_some_and(|error| error.code().is_none()));
+    let endpoint = broker.endpoint.as_ref().map(ToString::to_string);
+    let rack = broker.rack.as_ref().map(|rack| format!("rack {rack}"));
+    Page::new(format!("Broker {}", broker.id), content)
+        .crumb("Brokers", LIST)
+        .badge(state, tone)
+        .subtitle(format::list(endpoint.into_iter().chain(rack)))
+        .tab("Replicas", url::broker(broker.id), !shows_configs)
+        .tab("Configs", format!("{}/configs", url::broker(broker.id)), shows_configs)
+        .secondary("Drain", format!("/console/reassignments/plan?goal=drain&brokers={}", broker.id))
+}
+
+/// Where a config's value comes from.
+fn source(config: &ConfigEntry) -> &'static str {
+    match config.source {
+        ConfigSource::Broker => "This broker, dynamic",
+        ConfigSource::BrokerDefaults => "All brokers, dynamic",
+        ConfigSource::Static => "Startup settings",
+        ConfigSource::Default => "Default",
+        other => other.name(),
+    }
+}

@@ -1,0 +1,39 @@
+//! The list of brokers, with the replicas and the disk usage of each.
+
+use super::{Counts, disk_usage, log_bytes, state};
+use crate::partial;
+use crate::prelude::*;
+use client::admin::{BrokerDescription, LogDir};
+use futures_util::future::join3;
+
+#[derive(Template)]
+#[template(path = "brokers/list.html")]
+struct List {
+    rows: Vec<Row>,
+    controller: Option<i32>,
+    pager: Pager,
+}
+
+struct Row {
+    broker: BrokerDescription,
+    state: (&'static str, &'static str),
+    counts: Counts,
+    /// Empty if the broker did not report them.
+    directories: Vec<LogDir>,
+}
+
+pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
+    let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
+    let (brokers, pager) = paging.cut(admin.brokers().await?);
+    let quorum = partial::optional(&cx, admin.quorum());
+    let (quorum, topics, log_dirs) = join3(quorum, admin.topics(), sizes.log_dirs(None)).await;
+    let (topics, mut log_dirs) = (topics?, log_dirs?);
+    let row = |broker: BrokerDescription| {
+        let directories = log_dirs.remove(&broker.id).unwrap_or(Ok(Vec::new()));
+        let state = state(&broker, directories.as_ref().is_err_and(|error| error.code().is_none()));
+        Row { state, counts: Counts::of(broker.id, &topics), directories: directories.unwrap_or_default(), broker }
+    };
+    let rows = brokers.into_iter().map(row).collect();
+    let controller = quorum.and_then(|quorum| quorum.leader);
+    Ok(Page::new("Brokers", &List { rows, controller, pager }).live())
+}

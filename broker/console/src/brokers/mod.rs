@@ -1,0 +1,58 @@
+//! The pages for the brokers and the controller quorum.
+
+mod detail;
+mod list;
+mod quorum;
+
+use crate::prelude::*;
+use client::admin::{BrokerDescription, LogDir, TopicDescription};
+
+const LIST: &str = "/console/brokers";
+
+pub(crate) fn routes() -> Router {
+    Router::new()
+        .route(LIST, get(list::show))
+        .route("/console/brokers/{id}", get(detail::replicas))
+        .route("/console/brokers/{id}/configs", get(detail::configs))
+        .route("/console/quorum", get(quorum::show))
+}
+
+/// The replicas of one broker, in the topics that the principal may describe.
+#[derive(Default)]
+struct Counts {
+    replicas: usize,
+    leaders: usize,
+    out_of_sync: usize,
+}
+
+impl Counts {
+    fn of(broker: i32, topics: &[TopicDescription]) -> Counts {
+        let mut counts = Counts::default();
+        for at in topics.iter().flat_map(|topic| &topic.partitions).filter(|at| at.replicas.contains(&broker)) {
+            counts.replicas += 1;
+            counts.leaders += usize::from(at.leader == Some(broker));
+            counts.out_of_sync += usize::from(!at.in_sync.contains(&broker));
+        }
+        counts
+    }
+}
+
+/// The text and the tone of the badge for a broker's state.
+fn state(broker: &BrokerDescription, is_silent: bool) -> (&'static str, &'static str) {
+    match (broker.is_fenced, is_silent) {
+        (true, _) => ("Offline", "bad"),
+        (false, true) => ("Not responding", "warn"),
+        (false, false) => ("Online", "ok"),
+    }
+}
+
+/// The size of all logs in a directory.
+fn log_bytes(directory: &LogDir) -> u64 {
+    directory.replicas.iter().map(|log| log.bytes).sum()
+}
+
+/// The used bytes and the size of a directory's file system.
+fn disk_usage(directory: &LogDir) -> Option<(u64, u64)> {
+    let total = directory.total_bytes?;
+    Some((total.saturating_sub(directory.usable_bytes?), total))
+}
