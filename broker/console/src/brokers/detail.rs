@@ -36,7 +36,9 @@ struct Configs {
 pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -> Result<Page> {
     let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
     let broker = find(&mut admin, id).await?;
-    let (topics, directories) = join(admin.topics(), sizes.broker_log_dirs(id)).await;
+    let (topics, log_dirs) = join(admin.topics(), sizes.log_dirs(None)).await;
+    // Only live brokers are in the result.
+    let directories = log_dirs?.remove(&id).unwrap_or(Err(AdminError::Unreachable("fenced".to_owned())));
     let (topics, error) = (topics?, directories.as_ref().err());
     let directories = directories.as_deref().unwrap_or_default();
     let logs = directories.iter().flat_map(|directory| &directory.replicas);
