@@ -29,7 +29,7 @@ struct Overview {
 
 async fn overview(cx: Context) -> Result<Page> {
     let (node, mut admin) = (cx.session.node(), partial::admin(&cx).await?);
-    let (mut for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
+    let (for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
     let brokers = admin.brokers().await?;
     let history = node.inspection().history(cx.session.identity());
     let (topics, quorum, history) = join3(admin.topics(), partial::in_time(&cx, for_quorum.quorum()), history).await;
