@@ -5,8 +5,12 @@
 
 #[path = "admin_commands/groups.rs"]
 mod groups;
+#[path = "admin_commands/quotas.rs"]
+mod quotas;
 #[path = "admin_commands/reassign.rs"]
 mod reassign;
+#[path = "admin_commands/transactions.rs"]
+mod transactions;
 
 use serde_json::{Value, json};
 use std::process::Command;

@@ -15,7 +15,7 @@ mod tally;
 use crate::cargo::{command_line, run_command};
 use crate::tidy::layers;
 use crate::workspace::EXCLUDE_BENCH;
-use crate::{Outcome, cargo, chaos, differential, dist, lint, python, report, simulate, tidy};
+use crate::{Outcome, cargo, chaos, console, differential, dist, lint, python, report, simulate, tidy};
 use background::BackgroundJob;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -50,6 +50,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "loom", run: loom },
     Stage { name: "doc", run: doc },
     Stage { name: "report", run: test_report },
+    Stage { name: "console", run: test_console },
     Stage { name: "clients", run: clients },
     Stage { name: "differential", run: compare_with_kafka },
     Stage { name: "simulate", run: simulation },
@@ -185,6 +186,15 @@ fn test_report(run: &mut Run) -> Outcome {
         return Ok(());
     }
     report::test(&built()?.join("tidemark-sim"))
+}
+
+/// Tests the web console in a browser.
+fn test_console(run: &mut Run) -> Outcome {
+    if let Some(missing) = report::missing_tool() {
+        run.skips.push(missing);
+        return Ok(());
+    }
+    console::test(&built()?.join("tidemark"))
 }
 
 /// Tests the broker binary with stock clients.

@@ -13,6 +13,7 @@ mod chaos;
 mod check;
 mod ci;
 mod conformance;
+mod console;
 mod coverage;
 mod differential;
 mod dist;

@@ -27,7 +27,7 @@ pub(crate) fn test(simulator: &Path) -> Outcome {
     run_command(node.env("TIDEMARK_CHROMIUM", find("chromium").ok_or("chromium is not installed")?))
 }
 
-fn find(program: &str) -> Option<PathBuf> {
+pub(crate) fn find(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     std::env::split_paths(&path).map(|directory| directory.join(program)).find(|file| file.is_file())
 }
