@@ -22,6 +22,7 @@ const STYLES: &[Asset] = assets![
     "chart.css",
     "diagnosis.css",
     "pages.css",
+    "records.css",
 ];
 
 const SCRIPTS: &[Asset] = assets![

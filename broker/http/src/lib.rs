@@ -45,7 +45,7 @@ pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Wr
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};
 pub use response::{BodySender, Closed, streamed};
-pub use rest::{Framed, InvalidTimestamp, Millis, SchemaCache, Side};
+pub use rest::{Framed, InvalidTimestamp, Millis, ReadLimit, ReadPermit, SchemaCache, Side};
 pub use service::{Config, Service};
 pub use session::Session;
 pub use session_runtime::SessionRuntime;

@@ -88,6 +88,11 @@ impl Session {
         self.node.registry().schema_by_id(&self.identity, id).await
     }
 
+    /// The parsed schema that a record names, or `None` if no registry assigns such an ID.
+    pub async fn schema_by_key(&self, key: schema::wire::SchemaKey) -> Result<Option<Schema>, ::registry::Error> {
+        crate::rest::schema_by_key(self, key).await
+    }
+
     /// The latest version of a subject, or `None` if it has none.
     pub async fn latest_schema(&self, subject: &str) -> Result<Option<SubjectSchema>, ::registry::Error> {
         self.node.registry().latest_schema(&self.identity, subject).await

@@ -28,6 +28,9 @@ const THROTTLE_WAIT_MAX: Duration = Duration::from_secs(2);
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
+/// A timestamp for ListOffsets, whether to send it with `read_committed`, and where its offset goes.
+type Lookup = (i64, bool, fn(&mut Offsets, i64));
+
 pub(super) struct Leaders {
     cx: Context,
     topic: single::Topic,
@@ -56,7 +59,7 @@ impl Leaders {
             all.insert(partition, leader.map(|_| Offsets::default()));
         }
         // Each offset only grows, so in this order none exceeds the next.
-        let mut lookups: Vec<(i64, bool, fn(&mut Offsets, i64))> = vec![
+        let mut lookups: Vec<Lookup> = vec![
             (EARLIEST, false, |it, offset| it.log_start = offset),
             (LATEST, true, |it, offset| it.last_stable = offset),
             (LATEST, false, |it, offset| it.high_watermark = offset),

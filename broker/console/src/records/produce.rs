@@ -59,14 +59,14 @@ pub(super) async fn produce(cx: Context, Path(topic): Path<String>, Form(input):
         Ok(record) => record,
         Err(why) => return Ok(page(&topic, partitions, input, latest).error(why).into_response()),
     };
-    let cluster = ClusterConfig { create_topics: false, ..cx.session.cluster_config(crate::CLIENT_ID) };
+    let cluster = ClusterConfig { create_topics: false, ..cx.session.cluster_config(CLIENT_ID) };
     let config = ProducerConfig {
         linger: Duration::ZERO,
         delivery_timeout: DELIVERY_TIMEOUT,
         request_bytes_max: REQUEST_BYTES_MAX,
         ..ProducerConfig::default()
     };
-    let producer = Producer::start(cx.session.runtime(), cluster, config).expect("the config is valid");
+    let producer = Producer::start(&cx.session.runtime(), cluster, config).expect("the config is valid");
     Ok(match producer.send(record).await.await {
         Ok(delivered) => {
             let (partition, offset) = (delivered.partition, delivered.offset);

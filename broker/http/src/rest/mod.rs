@@ -24,6 +24,8 @@ mod v2;
 mod v3;
 mod yielder;
 
+pub use self::records::{ReadLimit, ReadPermit};
+pub(crate) use schemas::fetch as schema_by_key;
 pub use schemas::{Framed, SchemaCache, Side};
 pub use timestamp::{InvalidTimestamp, Millis};
 

@@ -259,7 +259,7 @@ impl SchemaCache {
     }
 }
 
-async fn fetch(session: &Session, key: SchemaKey) -> Result<Option<Schema>, Error> {
+pub(crate) async fn fetch(session: &Session, key: SchemaKey) -> Result<Option<Schema>, Error> {
     let id = match key {
         SchemaKey::Id(id @ 1..) => id,
         // Big-endian numbers often begin with five zero bytes, and no registry assigns such an id.

@@ -56,7 +56,7 @@ impl Content {
 pub(super) fn start(programs: &Programs, size: Size, has_console: bool) -> Measurement<Broker> {
     let mut spec = LaunchSpec::new(Implementation::Tidemark, Mode::PageCache, programs)?;
     spec.limit_connections();
-    spec.set(&format!("tidemark.console.enable={has_console}"));
+    spec.set(&format!("tidemark.http.console.enable={has_console}"));
     let broker = Broker::start(spec)?;
     wait_until_ready(broker.addr())?;
     let mut connection = Connection::open(broker.addr())?;

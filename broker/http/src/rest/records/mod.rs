@@ -7,6 +7,8 @@ mod import;
 mod query;
 mod selection;
 
+pub use selection::{ReadLimit, ReadPermit};
+
 use super::media::{CSV, EVENT_STREAM, JSON_LINES};
 use super::producers::Producers;
 use crate::response::JSON;

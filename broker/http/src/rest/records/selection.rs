@@ -122,22 +122,33 @@ impl Selection {
 
 /// Counts the reads in progress, by principal.
 #[derive(Clone)]
-pub(super) struct ReadLimit(Arc<Locked<BTreeMap<KafkaPrincipal, usize>>>);
+pub struct ReadLimit {
+    counts: Arc<Locked<BTreeMap<KafkaPrincipal, usize>>>,
+    node_max: usize,
+    principal_max: usize,
+}
 
 /// One read in progress.
-pub(super) struct ReadPermit(ReadLimit, KafkaPrincipal);
+pub struct ReadPermit(ReadLimit, KafkaPrincipal);
 
 impl ReadLimit {
-    pub fn new() -> ReadLimit {
-        ReadLimit(Arc::new(Locked::new(BTreeMap::new())))
+    pub(super) fn new() -> ReadLimit {
+        ReadLimit::with_limits(READS_MAX, READS_PER_PRINCIPAL_MAX)
     }
 
+    /// Allows this many reads at a time on the node, and for one principal.
+    pub fn with_limits(node_max: usize, principal_max: usize) -> ReadLimit {
+        ReadLimit { counts: Arc::new(Locked::new(BTreeMap::new())), node_max, principal_max }
+    }
+
+    /// Counts a read until its permit is dropped. At a limit, the error has the status 429.
     pub fn acquire(&self, principal: &KafkaPrincipal) -> Result<ReadPermit, ApiError> {
-        self.0.with(|counts| {
-            if counts.values().sum::<usize>() >= READS_MAX
-                || counts.get(principal) >= Some(&READS_PER_PRINCIPAL_MAX)
+        let ReadLimit { node_max, principal_max, .. } = self;
+        self.counts.with(|counts| {
+            if counts.values().sum::<usize>() >= *node_max
+                || counts.get(principal) >= Some(principal_max)
             {
-                let limits = format!("{READS_MAX} for a node, and {READS_PER_PRINCIPAL_MAX} for a principal");
+                let limits = format!("{node_max} for a node, and {principal_max} for a principal");
                 return Err(ApiError::coded(
                     42901,
                     format!("Too many reads at a time: the limit is {limits}."),
@@ -151,7 +162,7 @@ impl ReadLimit {
 
 impl Drop for ReadPermit {
     fn drop(&mut self) {
-        self.0.0.with(|counts| match counts.get_mut(&self.1) {
+        self.0.counts.with(|counts| match counts.get_mut(&self.1) {
             Some(count) if *count > 1 => *count -= 1,
             _ => _ = counts.remove(&self.1),
         });

@@ -27,5 +27,5 @@ fn principal_at_its_limit_blocks_no_other_and_recovers() {
     assert_eq!(permits.len(), READS_PER_PRINCIPAL_MAX);
     assert!(limit.acquire(&KafkaPrincipal::user("bob")).is_ok());
     drop(permits);
-    assert!(limit.0.with(|counts| counts.is_empty()));
+    assert!(limit.counts.with(|counts| counts.is_empty()));
 }
