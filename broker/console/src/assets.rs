@@ -25,13 +25,7 @@ const STYLES: &[Asset] = assets![
     "records.css",
 ];
 
-const SCRIPTS: &[Asset] = assets![
-    "chart.js",
-    "console.js",
-    "live.js",
-    "records.js",
-    "theme.js",
-];
+const SCRIPTS: &[Asset] = assets!["chart.js", "console.js", "live.js", "records.js", "theme.js",];
 
 const IMAGES: &[Asset] = assets!["icons.svg", "logo.svg"];
 

@@ -59,7 +59,8 @@ impl Context {
     /// Opens a connection to a broker.
     pub async fn link(&self, broker: i32) -> Result<Link<SessionRuntime>> {
         let (runtime, endpoint) = (self.session.runtime(), SessionRuntime::broker_endpoint(broker));
-        let link = Link::open(&runtime, &endpoint, CLIENT_ID, self.session.node().now() + BROKER_TIMEOUT).await;
+        let link =
+            Link::open(&runtime, &endpoint, CLIENT_ID, self.session.node().now() + BROKER_TIMEOUT).await;
         link.map_err(|cause| PageError::unavailable(format!("Broker {broker} is not reachable: {cause}.")))
     }
 
@@ -102,11 +103,18 @@ impl Context {
         Ok(response)
     }
 
-    async fn call_within<Q: Request>(&self, broker: i32, request: &Q, timeout: Duration) -> Result<Q::Response> {
+    async fn call_within<Q: Request>(
+        &self,
+        broker: i32,
+        request: &Q,
+        timeout: Duration,
+    ) -> Result<Q::Response> {
         match self.link(broker).await?.call(&self.session.runtime(), request, timeout).await {
             Some(Ok(response)) => Ok(response),
             Some(Err(cause @ CallError::Encode(_))) => Err(PageError::bad_request(cause)),
-            Some(Err(cause)) => Err(PageError::unavailable(format!("Broker {broker} did not respond: {cause}."))),
+            Some(Err(cause)) => {
+                Err(PageError::unavailable(format!("Broker {broker} did not respond: {cause}.")))
+            }
             None => Err(PageError::unavailable(format!("Broker {broker} does not support {:?}.", Q::KEY))),
         }
     }

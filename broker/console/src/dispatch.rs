@@ -104,7 +104,9 @@ fn check_site(gateway: &Gateway, method: &Method, headers: &HeaderMap) -> Result
         return Ok(());
     }
     if !is_read && !headers.contains_key(ORIGIN) {
-        return Err(PageError::forbidden("A change must come from a page of the console: Origin is missing."));
+        return Err(PageError::forbidden(
+            "A change must come from a page of the console: Origin is missing.",
+        ));
     }
     Ok(gateway.check_origin(headers)?)
 }

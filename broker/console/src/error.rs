@@ -105,7 +105,9 @@ impl IntoResponse for PageError {
             StatusCode::FORBIDDEN => ("Not allowed", ""),
             StatusCode::NOT_FOUND => ("Not found", ""),
             StatusCode::SERVICE_UNAVAILABLE => ("Not available", "Reload the page to try again."),
-            status if status.is_server_error() => ("The request failed", "The broker's log may have the cause."),
+            status if status.is_server_error() => {
+                ("The request failed", "The broker's log may have the cause.")
+            }
             _ => ("Invalid request", ""),
         };
         Page::new(title, &Explanation { message: &self.message, advice }).status(self.status).into_response()

@@ -33,7 +33,10 @@ pub(crate) async fn in_time<T>(cx: &Context, call: impl Future<Output = T>) -> O
 }
 
 /// The result of `call`, or `None` if it fails or takes too long.
-pub(crate) async fn optional<T>(cx: &Context, call: impl Future<Output = Result<T, AdminError>>) -> Option<T> {
+pub(crate) async fn optional<T>(
+    cx: &Context,
+    call: impl Future<Output = Result<T, AdminError>>,
+) -> Option<T> {
     in_time(cx, call).await?.ok()
 }
 

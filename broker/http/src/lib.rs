@@ -19,8 +19,8 @@ mod extract;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
-pub mod inspection;
 mod frontend;
+pub mod inspection;
 mod monitoring;
 mod node;
 mod openapi;

@@ -76,7 +76,11 @@ impl Service {
     }
 
     /// Responds to a request on a connection that hyper serves.
-    pub(crate) async fn respond(self: &Arc<Self>, client: &Arc<dyn Client>, mut request: Request) -> Response {
+    pub(crate) async fn respond(
+        self: &Arc<Self>,
+        client: &Arc<dyn Client>,
+        mut request: Request,
+    ) -> Response {
         let (method, path) = (request.method().as_str().as_bytes(), request.uri().path().as_bytes());
         if monitoring::is_responsible(method, path) {
             let authorization = request.headers().get(AUTHORIZATION).map(HeaderValue::as_bytes);

@@ -89,7 +89,10 @@ impl Session {
     }
 
     /// The parsed schema that a record names, or `None` if no registry assigns such an ID.
-    pub async fn schema_by_key(&self, key: schema::wire::SchemaKey) -> Result<Option<Schema>, ::registry::Error> {
+    pub async fn schema_by_key(
+        &self,
+        key: schema::wire::SchemaKey,
+    ) -> Result<Option<Schema>, ::registry::Error> {
         crate::rest::schema_by_key(self, key).await
     }
 

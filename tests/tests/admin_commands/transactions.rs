@@ -13,7 +13,8 @@ fn open_transaction_is_aborted_only_with_execute() {
     cli.text("topics create tide");
     cli.produce("tide", 0, 2);
     let mut producer = cli.command("produce tide --transactional-id payments");
-    let mut producer = producer.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the producer starts");
+    let mut producer =
+        producer.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the producer starts");
     producer.stdin.as_mut().expect("a pipe").write_all(b"uncommitted\n").expect("the producer reads");
     wait_until("the transaction's record", || {
         column(&cli.json("transactions"), "state") == json!(["Ongoing"])
@@ -21,7 +22,10 @@ fn open_transaction_is_aborted_only_with_execute() {
                 == json!([{"topic": "tide", "partition": 0, "start_offset": 2}])
     });
     assert_eq!(cli.json("transactions find-hanging"), json!([]));
-    cli.fails("transactions abort --topic tide --partition 0 --start-offset 2 --execute", "no hanging transaction");
+    cli.fails(
+        "transactions abort --topic tide --partition 0 --start-offset 2 --execute",
+        "no hanging transaction",
+    );
     assert!(cli.text("transactions abort payments").starts_with("add --execute"));
     assert_eq!(cli.json("transactions describe payments")["state"], "Ongoing");
 

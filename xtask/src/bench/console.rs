@@ -108,14 +108,21 @@ fn figures(options: &Options, programs: &Programs) -> Measurement<Figures> {
         let records = fixture::fill(&on, group[0].1, size.searched_bytes, programs)?;
         for (name, content, query) in group {
             let path = format!("/console/topics/{}?{query}", content.topic());
-            searches.push((name.to_string(), repeat(runs(SEARCH_RUNS), || search(&mut connection, &path, records))?));
+            searches.push((
+                name.to_string(),
+                repeat(runs(SEARCH_RUNS), || search(&mut connection, &path, records))?,
+            ));
         }
     }
     println!("── pages ──");
     let mut times = Vec::new();
     for path in PAGES.iter().map(|page| format!("/console{page}")) {
         let request = Request::get(&path);
-        let load = || milliseconds(|| Ok(connection.call(&request).map(drop).map_err(|why| format!("{path}: {why:.40}"))?));
+        let load = || {
+            milliseconds(|| {
+                Ok(connection.call(&request).map(drop).map_err(|why| format!("{path}: {why:.40}"))?)
+            })
+        };
         times.push((format!("`{path}`"), repeat(runs(RUNS), load)?));
     }
     times.push(("`tidemark status`".into(), repeat(runs(RUNS), || milliseconds(|| status(&on, programs)))?));
@@ -133,7 +140,8 @@ fn milliseconds(run: impl FnOnce() -> Measurement<()>) -> Measurement<f64> {
 }
 
 fn status(broker: &Broker, programs: &Programs) -> Measurement<()> {
-    let output = Command::new(&programs.tidemark).args(["status", "-b", &broker.addr().to_string()]).output()?;
+    let output =
+        Command::new(&programs.tidemark).args(["status", "-b", &broker.addr().to_string()]).output()?;
     match output.status.success() {
         true => Ok(()),
         false => Err(format!("tidemark status: {}", String::from_utf8_lossy(&output.stderr)).into()),
@@ -176,7 +184,9 @@ fn parse_step(html: &str) -> Option<Step> {
     }
     let next = match attribute(html, "data-state")? {
         "done" => None,
-        "paused" => Some(attribute(html.split_once("id=\"next\"")?.1, "href")?.replace("&amp;", "&").replace("&#38;", "&")),
+        "paused" => Some(
+            attribute(html.split_once("id=\"next\"")?.1, "href")?.replace("&amp;", "&").replace("&#38;", "&"),
+        ),
         _ => return None,
     };
     let number = |name| attribute(html, name)?.parse().ok();
@@ -198,10 +208,19 @@ fn tables(Figures { times, searches, idle }: &Figures) -> [Vec<Line>; 4] {
         targets::line("pages", "slowest response, ms", Limit::AtMost(500.0), slowest_page),
         targets::line("status", "slowest run, ms", Limit::AtMost(500.0), Some(status.1.max)),
         targets::line("search", "slowest search, MB/s", Limit::AtLeast(200.0), slowest_search),
-        targets::line("idle", "CPU with the console less that without, %", Limit::Below(0.1), Some(idle[0] - idle[1])),
+        targets::line(
+            "idle",
+            "CPU with the console less that without, %",
+            Limit::Below(0.1),
+            Some(idle[0] - idle[1]),
+        ),
     ];
     let [on, off] = idle.map(report::number);
-    let idle = vec![line(&["idle node", "CPU, % of a core"]), line(&["with the console", &on]), line(&["without", &off])];
+    let idle = vec![
+        line(&["idle node", "CPU, % of a core"]),
+        line(&["with the console", &on]),
+        line(&["without", &off]),
+    ];
     [verdicts, table(&["page", "ms"], times), table(&["search", "MB/s"], searches), idle]
 }
 

@@ -82,8 +82,9 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups =
-        [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE].into_iter().chain(Page::WORKLOADS.map(Page::name));
+    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE]
+        .into_iter()
+        .chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
 }
 

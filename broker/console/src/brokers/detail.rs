@@ -42,7 +42,8 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
     let (topics, error) = (topics?, directories.as_ref().err());
     let directories = directories.as_deref().unwrap_or_default();
     let logs = directories.iter().flat_map(|directory| &directory.replicas);
-    let bytes: BTreeMap<_, _> = logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect();
+    let bytes: BTreeMap<_, _> =
+        logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect();
     let mut rows = Vec::new();
     for topic in topics.iter().filter(|topic| paging.matches(&topic.name)) {
         rows.extend(topic.partitions.iter().filter(|at| at.replicas.contains(&id)).map(|at| Replica {

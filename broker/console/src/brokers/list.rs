@@ -31,7 +31,12 @@ pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
     let row = |broker: BrokerDescription| {
         let directories = log_dirs.remove(&broker.id).unwrap_or(Ok(Vec::new()));
         let state = state(&broker, directories.as_ref().is_err_and(|error| error.code().is_none()));
-        Row { state, counts: Counts::of(broker.id, &topics), directories: directories.unwrap_or_default(), broker }
+        Row {
+            state,
+            counts: Counts::of(broker.id, &topics),
+            directories: directories.unwrap_or_default(),
+            broker,
+        }
     };
     let rows = brokers.into_iter().map(row).collect();
     let controller = quorum.and_then(|quorum| quorum.leader);

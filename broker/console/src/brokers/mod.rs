@@ -28,7 +28,8 @@ struct Counts {
 impl Counts {
     fn of(broker: i32, topics: &[TopicDescription]) -> Counts {
         let mut counts = Counts::default();
-        for at in topics.iter().flat_map(|topic| &topic.partitions).filter(|at| at.replicas.contains(&broker)) {
+        for at in topics.iter().flat_map(|topic| &topic.partitions).filter(|at| at.replicas.contains(&broker))
+        {
             counts.replicas += 1;
             counts.leaders += usize::from(at.leader == Some(broker));
             counts.out_of_sync += usize::from(!at.in_sync.contains(&broker));

@@ -56,7 +56,8 @@ pub(super) async fn page(cx: Context, paging: Paging, Query(parameters): Query<P
         .live();
     if found.total > CONNECTIONS_LISTED_MAX {
         let listed = format::count(CONNECTIONS_LISTED_MAX);
-        page = page.warning(format!("The list has the first {listed} connections. Use the filter to find others."));
+        page = page
+            .warning(format!("The list has the first {listed} connections. Use the filter to find others."));
     }
     Ok(warn_of_silent(page, &found.silent, "connections"))
 }

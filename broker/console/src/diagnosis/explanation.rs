@@ -33,20 +33,28 @@ pub(super) fn explain(change: &Change) -> Explanation {
             "ok",
         ),
         Change::BrokerUnregistered(id) => (format!("Broker {id} was unregistered"), String::new(), ""),
-        Change::ControllerElected { node, epoch } => {
-            (format!("Node {node} became the active controller"), format!("It won the election for epoch {epoch}."), "")
-        }
+        Change::ControllerElected { node, epoch } => (
+            format!("Node {node} became the active controller"),
+            format!("It won the election for epoch {epoch}."),
+            "",
+        ),
         Change::IsrShrank(id, cause) => {
             (format!("Broker {id} left the ISR"), of_partition(*cause, *id), tone_of(*cause))
         }
         Change::IsrExpanded(id) => {
             (format!("Broker {id} joined the ISR"), "Its replica has caught up with the leader.".into(), "ok")
         }
-        Change::LeaderChanged { from, to, cause, is_unclean } => return of_leader(*from, *to, *cause, *is_unclean),
+        Change::LeaderChanged { from, to, cause, is_unclean } => {
+            return of_leader(*from, *to, *cause, *is_unclean);
+        }
         Change::Rebalance { cause, .. } => {
             let (text, tone) = of_rebalance(*cause);
             let is_late = *cause == RebalanceCause::RebalanceTimeout;
-            (if is_late { "Member removed from group" } else { "Rebalance of group" }.into(), text.into(), tone)
+            (
+                if is_late { "Member removed from group" } else { "Rebalance of group" }.into(),
+                text.into(),
+                tone,
+            )
         }
     };
     Explanation { title, cause, tone }
@@ -62,7 +70,9 @@ fn of_leader(from: Option<i32>, to: Option<i32>, cause: PartitionCause, is_uncle
     let why = subject.map(|broker| of_partition(cause, broker)).unwrap_or_default();
     let (cause, tone) = match to {
         None => (format!("{why} No other replica can lead."), "bad"),
-        Some(_) if is_unclean => (format!("{why} The election was unclean, so committed records may be lost."), "bad"),
+        Some(_) if is_unclean => {
+            (format!("{why} The election was unclean, so committed records may be lost."), "bad")
+        }
         Some(_) => (why, tone_of(cause)),
     };
     Explanation { title, cause, tone }
@@ -70,7 +80,9 @@ fn of_leader(from: Option<i32>, to: Option<i32>, cause: PartitionCause, is_uncle
 
 fn of_fencing(cause: FenceCause) -> &'static str {
     match cause {
-        FenceCause::ConnectionRefused => "Its address refused the controller's connection, so its process is not running.",
+        FenceCause::ConnectionRefused => {
+            "Its address refused the controller's connection, so its process is not running."
+        }
         FenceCause::ProbeTimeout => {
             "It did not respond to the controller's probes. Its process may hang, or the network may have failed."
         }
@@ -87,9 +99,13 @@ fn of_partition(cause: PartitionCause, broker: i32) -> String {
         PartitionCause::Fenced => format!("Broker {broker} was fenced."),
         PartitionCause::ShutDown => format!("Broker {broker} is shutting down."),
         PartitionCause::Restarted => format!("Broker {broker} restarted."),
-        PartitionCause::ReplicaLost => format!("Broker {broker} reported its log as corrupt or its disk as failed."),
+        PartitionCause::ReplicaLost => {
+            format!("Broker {broker} reported its log as corrupt or its disk as failed.")
+        }
         PartitionCause::Reassigned => format!("A reassignment removed the replica of broker {broker}."),
-        PartitionCause::Lagging => "It did not catch up with the leader within replica.lag.time.max.ms.".to_owned(),
+        PartitionCause::Lagging => {
+            "It did not catch up with the leader within replica.lag.time.max.ms.".to_owned()
+        }
         PartitionCause::Preferred => format!("Broker {broker} is the preferred leader."),
         PartitionCause::ReplicaAvailable => format!("The replica of broker {broker} became available."),
         PartitionCause::Unknown => "The metadata does not show the cause.".to_owned(),
@@ -101,7 +117,10 @@ fn tone_of(cause: PartitionCause) -> &'static str {
         PartitionCause::ShutDown | PartitionCause::Reassigned | PartitionCause::Preferred => "",
         PartitionCause::ReplicaAvailable => "ok",
         PartitionCause::ReplicaLost => "bad",
-        PartitionCause::Fenced | PartitionCause::Restarted | PartitionCause::Lagging | PartitionCause::Unknown => "warn",
+        PartitionCause::Fenced
+        | PartitionCause::Restarted
+        | PartitionCause::Lagging
+        | PartitionCause::Unknown => "warn",
     }
 }
 
@@ -110,17 +129,25 @@ fn of_rebalance(cause: RebalanceCause) -> (&'static str, &'static str) {
         RebalanceCause::Joined => ("A member joined.", ""),
         RebalanceCause::Left => ("A member left.", ""),
         RebalanceCause::Removed => ("An administrator removed a static member.", ""),
-        RebalanceCause::MetadataChanged => ("A member changed its subscription, its assignors or the partitions that it owns.", ""),
+        RebalanceCause::MetadataChanged => {
+            ("A member changed its subscription, its assignors or the partitions that it owns.", "")
+        }
         RebalanceCause::LeaderRejoined => ("The group's leader asked for a new assignment.", ""),
         RebalanceCause::Replaced => ("A new process took over a static member's instance ID.", ""),
         RebalanceCause::SessionTimeout => ("A member sent no heartbeat within its session timeout.", "warn"),
         RebalanceCause::RebalanceTimeout => {
             ("The member did not take part in a rebalance within its max.poll.interval.ms.", "warn")
         }
-        RebalanceCause::SyncTimeout => ("A member sent no SyncGroup request within the rebalance timeout.", "warn"),
-        RebalanceCause::AssignmentRejected => ("The leader's assignment exceeds the limits on group metadata.", "bad"),
+        RebalanceCause::SyncTimeout => {
+            ("A member sent no SyncGroup request within the rebalance timeout.", "warn")
+        }
+        RebalanceCause::AssignmentRejected => {
+            ("The leader's assignment exceeds the limits on group metadata.", "bad")
+        }
         RebalanceCause::TooLarge => ("The group has more members than group.max.size.", "warn"),
-        RebalanceCause::TopicsChanged => ("A subscribed topic was created or deleted, or has more partitions.", ""),
+        RebalanceCause::TopicsChanged => {
+            ("A subscribed topic was created or deleted, or has more partitions.", "")
+        }
     }
 }
 

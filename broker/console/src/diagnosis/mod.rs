@@ -30,7 +30,10 @@ pub(crate) fn warn_of_silent(page: Page, silent: &[i32], missing: &str) -> Page 
     match silent {
         [] => page,
         [node] => page.warning(format!("Node {node} is not responding. Its {missing} are missing.")),
-        nodes => page.warning(format!("Nodes {} are not responding. Their {missing} are missing.", format::list(nodes))),
+        nodes => page.warning(format!(
+            "Nodes {} are not responding. Their {missing} are missing.",
+            format::list(nodes)
+        )),
     }
 }
 

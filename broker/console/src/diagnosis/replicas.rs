@@ -49,8 +49,11 @@ pub(super) async fn page(cx: Context, Path((topic, index)): Path<(String, i32)>)
     let (inspection, identity) = (cx.session.node().inspection(), cx.session.identity());
     let (name, limit) = (Some(topic.clone()), EVENTS_SHOWN);
     let query = TimelineQuery { topic: name, partition: Some(index), limit, ..TimelineQuery::default() };
-    let (partition, events) =
-        futures_util::future::join(inspection.replicas(identity, &topic, index), inspection.timeline(identity, query)).await;
+    let (partition, events) = futures_util::future::join(
+        inspection.replicas(identity, &topic, index),
+        inspection.timeline(identity, query),
+    )
+    .await;
     let partition = partition?;
     let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync).count();
     let content = Comparison {
@@ -59,7 +62,10 @@ pub(super) async fn page(cx: Context, Path((topic, index)): Path<(String, i32)>)
         logs: log_rows(&partition),
         epochs: epoch_rows(&partition),
         list: Events { events: events?.events },
-        timeline_href: url::with_query(timeline::PATH, &[("topic", &topic), ("partition", &index.to_string())]),
+        timeline_href: url::with_query(
+            timeline::PATH,
+            &[("topic", &topic), ("partition", &index.to_string())],
+        ),
     };
     let (health, tone) = match partition.leader {
         None => ("Offline", "bad"),
@@ -87,12 +93,20 @@ fn log_of(replica: &Replica) -> Option<&ReplicaLog> {
 }
 
 /// A row of offsets, each compared with the leader's.
-fn offset_row(partition: &PartitionReplicas, label: String, value: impl Fn(&ReplicaLog) -> Option<i64>) -> Row {
+fn offset_row(
+    partition: &PartitionReplicas,
+    label: String,
+    value: impl Fn(&ReplicaLog) -> Option<i64>,
+) -> Row {
     let of = |replica| log_of(replica).and_then(&value);
-    let leaders = partition.replicas.iter().find(|replica| Some(replica.broker) == partition.leader).and_then(of);
+    let leaders =
+        partition.replicas.iter().find(|replica| Some(replica.broker) == partition.leader).and_then(of);
     let cell = |offset: i64| {
-        let ahead = leaders.map(|leaders| i128::from(offset) - i128::from(leaders)).filter(|ahead| *ahead != 0);
-        let in_words = |ahead: i128| format!("{} {}", format::count(ahead.abs()), if ahead > 0 { "ahead" } else { "behind" });
+        let ahead =
+            leaders.map(|leaders| i128::from(offset) - i128::from(leaders)).filter(|ahead| *ahead != 0);
+        let in_words = |ahead: i128| {
+            format!("{} {}", format::count(ahead.abs()), if ahead > 0 { "ahead" } else { "behind" })
+        };
         Cell { text: format::count(offset), difference: ahead.map(in_words) }
     };
     Row { label, cells: partition.replicas.iter().map(|replica| of(replica).map(cell)).collect() }
@@ -101,9 +115,13 @@ fn offset_row(partition: &PartitionReplicas, label: String, value: impl Fn(&Repl
 fn log_rows(partition: &PartitionReplicas) -> Vec<Row> {
     let plain = |label: &str, text: fn(&ReplicaLog) -> String| {
         let cell = |log| Cell { text: text(log), difference: None };
-        Row { label: label.to_owned(), cells: partition.replicas.iter().map(|it| log_of(it).map(cell)).collect() }
+        Row {
+            label: label.to_owned(),
+            cells: partition.replicas.iter().map(|it| log_of(it).map(cell)).collect(),
+        }
     };
-    let offsets = OFFSETS.map(|(label, value)| offset_row(partition, label.to_owned(), |log| Some(value(log))));
+    let offsets =
+        OFFSETS.map(|(label, value)| offset_row(partition, label.to_owned(), |log| Some(value(log))));
     let others = [
         offset_row(partition, "Leader epoch".to_owned(), |log| Some(log.leader_epoch.into())),
         plain("Open transactions", |log| format::count(log.open_transactions)),

@@ -10,7 +10,12 @@ fn open(log_end: i64, epochs: &[(i32, i64)]) -> ReplicaState {
 
 /// Broker 1 has diverged, broker 2 leads, broker 3 lags, and broker 4 is silent.
 fn partition(leader: Option<i32>) -> PartitionReplicas {
-    let states = [open(2500, &[(0, 0)]), open(1200, &[(0, 0), (2, 900)]), open(1000, &[(0, 0), (2, 900)]), ReplicaState::Silent];
+    let states = [
+        open(2500, &[(0, 0)]),
+        open(1200, &[(0, 0), (2, 900)]),
+        open(1000, &[(0, 0), (2, 900)]),
+        ReplicaState::Silent,
+    ];
     let replica = |(broker, state)| Replica {
         broker,
         rack: None,

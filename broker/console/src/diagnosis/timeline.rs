@@ -30,8 +30,16 @@ pub(super) struct Parameters {
 
 impl Parameters {
     fn filters(&self) -> Vec<(&str, &str)> {
-        let all = [("kind", &self.kind), ("topic", &self.topic), ("partition", &self.partition), ("group", &self.group)];
-        all.into_iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name, value.as_str())).collect()
+        let all = [
+            ("kind", &self.kind),
+            ("topic", &self.topic),
+            ("partition", &self.partition),
+            ("group", &self.group),
+        ];
+        all.into_iter()
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(name, value)| (name, value.as_str()))
+            .collect()
     }
 
     fn href(&self, page: usize) -> String {

@@ -29,8 +29,10 @@ struct Members<'a> {
 pub(super) async fn offsets(cx: Context, paging: Paging, Query(query): Query<GroupId>) -> Result<Page> {
     let mut admin = partial::admin(&cx).await?;
     let group = describe(&mut admin, &query.id).await?;
-    let total = if has_offsets(&group.group_type) { admin.group_lag(&group).await? } else { GroupLag::default() };
-    let assigned = group.members.iter().flat_map(|member| member.assignment.iter().map(move |at| (at, member)));
+    let total =
+        if has_offsets(&group.group_type) { admin.group_lag(&group).await? } else { GroupLag::default() };
+    let assigned =
+        group.members.iter().flat_map(|member| member.assignment.iter().map(move |at| (at, member)));
     let owners: BTreeMap<&TopicPartition, &GroupMember> = assigned.collect();
     let partitions = total.partitions.iter().filter(|at| paging.matches(&at.partition.topic));
     let (rows, pager) = paging.cut(partitions.map(|at| (at, owners.get(&at.partition).copied())).collect());

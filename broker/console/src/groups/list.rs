@@ -67,7 +67,8 @@ async fn add_lags(admin: &mut SessionAdmin, rows: &mut [Row]) -> Result<()> {
     let ids: Vec<String> = committing.map(|row| row.group.id.clone()).collect();
     let mut lags = admin.group_lags(&ids).await?;
     for row in rows {
-        row.lag = lags.remove(&row.group.id).and_then(|lag| lag.ok()).filter(|lag| !lag.partitions.is_empty());
+        row.lag =
+            lags.remove(&row.group.id).and_then(|lag| lag.ok()).filter(|lag| !lag.partitions.is_empty());
     }
     Ok(())
 }

@@ -57,7 +57,9 @@ async fn plan(admin: &mut SessionAdmin, id: &str, form: &ResetForm) -> Result<Ve
     let selections = form.selections().map_err(PageError::bad_request)?;
     let target = form.target().map_err(PageError::bad_request)?;
     match admin.plan_offset_reset(id, &selections, target).await? {
-        changes if changes.is_empty() => Err(PageError::bad_request("The group has no offsets. Enter a topic.")),
+        changes if changes.is_empty() => {
+            Err(PageError::bad_request("The group has no offsets. Enter a topic."))
+        }
         changes => Ok(changes),
     }
 }

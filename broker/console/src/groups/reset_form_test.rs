@@ -11,7 +11,8 @@ fn target_needs_a_valid_value() {
     assert_eq!(target("time", "1970-01-01T01:00:01+01:00"), Some(ResetTarget::Timestamp(1000)));
     assert_eq!(target("shift", " -5 "), Some(ResetTarget::ShiftBy(-5)));
     assert_eq!(target("offset", "9007199254740993"), Some(ResetTarget::Offset(9_007_199_254_740_993)));
-    for (to, value) in [("time", "yesterday"), ("offset", "-1"), ("offset", ""), ("shift", "1.5"), ("x", "1")] {
+    for (to, value) in [("time", "yesterday"), ("offset", "-1"), ("offset", ""), ("shift", "1.5"), ("x", "1")]
+    {
         assert_eq!(target(to, value), None, "{to} {value}");
     }
 }
@@ -33,7 +34,8 @@ fn partitions_need_a_topic() {
 fn previewed_offsets_survive_the_form() {
     let offsets = [(TopicPartition::new("a.b-1", 3), i64::MAX), (TopicPartition::new("c", 0), 0)];
     let range = OffsetRange { start: 0, end: i64::MAX };
-    let changes = offsets.clone().map(|(partition, new)| OffsetChange { partition, current: None, new, range });
+    let changes =
+        offsets.clone().map(|(partition, new)| OffsetChange { partition, current: None, new, range });
     assert_eq!(decode(&encode(&changes)), Some(BTreeMap::from(offsets)));
     for text in ["", "t:0", "t:0:-1", "t:x:1", "t:0:1:2"] {
         assert_eq!(decode(text), None, "{text}");

@@ -87,7 +87,10 @@ impl Logins {
         let page = |user| {
             let offers = |scheme| challenges.iter().any(|challenge| challenge.starts_with(scheme));
             let (takes_password, takes_token) = (offers("Basic"), offers("Bearer"));
-            Page::new("Log in", &LoginForm { user, takes_password, takes_token, uses_tls: gateway.uses_tls() })
+            Page::new(
+                "Log in",
+                &LoginForm { user, takes_password, takes_token, uses_tls: gateway.uses_tls() },
+            )
         };
         if request.method() != Method::POST {
             return Ok(page("").into_response());
@@ -105,7 +108,10 @@ impl Logins {
             token => (format!("Bearer {token}"), "The token is invalid or has expired."),
         };
         let Ok(session) = gateway.log_in(&headers, Some(header.as_bytes())).await else {
-            return Ok(page(&credentials.user).error(rejection).status(StatusCode::FORBIDDEN).into_response());
+            return Ok(page(&credentials.user)
+                .error(rejection)
+                .status(StatusCode::FORBIDDEN)
+                .into_response());
         };
         let node = gateway.node();
         let (id, previous) = (SessionId::new([node.draw(), node.draw()]), session_id(gateway, &headers));
@@ -138,7 +144,8 @@ pub(crate) fn redirect(method: &Method, uri: &Uri) -> Response {
 /// The page to show after the login. It is always one of the console's.
 fn destination(uri: &Uri) -> String {
     let next = axum::extract::Query::<Destination>::try_from_uri(uri).ok().and_then(|query| query.0.next);
-    let is_own = |next: &String| next.starts_with("/console/") && next.bytes().all(|it| it.is_ascii_graphic());
+    let is_own =
+        |next: &String| next.starts_with("/console/") && next.bytes().all(|it| it.is_ascii_graphic());
     next.filter(is_own).unwrap_or_else(|| url::ROOT.to_owned())
 }
 

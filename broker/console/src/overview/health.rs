@@ -20,7 +20,11 @@ impl Health {
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         Health {
             brokers: brokers.len(),
-            offline_brokers: brokers.iter().filter(|broker| broker.is_fenced).map(|broker| broker.id).collect(),
+            offline_brokers: brokers
+                .iter()
+                .filter(|broker| broker.is_fenced)
+                .map(|broker| broker.id)
+                .collect(),
             user_topics: topics.iter().filter(|topic| !topic.name.starts_with('_')).count(),
             topics: topics.len(),
             partitions: partitions().count(),

@@ -32,7 +32,8 @@ async fn overview(cx: Context) -> Result<Page> {
     let (for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
     let brokers = admin.brokers().await?;
     let history = node.inspection().history(cx.session.identity());
-    let (topics, quorum, history) = join3(admin.topics(), partial::in_time(&cx, for_quorum.quorum()), history).await;
+    let (topics, quorum, history) =
+        join3(admin.topics(), partial::in_time(&cx, for_quorum.quorum()), history).await;
     // A principal without Describe on the cluster sees neither the quorum nor the history.
     let is_denied = history.is_err();
     let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
@@ -55,7 +56,9 @@ async fn overview(cx: Context) -> Result<Page> {
 
 fn charts(history: &History, now_ms: i64) -> Vec<Chart> {
     let recorded_ms = history.points.first().map_or(0, |first| now_ms - first.time_ms);
-    let chart = |title: &str, unit| Chart::new(title, unit, now_ms - recorded_ms.clamp(SPAN_MS_MIN, SPAN_MS_MAX), now_ms);
+    let chart = |title: &str, unit| {
+        Chart::new(title, unit, now_ms - recorded_ms.clamp(SPAN_MS_MIN, SPAN_MS_MAX), now_ms)
+    };
     let points = |value: fn(&HistoryPoint) -> Option<f64>| {
         history.points.iter().filter_map(|point| Some((point.time_ms, value(point)?))).collect()
     };

@@ -114,14 +114,18 @@ async fn sizes(admin: &mut SessionAdmin) -> Result<BTreeMap<TopicPartition, u64>
 }
 
 pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Redirect> {
-    let moves = plan_form::decode(&form.moves).ok_or_else(|| PageError::bad_request("The form has no valid plan."))?;
+    let moves = plan_form::decode(&form.moves)
+        .ok_or_else(|| PageError::bad_request("The form has no valid plan."))?;
     let throttle = form.throttle()?;
     let mut names: Vec<String> = moves.iter().map(|planned| planned.partition.topic.clone()).collect();
     names.dedup();
     let mut admin = cx.admin().await?;
     let current = settled_assignment(&mut admin, &names).await?;
     if let Some(stale) = moves.iter().find(|planned| current.get(&planned.partition) != Some(&planned.from)) {
-        let why = format!("Nothing was started: the replicas of {} have changed since the preview.", stale.partition);
+        let why = format!(
+            "Nothing was started: the replicas of {} have changed since the preview.",
+            stale.partition
+        );
         return Err(PageError::new(StatusCode::CONFLICT, why));
     }
     let plan: Assignment = moves.into_iter().map(|planned| (planned.partition, planned.to)).collect();

@@ -1,8 +1,6 @@
 //! Reads the form of a reassignment, and carries the previewed plan to the request that starts it.
 
-use client::admin::{
-    Assignment, BrokerDescription, PlanGoal, TopicPartition, plan_reassignment,
-};
+use client::admin::{Assignment, BrokerDescription, PlanGoal, TopicPartition, plan_reassignment};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
@@ -48,14 +46,17 @@ impl PlanForm {
     /// The changes that reach the form's goal. `current` has the partitions of the form's topics.
     pub fn plan(&self, current: &Assignment, brokers: &[BrokerDescription]) -> Result<Vec<Move>, String> {
         let named = || ids(&self.brokers).ok_or("Enter different broker IDs, such as 1, 2, 3.");
-        let planned = |goal| plan_reassignment(current, brokers, &goal).map_err(|why| format!("There is no plan: {why}."));
+        let planned = |goal| {
+            plan_reassignment(current, brokers, &goal).map_err(|why| format!("There is no plan: {why}."))
+        };
         let plan = match self.goal {
             Goal::Balance => planned(PlanGoal::Balance)?,
             Goal::Add => planned(PlanGoal::Add(named()?))?,
             Goal::Drain => planned(PlanGoal::Drain(named()?))?,
             Goal::Move => Assignment::from([(self.partition(current)?, registered(named()?, brokers)?)]),
         };
-        let moves = plan.into_iter().map(|(partition, to)| Move { from: current[&partition].clone(), partition, to });
+        let moves =
+            plan.into_iter().map(|(partition, to)| Move { from: current[&partition].clone(), partition, to });
         Ok(moves.filter(|planned| planned.from != planned.to).collect())
     }
 

@@ -45,7 +45,9 @@ async fn throttle(admin: &mut SessionAdmin) -> Result<Option<u64>, AdminError> {
     let mut rates = Vec::new();
     for broker in admin.live_brokers().await? {
         let configs = admin.describe_configs(&ConfigResource::Broker(broker)).await.unwrap_or_default();
-        let set = configs.into_iter().find(|it| it.name == THROTTLE && it.is_set_on(&ConfigResource::Broker(broker)));
+        let set = configs
+            .into_iter()
+            .find(|it| it.name == THROTTLE && it.is_set_on(&ConfigResource::Broker(broker)));
         rates.extend(set.and_then(|config| config.value?.parse::<u64>().ok()));
     }
     Ok(rates.into_iter().min())
@@ -73,7 +75,10 @@ pub(super) async fn cancel(cx: Context, Query(selection): Query<Selection>) -> R
 pub(super) async fn remove_throttle(cx: Context) -> Result<Redirect> {
     let mut admin = cx.admin().await?;
     if !admin.reassignments().await?.is_empty() {
-        return Err(PageError::new(StatusCode::CONFLICT, "The throttle stays while a reassignment is in progress."));
+        return Err(PageError::new(
+            StatusCode::CONFLICT,
+            "The throttle stays while a reassignment is in progress.",
+        ));
     }
     let topics: Vec<String> = admin.topics().await?.into_iter().map(|topic| topic.name).collect();
     admin.remove_reassignment_throttle(&topics).await?;

@@ -57,7 +57,8 @@ pub(super) async fn browse(
     let topic = cx.topic(&name).await?;
     let selected = form.selection().and_then(|it| Ok((it.partitions(topic.partitions.len() as i32)?, it)));
     let page = |form, results| {
-        topic_page(&name, &topic, Tab::Records, &Browse { path: url::topic(&name), form, results }).script("records.js")
+        topic_page(&name, &topic, Tab::Records, &Browse { path: url::topic(&name), form, results })
+            .script("records.js")
     };
     let (partitions, selection) = match selected {
         Ok(selected) => selected,
@@ -102,7 +103,11 @@ async fn step(
         }
     }
     let is_first = form.has_filter() && selection.cursor.is_none() && selection.after.is_none();
-    let budget = Budget { hits: selection.limit, time: if is_first { FIRST_STEP_TIME } else { STEP_TIME }, bytes: STEP_BYTES };
+    let budget = Budget {
+        hits: selection.limit,
+        time: if is_first { FIRST_STEP_TIME } else { STEP_TIME },
+        bytes: STEP_BYTES,
+    };
     let mut search = form.search(selection, selection.direction());
     let step = search.step(&mut leaders, spans, budget).await;
     for hit in &step.hits {

@@ -55,7 +55,12 @@ pub(super) struct Content {
 
 impl ShownRecord {
     /// `schemas` should have the schemas that the record names.
-    pub fn new(topic: &str, Hit { partition, record, outcome }: &Hit, schemas: &Schemas, extent: Extent) -> ShownRecord {
+    pub fn new(
+        topic: &str,
+        Hit { partition, record, outcome }: &Hit,
+        schemas: &Schemas,
+        extent: Extent,
+    ) -> ShownRecord {
         let content = |side| {
             let bytes = bytes_of(record, side)?;
             let Ok(Some(decoded)) = schemas.decode(record, side) else {
@@ -65,7 +70,12 @@ impl ShownRecord {
             Some(match decoded.json {
                 Ok(json) => {
                     let encoding = format_name(decoded.schema.format());
-                    Content { encoding, bytes: bytes.len(), schema_id, ..Content::json(&json, extent.text_bytes) }
+                    Content {
+                        encoding,
+                        bytes: bytes.len(),
+                        schema_id,
+                        ..Content::json(&json, extent.text_bytes)
+                    }
                 }
                 Err(why) => Content {
                     problem: Some(format!("The bytes do not match the schema with {}: {why}", decoded.key)),
@@ -115,7 +125,12 @@ impl Content {
     }
 
     fn limited(encoding: &'static str, text: &str, bytes_max: usize) -> Content {
-        Content { encoding, text: shorten(text, bytes_max), is_truncated: text.len() > bytes_max, ..Content::default() }
+        Content {
+            encoding,
+            text: shorten(text, bytes_max),
+            is_truncated: text.len() > bytes_max,
+            ..Content::default()
+        }
     }
 }
 

@@ -51,7 +51,8 @@ impl Schemas {
             Err(cause) => {
                 self.failed.insert(key);
                 if let Unavailable::Failed(why) = cause {
-                    self.problem = Some(format!("The records of the schema with {key} are not decoded: {why}"));
+                    self.problem =
+                        Some(format!("The records of the schema with {key} are not decoded: {why}"));
                 } else if self.failed.len() >= FAILED_LOOKUPS_MAX {
                     let text = "Many records name schemas that are not registered. No more were looked up.";
                     self.problem.get_or_insert_with(|| text.to_owned());
@@ -68,8 +69,10 @@ impl Schemas {
     /// Like [`Schemas::of`], with the content.
     pub fn decode(&self, record: &Record, side: Side) -> Result<Option<Decoded<'_>>, SchemaKey> {
         let Some((key, payload)) = unframe(record, side) else { return Ok(None) };
-        Ok(self.get(key)?.map(|schema| {
-            Decoded { key, schema, json: schema.decode(&payload, JsonForm::Plain).map_err(|why| why.to_string()) }
+        Ok(self.get(key)?.map(|schema| Decoded {
+            key,
+            schema,
+            json: schema.decode(&payload, JsonForm::Plain).map_err(|why| why.to_string()),
         }))
     }
 

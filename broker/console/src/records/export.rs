@@ -50,7 +50,8 @@ pub(super) async fn export(
     let permit = limit.acquire(&cx.session.identity().principal)?;
     let (mut leaders, mut remaining) = (Leaders::new(&cx, &name, &topic), BTreeMap::new());
     for (partition, offsets) in leaders.offsets(&partitions, selection.start).await {
-        let offsets = offsets.map_err(|why| PageError::unavailable(format!("Cannot read partition {partition}. {why}")))?;
+        let offsets = offsets
+            .map_err(|why| PageError::unavailable(format!("Cannot read partition {partition}. {why}")))?;
         remaining.insert(partition, selection.span(partition, &offsets));
     }
     let mut options = WriteOptions { metadata: Metadata::ALL, ..WriteOptions::default() };
@@ -59,7 +60,8 @@ pub(super) async fn export(
         (options.latest_schema, options.bom) = (latest.map(|latest| latest.schema), true);
     }
     let (search, hits) = (form.search(&selection, Direction::Forward), Vec::new().into_iter());
-    let mut export = Export { leaders, search, remaining, hits, format, writer: Writer::new(format, options) };
+    let mut export =
+        Export { leaders, search, remaining, hits, format, writer: Writer::new(format, options) };
     let first = export.next_chunk().await?;
     let (sender, response) = http::streamed(content_type);
     let stopping = cx.session.stopping();
@@ -89,7 +91,11 @@ pub(super) fn attachment(mut response: Response, file_name: &str) -> Response {
 }
 
 impl Export {
-    async fn send_all(&mut self, (mut chunk, mut is_last): (Vec<u8>, bool), sender: &BodySender) -> Result<()> {
+    async fn send_all(
+        &mut self,
+        (mut chunk, mut is_last): (Vec<u8>, bool),
+        sender: &BodySender,
+    ) -> Result<()> {
         while (chunk.is_empty() || sender.send(chunk).await.is_ok()) && !is_last {
             (chunk, is_last) = self.next_chunk().await?;
         }
@@ -139,7 +145,8 @@ impl Export {
     /// Data that does not match its schema is written as if it had none, except in CSV, which has no columns
     /// for it.
     fn write(&mut self, hit: &Hit, out: &mut Vec<u8>) -> Result<()> {
-        let mut write = |decodes| with_exported(hit, &self.search, decodes, |exported| self.writer.write(exported, out));
+        let mut write =
+            |decodes| with_exported(hit, &self.search, decodes, |exported| self.writer.write(exported, out));
         let mut written = write([true; 2]);
         for decodes in [[false, true], [true, false], [false; 2]] {
             if written.is_err() && (decodes[1] || self.format != Format::Csv) {
@@ -156,14 +163,20 @@ impl Export {
 }
 
 /// `decodes` says whether to use the schema of the key, and of the value.
-fn with_exported<T>(hit: &Hit, search: &Search, decodes: [bool; 2], use_it: impl FnOnce(&Exported<'_>) -> T) -> T {
+fn with_exported<T>(
+    hit: &Hit,
+    search: &Search,
+    decodes: [bool; 2],
+    use_it: impl FnOnce(&Exported<'_>) -> T,
+) -> T {
     let record = &hit.record;
     let field = |side, decodes: bool| Field {
         bytes: bytes_of(record, side).map(|bytes| &bytes[..]),
         schema: search.schemas.of(record, side).ok().flatten().filter(|_| decodes),
     };
     let names: Vec<Cow<'_, str>> = record.headers.iter().map(|it| String::from_utf8_lossy(&it.key)).collect();
-    let headers: Vec<_> = names.iter().zip(&record.headers).map(|(name, it)| (&**name, it.value.as_deref())).collect();
+    let headers: Vec<_> =
+        names.iter().zip(&record.headers).map(|(name, it)| (&**name, it.value.as_deref())).collect();
     use_it(&Exported {
         partition: hit.partition,
         offset: record.offset.0,

@@ -51,7 +51,11 @@ impl Leaders {
     }
 
     /// The offsets of each partition, or why they are not known.
-    pub async fn offsets(&mut self, partitions: &[i32], start: Start) -> BTreeMap<i32, Result<Offsets, String>> {
+    pub async fn offsets(
+        &mut self,
+        partitions: &[i32],
+        start: Start,
+    ) -> BTreeMap<i32, Result<Offsets, String>> {
         let (mut all, mut by_leader) = (BTreeMap::new(), BTreeMap::<i32, Vec<i32>>::new());
         for &partition in partitions {
             let leader = self.leader(partition);
@@ -96,8 +100,12 @@ impl Leaders {
         timestamp: i64,
         is_stable: bool,
     ) -> Vec<(i32, Result<i64, String>)> {
-        let wanted = |&partition_index| ListOffsetsPartition { partition_index, timestamp, ..Default::default() };
-        let topic = ListOffsetsTopic { name: self.topic.name.clone(), partitions: partitions.iter().map(wanted).collect() };
+        let wanted =
+            |&partition_index| ListOffsetsPartition { partition_index, timestamp, ..Default::default() };
+        let topic = ListOffsetsTopic {
+            name: self.topic.name.clone(),
+            partitions: partitions.iter().map(wanted).collect(),
+        };
         let request = ListOffsetsRequest {
             replica_id: -1,
             isolation_level: is_stable.into(),
@@ -139,14 +147,19 @@ impl Source for Leaders {
         self.cx.session.node().now()
     }
 
-    async fn fetch(&mut self, Fetch { partition, offset, bytes_max, is_stable }: Fetch) -> Result<Fetched, FetchError> {
-        let limits = single::FetchLimits { max_wait_ms: FETCH_WAIT_MS, min_bytes: 1, max_bytes: bytes_max as i32 };
+    async fn fetch(
+        &mut self,
+        Fetch { partition, offset, bytes_max, is_stable }: Fetch,
+    ) -> Result<Fetched, FetchError> {
+        let limits =
+            single::FetchLimits { max_wait_ms: FETCH_WAIT_MS, min_bytes: 1, max_bytes: bytes_max as i32 };
         let request = single::fetch(&self.topic, PartitionIndex(partition), Offset(offset), limits);
         let request = FetchRequest { isolation_level: is_stable.into(), ..request };
         let leader = self.leader(partition).map_err(FetchError::Failed)?;
         let response = self.call(leader, &request).await.map_err(FetchError::Failed)?;
         check(response.error_code).map_err(FetchError::Failed)?;
-        let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
+        let data =
+            response.responses.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
         check(data.error_code).map_err(FetchError::Failed)?;
         let records = data.records.into_bytes();
         if records.is_empty() && response.throttle_time_ms > 0 {
@@ -171,7 +184,9 @@ impl Source for Leaders {
 fn check(code: i16) -> Result<(), String> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
-        ErrorCode::TopicAuthorizationFailed => Err("The principal needs the Read permission on the topic.".into()),
+        ErrorCode::TopicAuthorizationFailed => {
+            Err("The principal needs the Read permission on the topic.".into())
+        }
         ErrorCode::OffsetOutOfRange => Err("The records were deleted while they were being read.".into()),
         code => Err(code.description().to_owned()),
     }

@@ -49,11 +49,16 @@ struct Latest {
 pub(super) async fn form(cx: Context, Path(topic): Path<String>) -> Result<Page> {
     let (partitions, latest) = (cx.topic(&topic).await?.partitions.len(), latest(&cx, &topic).await);
     let format = |schema: &Option<_>| if schema.is_some() { "schema" } else { "text" }.to_owned();
-    let input = Input { key_format: format(&latest.key), value_format: format(&latest.value), ..Input::default() };
+    let input =
+        Input { key_format: format(&latest.key), value_format: format(&latest.value), ..Input::default() };
     Ok(page(&topic, partitions, input, latest))
 }
 
-pub(super) async fn produce(cx: Context, Path(topic): Path<String>, Form(input): Form<Input>) -> Result<Response> {
+pub(super) async fn produce(
+    cx: Context,
+    Path(topic): Path<String>,
+    Form(input): Form<Input>,
+) -> Result<Response> {
     let (partitions, latest) = (cx.topic(&topic).await?.partitions.len(), latest(&cx, &topic).await);
     let record = match input.record(&topic, partitions, &latest) {
         Ok(record) => record,
@@ -70,24 +75,39 @@ pub(super) async fn produce(cx: Context, Path(topic): Path<String>, Form(input):
     Ok(match producer.send(record).await.await {
         Ok(delivered) => {
             let (partition, offset) = (delivered.partition, delivered.offset);
-            let target = offset.map_or_else(|| url::topic(&topic), |offset| record_url(&topic, partition, offset));
+            let target =
+                offset.map_or_else(|| url::topic(&topic), |offset| record_url(&topic, partition, offset));
             Redirect::to(target).flash(format!("Produced a record to partition {partition}.")).into_response()
         }
-        Err(why) => page(&topic, partitions, input, latest).error(format!("The record was not acknowledged: {why}")).into_response(),
+        Err(why) => page(&topic, partitions, input, latest)
+            .error(format!("The record was not acknowledged: {why}"))
+            .into_response(),
     })
 }
 
 async fn latest(cx: &Context, topic: &str) -> Latest {
     let key = cx.session.latest_schema(&Side::Key.subject(topic)).await;
     let value = cx.session.latest_schema(&Side::Value.subject(topic)).await;
-    let problem = value.as_ref().and(key.as_ref()).err().map(|why| format!("Cannot look up the topic's schemas: {why}"));
+    let problem = value
+        .as_ref()
+        .and(key.as_ref())
+        .err()
+        .map(|why| format!("Cannot look up the topic's schemas: {why}"));
     Latest { key: key.ok().flatten(), value: value.ok().flatten(), problem }
 }
 
 fn page(topic: &str, partitions: usize, input: Input, latest: Latest) -> Page {
     let formats = |schema: &Option<SubjectSchema>, side: Side, null: &str| {
         let schema = schema.iter().map(|it| {
-            ("schema", format!("JSON, as {} ({}, version {})", format_name(it.schema.format()), side.subject(topic), it.version))
+            (
+                "schema",
+                format!(
+                    "JSON, as {} ({}, version {})",
+                    format_name(it.schema.format()),
+                    side.subject(topic),
+                    it.version
+                ),
+            )
         });
         let others = [("text", "Text"), ("hex", "Hex"), ("null", null)];
         schema.chain(others.map(|(value, label)| (value, label.to_owned()))).collect()
@@ -99,7 +119,9 @@ fn page(topic: &str, partitions: usize, input: Input, latest: Latest) -> Page {
         key_formats: formats(&latest.key, Side::Key, "Null"),
         value_formats: formats(&latest.value, Side::Value, "Null (tombstone)"),
     };
-    let page = Page::new("Produce a record", &content).crumb("Topics", "/console/topics").crumb(topic, url::topic(topic));
+    let page = Page::new("Produce a record", &content)
+        .crumb("Topics", "/console/topics")
+        .crumb(topic, url::topic(topic));
     latest.problem.into_iter().fold(page, Page::warning)
 }
 
@@ -108,20 +130,25 @@ impl Input {
         let partition = match self.partition.trim() {
             "" => None,
             text => Some(
-                text.parse().ok().filter(|index| (0..partitions as i32).contains(index))
+                text.parse()
+                    .ok()
+                    .filter(|index| (0..partitions as i32).contains(index))
                     .ok_or_else(|| format!("The partition must be a number from 0 to {}.", partitions - 1))?,
             ),
         };
         let key_format = if self.key.is_empty() { "null" } else { &self.key_format };
-        let key = encode(&self.key, key_format, latest.key.as_ref()).map_err(|why| format!("Invalid key: {why}."))?;
+        let key = encode(&self.key, key_format, latest.key.as_ref())
+            .map_err(|why| format!("Invalid key: {why}."))?;
         let value = encode(&self.value, &self.value_format, latest.value.as_ref())
             .map_err(|why| format!("Invalid value: {why}."))?;
         let header = |(index, line): (usize, &str)| {
-            let (name, value) =
-                line.split_once('=').ok_or_else(|| format!("Line {} of the headers is not name=value.", index + 1))?;
+            let (name, value) = line
+                .split_once('=')
+                .ok_or_else(|| format!("Line {} of the headers is not name=value.", index + 1))?;
             Ok((name.to_owned(), Some(Bytes::copy_from_slice(value.as_bytes()))))
         };
-        let headers = self.headers.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()).map(header);
+        let headers =
+            self.headers.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()).map(header);
         let headers = headers.collect::<Result<_, String>>()?;
         Ok(Record { topic: topic.to_owned(), partition, key, value, headers, timestamp_ms: None })
     }
@@ -140,7 +167,8 @@ fn encode(text: &str, format: &str, latest: Option<&SubjectSchema>) -> Result<Op
 }
 
 fn parse_hex(text: &str) -> Option<Bytes> {
-    let digits: Vec<u32> = text.chars().filter(|c| !c.is_whitespace()).map(|c| c.to_digit(16)).collect::<Option<_>>()?;
+    let digits: Vec<u32> =
+        text.chars().filter(|c| !c.is_whitespace()).map(|c| c.to_digit(16)).collect::<Option<_>>()?;
     digits.chunks(2).map(|pair| Some((pair[0] << 4 | pair.get(1)?) as u8)).collect()
 }
 
@@ -148,7 +176,8 @@ fn parse_hex(text: &str) -> Option<Bytes> {
 fn encode_json(text: &str, latest: &SubjectSchema) -> Result<Option<Bytes>, String> {
     json_text::check(text).map_err(|why| format!("expected JSON: {why}"))?;
     let value_schema = Some(Registered { id: latest.id, schema: latest.schema.clone() });
-    let mut reader = Reader::new(formats::Format::JsonLines, ReadOptions { value_schema, ..ReadOptions::default() });
+    let mut reader =
+        Reader::new(formats::Format::JsonLines, ReadOptions { value_schema, ..ReadOptions::default() });
     // Valid JSON has line breaks only between tokens.
     reader.push(text.replace(['\r', '\n'], " ").as_bytes());
     reader.finish();

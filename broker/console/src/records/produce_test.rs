@@ -18,7 +18,9 @@ fn value_is_encoded_in_the_chosen_format() {
     assert_eq!(value("ignored", "null"), Ok(None));
     assert_eq!(value("00 fF\r\n10", "hex"), Ok(Some(vec![0, 255, 16].into())));
     assert_eq!(value("{\r\n\"id\": 2\r\n}", "schema"), Ok(Some(vec![0, 0, 0, 0, 7, 4].into())));
-    for (text, format) in [("0", "hex"), ("+1", "hex"), ("{}", "schema"), (r#"{"id": 1} {"id": 2}"#, "schema"), ("", "")] {
+    for (text, format) in
+        [("0", "hex"), ("+1", "hex"), ("{}", "schema"), (r#"{"id": 1} {"id": 2}"#, "schema"), ("", "")]
+    {
         assert!(value(text, format).is_err(), "{text}");
     }
 }

@@ -81,7 +81,8 @@ impl Parameters {
     /// The URL of `path` with the form's fields, and one more parameter.
     pub fn url(&self, path: &str, (name, value): (&str, &str)) -> String {
         let Parameters { text, key, partitions, from, at, isolation, limit, case, stored, .. } = self;
-        let mut pairs = vec![("text", text.as_str()), ("key", key), ("partitions", partitions), ("from", from)];
+        let mut pairs =
+            vec![("text", text.as_str()), ("key", key), ("partitions", partitions), ("from", from)];
         pairs.extend([("at", at.as_str()), ("isolation", isolation), ("limit", limit), ("case", case)]);
         pairs.extend([("stored", stored.as_str()), (name, value)]);
         pairs.retain(|(_, value)| !value.is_empty());
@@ -93,11 +94,12 @@ impl Parameters {
         let start = match self.from.as_str() {
             "" | "newest" => Start::Newest,
             "oldest" => Start::Oldest,
-            "offset" => {
-                Start::Offset(at.parse().ok().filter(|it| *it >= 0).ok_or("Enter an offset: a number from 0.")?)
-            }
+            "offset" => Start::Offset(
+                at.parse().ok().filter(|it| *it >= 0).ok_or("Enter an offset: a number from 0.")?,
+            ),
             "time" => Start::Time(
-                parse_time(at).ok_or("Enter a time such as 2025-01-31 12:00 (UTC), or milliseconds since 1970.")?,
+                parse_time(at)
+                    .ok_or("Enter a time such as 2025-01-31 12:00 (UTC), or milliseconds since 1970.")?,
             ),
             _ => return Err("The start must be newest, oldest, offset or time.".into()),
         };

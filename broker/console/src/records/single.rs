@@ -42,10 +42,13 @@ pub(super) async fn show(
     let Position { partition, offset, .. } = at;
     let record = ShownRecord::new(&topic, &hit, &schemas, Extent::PAGE);
     let download = format!("{path}/record/download?partition={partition}&offset={offset}");
-    let page = Page::new(format!("Partition {partition}, offset {offset}"), &Single { topic: &topic, record, download })
-        .crumb("Topics", "/console/topics")
-        .crumb(&topic, &path)
-        .secondary("Browse from here", format!("{path}?partitions={partition}&from=offset&at={offset}"));
+    let page = Page::new(
+        format!("Partition {partition}, offset {offset}"),
+        &Single { topic: &topic, record, download },
+    )
+    .crumb("Topics", "/console/topics")
+    .crumb(&topic, &path)
+    .secondary("Browse from here", format!("{path}?partitions={partition}&from=offset&at={offset}"));
     Ok(schemas.problem.into_iter().fold(page, Page::warning))
 }
 
@@ -58,12 +61,17 @@ pub(super) async fn download(
     let _permit = limit.acquire(&cx.session.identity().principal)?;
     let (_, hit) = read(&cx, &topic, &at).await?;
     let side = if at.part.as_deref() == Some("key") { Side::Key } else { Side::Value };
-    let bytes = bytes_of(&hit.record, side).ok_or_else(|| PageError::not_found(format!("The {} is null.", side.name())))?;
+    let bytes = bytes_of(&hit.record, side)
+        .ok_or_else(|| PageError::not_found(format!("The {} is null.", side.name())))?;
     let response = ([(CONTENT_TYPE, "application/octet-stream")], bytes.clone()).into_response();
     Ok(attachment(response, &format!("{topic}-{}-{}-{}.bin", at.partition, at.offset, side.name())))
 }
 
-async fn read(cx: &Context, topic: &str, &Position { partition, offset, .. }: &Position) -> Result<(Leaders, Hit)> {
+async fn read(
+    cx: &Context,
+    topic: &str,
+    &Position { partition, offset, .. }: &Position,
+) -> Result<(Leaders, Hit)> {
     let metadata = cx.topic(topic).await?;
     if !metadata.partitions.iter().any(|it| it.partition_index == partition) {
         return Err(PageError::not_found(format!("The topic has no partition {partition}.")));
@@ -89,6 +97,8 @@ async fn read(cx: &Context, topic: &str, &Position { partition, offset, .. }: &P
         (Some(hit), _) => Ok((leaders, hit)),
         (None, Some(why)) => Err(PageError::unavailable(why)),
         (None, None) if step.remaining.is_empty() => Err(missing()),
-        (None, None) => Err(PageError::unavailable("The principal has used up its consumer quota. Try again later.")),
+        (None, None) => {
+            Err(PageError::unavailable("The principal has used up its consumer quota. Try again later."))
+        }
     }
 }

@@ -46,7 +46,10 @@ struct Levels {
 }
 
 /// Offers a soft delete, or a permanent one for what is already soft-deleted.
-pub(super) async fn confirm_deletion(cx: Context, Query(Selected { name, version }): Query<Selected>) -> Result<Page> {
+pub(super) async fn confirm_deletion(
+    cx: Context,
+    Query(Selected { name, version }): Query<Selected>,
+) -> Result<Page> {
     let mut selected = versions(&cx, &name).await?;
     selected.retain(|(number, _)| version.is_none_or(|wanted| wanted == *number));
     if selected.is_empty() {
@@ -81,7 +84,11 @@ pub(super) async fn delete(
     };
     cx.session.registry(request).await?;
     let stays = version.is_some() && versions(&cx, &name).await.is_ok();
-    let done = format!("{} {}.", if permanent { "Permanently deleted" } else { "Soft-deleted" }, describe(&name, version));
+    let done = format!(
+        "{} {}.",
+        if permanent { "Permanently deleted" } else { "Soft-deleted" },
+        describe(&name, version)
+    );
     Ok(Redirect::to(if stays { url::subject(&name) } else { LIST.to_owned() }).flash(done))
 }
 
@@ -93,13 +100,24 @@ pub(super) async fn level_form(cx: Context, Query(scope): Query<Scope>) -> Page 
     let subject = scope.name.as_deref();
     let current = level(&cx, subject, subject.is_none()).await;
     let title = if subject.is_some() { "Compatibility" } else { "Default compatibility" };
-    subpage(title, subject.unwrap_or_default(), &Levels { is_subject: subject.is_some(), current, cancel: scope.url() })
+    subpage(
+        title,
+        subject.unwrap_or_default(),
+        &Levels { is_subject: subject.is_some(), current, cancel: scope.url() },
+    )
 }
 
-pub(super) async fn set_level(cx: Context, Query(scope): Query<Scope>, Form(chosen): Form<Chosen>) -> Result<Redirect> {
+pub(super) async fn set_level(
+    cx: Context,
+    Query(scope): Query<Scope>,
+    Form(chosen): Form<Chosen>,
+) -> Result<Redirect> {
     let (update, done) = match chosen.level.as_str() {
         // A null removes only the level, and keeps the subject's other settings.
-        "" => (ConfigUpdate([("compatibility".to_owned(), ().into())].into_iter().collect()), "the default".to_owned()),
+        "" => (
+            ConfigUpdate([("compatibility".to_owned(), ().into())].into_iter().collect()),
+            "the default".to_owned(),
+        ),
         name => Level::parse(name).map(|level| (ConfigUpdate::level(level), level.to_string()))?,
     };
     cx.session.registry(Request::SetConfig { subject: scope.name.clone(), update: Box::new(update) }).await?;

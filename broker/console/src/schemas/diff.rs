@@ -50,7 +50,8 @@ pub(super) async fn show(cx: Context, Query(pair): Query<Pair>) -> Result<Page> 
 /// The schema and its references, because a version may change only these.
 fn compared_text(schema: &SchemaInfo) -> String {
     let references = schema.references.iter();
-    let references = references.map(|it| format!("\nreference {}: {}, version {}", it.name, it.subject, it.version));
+    let references =
+        references.map(|it| format!("\nreference {}: {}, version {}", it.name, it.subject, it.version));
     readable_text(schema) + &references.collect::<String>()
 }
 
@@ -62,7 +63,12 @@ fn lines<'a>(old: &'a str, new: &'a str) -> Vec<Line<'a>> {
     let suffix = old[prefix..].iter().rev().zip(new[prefix..].iter().rev()).take_while(is_same).count();
     let [removed, added] = [&old, &new].map(|lines| &lines[prefix..lines.len() - suffix]);
     if removed.len() + added.len() > COMPARED_LINES_MAX {
-        return removed.iter().copied().map(Line::Removed).chain(added.iter().copied().map(Line::Added)).collect();
+        return removed
+            .iter()
+            .copied()
+            .map(Line::Removed)
+            .chain(added.iter().copied().map(Line::Added))
+            .collect();
     }
     let (mut lines, mut shown_end) = (Vec::new(), 0);
     for group in group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT_LINES) {

@@ -6,7 +6,10 @@ fn numbered(lines: std::ops::Range<usize>) -> String {
 
 #[test]
 fn changed_line_is_removed_and_added_between_its_context() {
-    assert_eq!(lines("a\nb\nc", "a\nB\nc"), [Line::Same("a"), Line::Removed("b"), Line::Added("B"), Line::Same("c")]);
+    assert_eq!(
+        lines("a\nb\nc", "a\nB\nc"),
+        [Line::Same("a"), Line::Removed("b"), Line::Added("B"), Line::Same("c")]
+    );
     assert_eq!(lines("a\nb", "a\nb"), []);
 }
 
@@ -16,7 +19,10 @@ fn small_change_in_a_large_schema_shows_only_its_context() {
     let new = old.replace("\n9000\n", "\n9000\nnew\n");
     let lines = lines(&old, &new);
     assert_eq!(lines.len(), 2 * CONTEXT_LINES + 3);
-    assert_eq!([lines[0], lines[CONTEXT_LINES + 1], lines[lines.len() - 1]], [Line::Gap, Line::Added("new"), Line::Gap]);
+    assert_eq!(
+        [lines[0], lines[CONTEXT_LINES + 1], lines[lines.len() - 1]],
+        [Line::Gap, Line::Added("new"), Line::Gap]
+    );
 }
 
 #[test]

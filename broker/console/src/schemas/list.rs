@@ -31,7 +31,8 @@ pub(super) struct Filter {
 
 pub(super) async fn list(cx: Context, Query(filter): Query<Filter>, paging: Paging) -> Result<Page> {
     let deleted = if filter.deleted { Deleted::Only } else { Deleted::Exclude };
-    let request = Request::Subjects { prefix: ALL_CONTEXTS.to_owned(), deleted, page: registry::Page::default() };
+    let request =
+        Request::Subjects { prefix: ALL_CONTEXTS.to_owned(), deleted, page: registry::Page::default() };
     let mut subjects = call!(cx, request => Names)?;
     let has_subjects = !subjects.is_empty();
     subjects.retain(|subject| paging.matches(subject));

@@ -37,33 +37,49 @@ pub(super) async fn form(cx: Context, Query(Existing { name }): Query<Existing>)
     if !name.is_empty()
         && let Ok(latest) = version(&cx, &name, Version::Latest).await
     {
-        let references = latest.references.iter().map(|it| format!("{} {} {}\n", it.name, it.subject, it.version));
+        let references =
+            latest.references.iter().map(|it| format!("{} {} {}\n", it.name, it.subject, it.version));
         (input.references, input.schema) = (references.collect(), readable_text(&latest));
         input.format = latest.schema_type;
     }
     input.page(&name, None)
 }
 
-pub(super) async fn register(cx: Context, Query(Existing { name }): Query<Existing>, Form(input): Form<Input>) -> Response {
-    submit(&cx, &name, &input).await.unwrap_or_else(|why| input.page(&name, None).error(why.message).into_response())
+pub(super) async fn register(
+    cx: Context,
+    Query(Existing { name }): Query<Existing>,
+    Form(input): Form<Input>,
+) -> Response {
+    submit(&cx, &name, &input)
+        .await
+        .unwrap_or_else(|why| input.page(&name, None).error(why.message).into_response())
 }
 
 async fn submit(cx: &Context, existing: &str, input: &Input) -> Result<Response> {
-    let (subject, schema) = (input.subject.trim().to_owned(), Box::new(input.schema().map_err(PageError::bad_request)?));
+    let (subject, schema) =
+        (input.subject.trim().to_owned(), Box::new(input.schema().map_err(PageError::bad_request)?));
     if input.check.is_some() {
-        let request = Request::Compatibility { subject, version: None, schema, normalize: false, verbose: true };
+        let request =
+            Request::Compatibility { subject, version: None, schema, normalize: false, verbose: true };
         return Ok(input.page(existing, Some(call!(cx, request => Incompatibilities)?)).into_response());
     }
-    let request = Request::Register { subject: subject.clone(), schema, normalize: false, view: View::default() };
+    let request =
+        Request::Register { subject: subject.clone(), schema, normalize: false, view: View::default() };
     let registered = call!(cx, request => Schema)?;
-    let target = registered.version.map_or_else(|| url::subject(&subject), |number| version_url(&subject, number));
-    Ok(Redirect::to(target).flash(format!("The schema is registered with id {}.", registered.id)).into_response())
+    let target =
+        registered.version.map_or_else(|| url::subject(&subject), |number| version_url(&subject, number));
+    Ok(Redirect::to(target)
+        .flash(format!("The schema is registered with id {}.", registered.id))
+        .into_response())
 }
 
 impl Input {
     fn page(&self, existing: &str, incompatibilities: Option<Vec<String>>) -> Page {
-        let (title, cancel) =
-            if existing.is_empty() { ("Register schema", LIST.to_owned()) } else { ("New version", url::subject(existing)) };
+        let (title, cancel) = if existing.is_empty() {
+            ("Register schema", LIST.to_owned())
+        } else {
+            ("New version", url::subject(existing))
+        };
         subpage(title, existing, &Register { input: self, cancel, incompatibilities })
     }
 
@@ -72,7 +88,8 @@ impl Input {
             return Err("Enter a subject and a schema.".into());
         }
         let reference = |(index, line): (usize, &str)| {
-            parse_reference(line).ok_or_else(|| format!("Line {} of the references is not NAME SUBJECT VERSION.", index + 1))
+            parse_reference(line)
+                .ok_or_else(|| format!("Line {} of the references is not NAME SUBJECT VERSION.", index + 1))
         };
         let lines = self.references.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
         Ok(SchemaInput {

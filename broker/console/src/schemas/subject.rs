@@ -1,6 +1,9 @@
 //! One version of a subject, with its references in both directions.
 
-use super::{COMPATIBILITY, DELETE, DIFF, LIST, REGISTER, call, level, readable_text, type_name, version, version_url, versions};
+use super::{
+    COMPATIBILITY, DELETE, DIFF, LIST, REGISTER, call, level, readable_text, type_name, version, version_url,
+    versions,
+};
 use crate::prelude::*;
 use registry::{Level, Request, SchemaInfo, SubjectVersion, Version};
 
@@ -30,7 +33,10 @@ struct Subject<'a> {
     diff: Option<String>,
 }
 
-pub(super) async fn show(cx: Context, Query(Selected { name, version: wanted }): Query<Selected>) -> Result<Page> {
+pub(super) async fn show(
+    cx: Context,
+    Query(Selected { name, version: wanted }): Query<Selected>,
+) -> Result<Page> {
     let mut versions = versions(&cx, &name).await?;
     versions.reverse();
     let latest = versions.iter().find(|(_, is_deleted)| !is_deleted).copied();
@@ -38,7 +44,8 @@ pub(super) async fn show(cx: Context, Query(Selected { name, version: wanted }):
         Some(wanted) => versions.iter().find(|(number, _)| *number == wanted).copied(),
         None => latest.or(versions.first().copied()),
     };
-    let (number, is_deleted) = found.ok_or_else(|| PageError::not_found("The subject has no such version."))?;
+    let (number, is_deleted) =
+        found.ok_or_else(|| PageError::not_found("The subject has no such version."))?;
     let (referrers, has_more_referrers) = referrers(&cx, &name, number).await;
     let previous = versions.iter().find(|(other, _)| *other < number);
     let link = |path| url::with_query(path, &[("name", &name)]);
@@ -63,7 +70,8 @@ pub(super) async fn show(cx: Context, Query(Selected { name, version: wanted }):
 pub(super) async fn find_id(cx: Context, Path(id): Path<i32>, Query(hint): Query<Hint>) -> Result<Redirect> {
     let found = versions_of_id(&cx, id, None, true).await?;
     let best = found.iter().find(|it| Some(&it.subject) == hint.subject.as_ref()).or(found.first());
-    let best = best.ok_or_else(|| PageError::not_found(format!("No subject that you may read has the schema {id}.")))?;
+    let best = best
+        .ok_or_else(|| PageError::not_found(format!("No subject that you may read has the schema {id}.")))?;
     Ok(Redirect::to(version_url(&best.subject, best.version)))
 }
 
@@ -75,7 +83,12 @@ pub(super) struct Hint {
 /// The versions that reference this one, and whether there are more.
 async fn referrers(cx: &Context, subject: &str, number: i32) -> (Vec<SubjectVersion>, bool) {
     let page = registry::Page { offset: 0, limit: Some(REFERRERS_MAX + 1) };
-    let request = Request::ReferencedBy { subject: subject.to_owned(), version: Version::Number(number), deleted: false, page };
+    let request = Request::ReferencedBy {
+        subject: subject.to_owned(),
+        version: Version::Number(number),
+        deleted: false,
+        page,
+    };
     // The registry reports a soft-deleted version as not found.
     let (ids, mut found) = (call!(cx, request => Numbers).unwrap_or_default(), Vec::new());
     for id in &ids {
@@ -87,7 +100,12 @@ async fn referrers(cx: &Context, subject: &str, number: i32) -> (Vec<SubjectVers
 }
 
 /// `subject` selects the context.
-async fn versions_of_id(cx: &Context, id: i32, subject: Option<&str>, deleted: bool) -> Result<Vec<SubjectVersion>> {
+async fn versions_of_id(
+    cx: &Context,
+    id: i32,
+    subject: Option<&str>,
+    deleted: bool,
+) -> Result<Vec<SubjectVersion>> {
     let (subject, page) = (subject.map(str::to_owned), registry::Page::default());
     call!(cx, Request::VersionsOfId { id, subject, deleted, page } => SubjectVersions)
 }

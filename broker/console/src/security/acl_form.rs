@@ -39,7 +39,9 @@ impl AclForm {
             resource_type: named(ResourceType::ALL, &text("resource", "TOPIC"))?,
             pattern_type: named(PatternType::ALL, &text("pattern", "LITERAL"))?,
             name: text("name", ""),
-            operations: operations.map(|(_, name)| named(AclOperation::ALL, name)).collect::<Result<_, _>>()?,
+            operations: operations
+                .map(|(_, name)| named(AclOperation::ALL, name))
+                .collect::<Result<_, _>>()?,
         })
     }
 
@@ -77,7 +79,8 @@ impl AclForm {
         if principal.name().is_empty() {
             return Err("Enter a user's name, or * for all users.".to_owned());
         }
-        if principal_type != KafkaPrincipal::USER && principal_type.eq_ignore_ascii_case(KafkaPrincipal::USER) {
+        if principal_type != KafkaPrincipal::USER && principal_type.eq_ignore_ascii_case(KafkaPrincipal::USER)
+        {
             return Err(format!("Principals are case-sensitive: enter User:{}.", principal.name()));
         }
         self.principal = principal.to_string();
@@ -93,7 +96,9 @@ impl AclForm {
             return Err("Enter the resource's name, or * for all.".to_owned());
         }
         if self.name.ends_with('*') && (self.pattern_type == PatternType::Prefixed || self.name != WILDCARD) {
-            return Err("A name is not a pattern. Enter * alone for all names, or a prefix without *.".to_owned());
+            return Err(
+                "A name is not a pattern. Enter * alone for all names, or a prefix without *.".to_owned()
+            );
         }
         match self.operations.iter().find(|it| !self.resource_type.operations().contains(it)) {
             Some(operation) => Err(format!("{} does not apply to this type of resource.", label(operation))),

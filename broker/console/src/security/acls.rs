@@ -72,7 +72,8 @@ async fn ask_add(Query(query): Query<Fields>) -> Result<Page> {
 fn add_page(form: &AclForm) -> Page {
     let page = Page::new("Add ACLs", &Add { form }).crumb("ACLs", LIST);
     ResourceType::ALL.iter().fold(page, |page, resource_type| {
-        let href = url::with_query(ADD, &[("resource", resource_type.name()), ("principal", &form.principal)]);
+        let href =
+            url::with_query(ADD, &[("resource", resource_type.name()), ("principal", &form.principal)]);
         page.tab(label(resource_type), href, *resource_type == form.resource_type)
     })
 }
@@ -89,8 +90,11 @@ async fn create(cx: &Context, form: AclForm) -> Result<Redirect> {
     let form = form.checked().map_err(PageError::bad_request)?;
     let acls = form.bindings();
     cx.admin().await?.create_acls(&acls).await?;
-    Ok(Redirect::to(url::with_query(LIST, &[("principal", &form.principal)]))
-        .flash(format!("Added {} for {}.", format::counted(acls.len(), "ACL"), form.principal)))
+    Ok(Redirect::to(url::with_query(LIST, &[("principal", &form.principal)])).flash(format!(
+        "Added {} for {}.",
+        format::counted(acls.len(), "ACL"),
+        form.principal
+    )))
 }
 
 async fn ask_delete(Query(query): Query<Fields>) -> Result<Page> {

@@ -63,7 +63,8 @@ async fn ask_add(Query(Kind { by_ip }): Query<Kind>) -> Page {
 }
 
 fn add_page(by_ip: bool, fields: &Fields) -> Page {
-    let parts: &[_] = if by_ip { &[("ip", "IP address")] } else { &[("user", "User"), ("client-id", "Client ID")] };
+    let parts: &[_] =
+        if by_ip { &[("ip", "IP address")] } else { &[("user", "User"), ("client-id", "Client ID")] };
     let example = QuotaEntity { ip: by_ip.then_some(QuotaName::Default), ..QuotaEntity::default() };
     Page::new("Set quota", &QuotaForm { parts, keys: quota_form::keys(&example).collect(), fields })
         .crumb("Quotas", LIST)
@@ -130,7 +131,8 @@ impl Row {
     fn new(Quota { entity, values }: Quota) -> Row {
         let limit = |key: &Key| Some((key.label, quota_form::display(key.name, *values.get(key.name)?)));
         let limits = quota_form::keys(&entity).filter_map(limit).collect();
-        let [edit, delete] = [EDIT, DELETE].map(|path| url::with_query(path, &quota_form::fields_of(&entity)));
+        let [edit, delete] =
+            [EDIT, DELETE].map(|path| url::with_query(path, &quota_form::fields_of(&entity)));
         Row { entity, limits, edit, delete }
     }
 }

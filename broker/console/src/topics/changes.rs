@@ -61,18 +61,24 @@ pub(super) async fn grow_form(cx: Context, Path(topic): Path<String>) -> Result<
     Ok(subpage("Add partitions", &topic, &Grow { topic: &topic, current, total: &(current + 1).to_string() }))
 }
 
-pub(super) async fn grow(cx: Context, Path(topic): Path<String>, Form(form): Form<Total>) -> Result<Response> {
+pub(super) async fn grow(
+    cx: Context,
+    Path(topic): Path<String>,
+    Form(form): Form<Total>,
+) -> Result<Response> {
     let current = cx.topic(&topic).await?.partitions.len();
     let grown = async {
         let total = form.total.trim().parse::<i32>().ok().filter(|total| i64::from(*total) > current as i64);
-        let total = total.ok_or_else(|| PageError::bad_request(format!("The total must be more than {current}.")))?;
+        let total =
+            total.ok_or_else(|| PageError::bad_request(format!("The total must be more than {current}.")))?;
         cx.admin().await?.add_partitions(&topic, total).await?;
         Ok::<_, PageError>(total as usize)
     };
     let total = match grown.await {
         Ok(total) => total,
         Err(why) => {
-            let page = subpage("Add partitions", &topic, &Grow { topic: &topic, current, total: &form.total });
+            let page =
+                subpage("Add partitions", &topic, &Grow { topic: &topic, current, total: &form.total });
             return Ok(page.error(why.message).into_response());
         }
     };
@@ -87,13 +93,19 @@ pub(super) async fn confirm_deletion(cx: Context, Path(name): Path<String>) -> R
     let size = usage.totals(&topic).1.map(|bytes| format!(" ({})", format::bytes(bytes))).unwrap_or_default();
     let consequence = match name == registry::TOPIC {
         true => "This topic stores the schema registry. Deleting it deletes every schema.".to_owned(),
-        false => format!("This deletes all records of the topic{size}, and the offsets that groups have committed for it."),
+        false => format!(
+            "This deletes all records of the topic{size}, and the offsets that groups have committed for it."
+        ),
     };
     let confirm = Confirm::new(format!("Delete topic {name}?"), "Delete topic", url::topic(&name));
     Ok(confirm.text(format!("{consequence} It cannot be undone.")).typed(&name).page())
 }
 
-pub(super) async fn delete(cx: Context, Path(name): Path<String>, Form(form): Form<Confirmed>) -> Result<Redirect> {
+pub(super) async fn delete(
+    cx: Context,
+    Path(name): Path<String>,
+    Form(form): Form<Confirmed>,
+) -> Result<Redirect> {
     form.check(&name)?;
     cx.admin().await?.delete_topic(&name).await?;
     propagated(&cx, || async { cx.topic(&name).await.is_err() }).await;
@@ -117,10 +129,12 @@ impl Create {
     fn topic(&self) -> Result<NewTopic, String> {
         let chosen = [("cleanup.policy", &self.cleanup_policy), ("retention.ms", &self.retention_ms)];
         let chosen = chosen.into_iter().filter(|(_, value)| !value.is_empty());
-        let mut configs: Vec<(String, String)> = chosen.map(|(name, value)| (name.to_owned(), value.clone())).collect();
+        let mut configs: Vec<(String, String)> =
+            chosen.map(|(name, value)| (name.to_owned(), value.clone())).collect();
         for (index, line) in self.configs.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
-            let (name, value) =
-                line.split_once('=').ok_or_else(|| format!("Line {} of the configs is not name=value.", index + 1))?;
+            let (name, value) = line
+                .split_once('=')
+                .ok_or_else(|| format!("Line {} of the configs is not name=value.", index + 1))?;
             if configs.iter().any(|(other, _)| other == name.trim()) {
                 return Err(format!("The config {} is set twice.", name.trim()));
             }

@@ -8,7 +8,8 @@ fn empty_fields_leave_the_defaults_to_the_cluster() {
 
 #[test]
 fn configs_come_from_the_selects_and_the_lines() {
-    let form = |configs: &str| Create { retention_ms: "-1".into(), configs: configs.into(), ..Create::default() };
+    let form =
+        |configs: &str| Create { retention_ms: "-1".into(), configs: configs.into(), ..Create::default() };
     let configs = form("\r\nsegment.ms = 5\r\n").topic().unwrap().configs;
     assert_eq!(configs, [("retention.ms".into(), "-1".into()), ("segment.ms".into(), "5".into())]);
     assert_eq!(form("retention.ms=5").topic(), Err("The config retention.ms is set twice.".into()));

@@ -55,7 +55,11 @@ pub(super) async fn list(cx: Context, Path(name): Path<String>, paging: Paging) 
     Ok(topic_page(&name, &topic, Tab::Configs, &Configs { topic: &name, rows, pager }))
 }
 
-pub(super) async fn form(cx: Context, Path(topic): Path<String>, Query(Name { name }): Query<Name>) -> Result<Page> {
+pub(super) async fn form(
+    cx: Context,
+    Path(topic): Path<String>,
+    Query(Name { name }): Query<Name>,
+) -> Result<Page> {
     let config = row(&cx, &topic, &name).await?;
     Ok(subpage(&name, &topic, &Edit { topic: &topic, config: &config, value: &config.value }))
 }
@@ -71,11 +75,14 @@ pub(super) async fn change(
         Some(_) => (ConfigChange::Delete(name.clone()), format!("Reset {name} to the default.")),
         None => (ConfigChange::Set(name.clone(), value.to_owned()), format!("Changed {name}.")),
     };
-    if let Err(why) = cx.admin().await?.alter_configs(&ConfigResource::Topic(topic.clone()), &[change], false).await {
+    if let Err(why) =
+        cx.admin().await?.alter_configs(&ConfigResource::Topic(topic.clone()), &[change], false).await
+    {
         let page = subpage(&name, &topic, &Edit { topic: &topic, config: &config, value });
         return Ok(page.error(PageError::from(why).message).into_response());
     }
-    let is_applied = |now: Row| if input.reset.is_some() { !now.is_set } else { now.is_set && now.value == value };
+    let is_applied =
+        |now: Row| if input.reset.is_some() { !now.is_set } else { now.is_set && now.value == value };
     propagated(&cx, || async { row(&cx, &topic, &name).await.is_ok_and(is_applied) }).await;
     Ok(Redirect::to(format!("{}/configs", url::topic(&topic))).flash(done).into_response())
 }

@@ -48,7 +48,8 @@ pub(super) async fn groups(cx: Context, Path(name): Path<String>, paging: Paging
     let ranges = usage::offsets(&mut admin, std::slice::from_ref(&topic)).await?;
     let row = |GroupListing { id, state, .. }| {
         let commits = commits.get(&id);
-        let lag = |(partition, offset): &(_, i64)| ranges.get(partition).map(|range| (range.end - offset).max(0));
+        let lag =
+            |(partition, offset): &(_, i64)| ranges.get(partition).map(|range| (range.end - offset).max(0));
         Row {
             state,
             members: members.get(&id).copied().unwrap_or(0),
@@ -58,6 +59,7 @@ pub(super) async fn groups(cx: Context, Path(name): Path<String>, paging: Paging
         }
     };
     let content = Groups { rows: groups.into_iter().map(row).collect(), pager, has_groups };
-    let warnings = listed.failed_brokers.iter().map(|(id, why)| format!("The groups of broker {id} are missing: {why}"));
+    let warnings =
+        listed.failed_brokers.iter().map(|(id, why)| format!("The groups of broker {id} are missing: {why}"));
     Ok(warnings.fold(topic_page(&name, &topic, Tab::Groups, &content), Page::warning))
 }

@@ -33,7 +33,12 @@ pub(crate) enum Tab {
 }
 
 /// A page with a topic's heading, buttons and tabs.
-pub(crate) fn topic_page(name: &str, topic: &MetadataResponseTopic, current: Tab, content: &impl Template) -> Page {
+pub(crate) fn topic_page(
+    name: &str,
+    topic: &MetadataResponseTopic,
+    current: Tab,
+    content: &impl Template,
+) -> Page {
     let (path, count) = (url::topic(name), topic.partitions.len());
     let partitions = format!("{} partition{}", format::count(count), if count == 1 { "" } else { "s" });
     let mut page = Page::new(name, content)

@@ -41,7 +41,8 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Pa
         offsets: usage.offsets(&name, partition.partition_index).map(|it| (it.start, it.end)),
         bytes: usage.bytes(&name, partition.partition_index),
     };
-    let ((shown, pager), (offsets, bytes)) = (paging.cut(topic.partitions.iter().collect()), usage.totals(&topic));
+    let ((shown, pager), (offsets, bytes)) =
+        (paging.cut(topic.partitions.iter().collect()), usage.totals(&topic));
     let content = Partitions {
         topic: &name,
         is_internal: topic.is_internal,

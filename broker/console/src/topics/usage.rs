@@ -15,7 +15,11 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    pub async fn of(cx: &Context, admin: &mut Admin<SessionRuntime>, topics: &[MetadataResponseTopic]) -> Result<Usage> {
+    pub async fn of(
+        cx: &Context,
+        admin: &mut Admin<SessionRuntime>,
+        topics: &[MetadataResponseTopic],
+    ) -> Result<Usage> {
         let (offsets, bytes) = tokio::join!(biased; offsets(admin, topics), sizes(cx, topics));
         Ok(Usage { offsets: offsets?, bytes })
     }
@@ -50,9 +54,15 @@ async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<Topic
     let request = |broker: i32| {
         let wanted = topics.iter().map(|topic| {
             let led = topic.partitions.iter().filter(|it| it.leader_id == broker);
-            DescribableLogDirTopic { topic: name_of(topic).to_owned(), partitions: led.map(|it| it.partition_index).collect() }
+            DescribableLogDirTopic {
+                topic: name_of(topic).to_owned(),
+                partitions: led.map(|it| it.partition_index).collect(),
+            }
         });
-        (broker, DescribeLogDirsRequest { topics: Some(wanted.filter(|it| !it.partitions.is_empty()).collect()) })
+        (
+            broker,
+            DescribeLogDirsRequest { topics: Some(wanted.filter(|it| !it.partitions.is_empty()).collect()) },
+        )
     };
     let brokers: BTreeSet<i32> = leaders(topics).into_values().collect();
     let responses = cx.call_brokers(brokers.into_iter().map(request).collect()).await;
@@ -60,7 +70,10 @@ async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<Topic
     let mut sizes = BTreeMap::new();
     for topic in dirs.flat_map(|dir| dir.topics) {
         for log in topic.partitions {
-            sizes.insert(TopicPartition::new(&topic.name, log.partition_index), log.partition_size.max(0) as u64);
+            sizes.insert(
+                TopicPartition::new(&topic.name, log.partition_index),
+                log.partition_size.max(0) as u64,
+            );
         }
     }
     sizes
@@ -68,7 +81,9 @@ async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<Topic
 
 /// The leader of each partition that has one.
 fn leaders(topics: &[MetadataResponseTopic]) -> BTreeMap<TopicPartition, i32> {
-    let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (name_of(topic), partition)));
+    let all = topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(move |partition| (name_of(topic), partition)));
     let led = all.filter(|(_, partition)| partition.leader_id >= 0);
     led.map(|(topic, it)| (TopicPartition::new(topic, it.partition_index), it.leader_id)).collect()
 }

@@ -43,7 +43,10 @@ pub(super) async fn show(cx: Context, paging: Paging, Query(query): Query<Transa
     })
 }
 
-pub(super) async fn ask_abort(cx: Context, Query(TransactionalId { id }): Query<TransactionalId>) -> Result<Page> {
+pub(super) async fn ask_abort(
+    cx: Context,
+    Query(TransactionalId { id }): Query<TransactionalId>,
+) -> Result<Page> {
     let transaction = cx.admin().await?.describe_transaction(&id).await?;
     if !transaction.is_ongoing() {
         return Err(PageError::bad_request(format!("{id} has no ongoing transaction.")));
@@ -52,7 +55,9 @@ pub(super) async fn ask_abort(cx: Context, Query(TransactionalId { id }): Query<
     let partitions = format::counted(transaction.partitions.len(), "partition");
     let seen = Seen::of(&transaction);
     Ok(Confirm::new(format!("Abort the transaction of {id}?"), "Abort transaction", detail_url(&id))
-        .text(format!("It has been open for {age} in {partitions}. read_committed consumers will skip its records."))
+        .text(format!(
+            "It has been open for {age} in {partitions}. read_committed consumers will skip its records."
+        ))
         .text("The abort fences the producer. If it is still running, it fails and must be restarted.")
         .field("epoch", seen.epoch)
         .field("start_ms", seen.start_ms)

@@ -32,9 +32,8 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
     let page = list_page(HANGING, &List { rows, checked, pager });
     let unchecked = format::counted(search.unchecked.len(), "partition");
     Ok(match search.unchecked.into_iter().next() {
-        Some((first, error)) => {
-            page.warning(format!("The search could not check {unchecked}. {first}: {}", PageError::from(error)))
-        }
+        Some((first, error)) => page
+            .warning(format!("The search could not check {unchecked}. {first}: {}", PageError::from(error))),
         None => page,
     })
 }
@@ -44,15 +43,19 @@ pub(super) async fn ask_abort(cx: Context, Query(first): Query<FirstRecord>) -> 
     let partition = TopicPartition::new(first.topic, first.partition);
     let hanging = admin.hanging_transaction(&partition, first.offset).await?;
     let held = held::find(&cx, &mut admin, hanging.producer.id, std::slice::from_ref(&partition)).await?;
-    let page = Confirm::new(format!("Abort the hanging transaction in {partition}?"), "Abort transaction", HANGING)
-        .text(format!(
-            "The leader writes an abort marker for producer {}. read_committed consumers skip the records of \
+    let page = Confirm::new(
+        format!("Abort the hanging transaction in {partition}?"),
+        "Abort transaction",
+        HANGING,
+    )
+    .text(format!(
+        "The leader writes an abort marker for producer {}. read_committed consumers skip the records of \
              the transaction, and continue.",
-            hanging.producer.id
-        ))
-        .details(&held)
-        .page()
-        .crumb("Transactions", HANGING);
+        hanging.producer.id
+    ))
+    .details(&held)
+    .page()
+    .crumb("Transactions", HANGING);
     Ok(match hanging.transactional_id {
         Some(_) => page,
         None => page.warning(

@@ -139,7 +139,8 @@ impl Chart {
             stroke += &format!("M{path}h0");
             area += &format!("M{:.1},{HEIGHT}{path}V{HEIGHT}z", position(run[0].0) * WIDTH);
         }
-        let reading = |&(at, value): &(i64, f64)| ((position(at) * 1e4).round() / 1e4, at, self.unit.format(value));
+        let reading =
+            |&(at, value): &(i64, f64)| ((position(at) * 1e4).round() / 1e4, at, self.unit.format(value));
         let readings: Vec<_> = series.points.iter().map(reading).collect();
         Line {
             name: &series.name,

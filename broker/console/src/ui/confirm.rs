@@ -20,7 +20,8 @@ pub(crate) struct Confirm {
 
 impl Confirm {
     pub fn new(question: impl Display, button: impl Display, cancel_url: impl Display) -> Confirm {
-        let (question, button, cancel_url) = (question.to_string(), button.to_string(), cancel_url.to_string());
+        let (question, button, cancel_url) =
+            (question.to_string(), button.to_string(), cancel_url.to_string());
         Confirm { question, button, cancel_url, ..Confirm::default() }
     }
 

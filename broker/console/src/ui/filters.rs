@@ -24,10 +24,13 @@ pub fn duration(ms: impl Integer, _: &dyn Values) -> Result<String> {
 #[filter_fn]
 pub fn time(ms: impl Integer, _: &dyn Values) -> Result<Safe<String>> {
     let text = format::time(&ms);
-    Ok(Safe(match i64::try_from(ms.wide()).ok().filter(|ms| *ms >= 0).and_then(|ms| http::Millis(ms).to_rfc3339()) {
-        Some(exact) => format!(r#"<time datetime="{exact}" title="{exact}">{text}</time>"#),
-        None => text,
-    }))
+    Ok(Safe(
+        match i64::try_from(ms.wide()).ok().filter(|ms| *ms >= 0).and_then(|ms| http::Millis(ms).to_rfc3339())
+        {
+            Some(exact) => format!(r#"<time datetime="{exact}" title="{exact}">{text}</time>"#),
+            None => text,
+        },
+    ))
 }
 
 /// Escapes only HTML, for the value of a form's field, which the browser must send back unchanged.

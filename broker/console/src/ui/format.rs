@@ -58,7 +58,8 @@ pub(crate) fn scaled(mut number: f64, step: f64, units: &[&str]) -> String {
 pub(crate) fn duration_ms(ms: impl Integer) -> String {
     const UNITS: [(i128, &str); 4] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s")];
     let ms = ms.wide();
-    let Some([(large, large_name), (small, small_name)]) = UNITS.windows(2).find(|pair| ms >= pair[0].0) else {
+    let Some([(large, large_name), (small, small_name)]) = UNITS.windows(2).find(|pair| ms >= pair[0].0)
+    else {
         return scaled(ms as f64, 1000.0, &[" ms", " s"]);
     };
     match ms % large / small {

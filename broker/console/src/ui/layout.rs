@@ -23,7 +23,8 @@ impl Viewer {
 
     /// The sections that have pages.
     fn sections(&self) -> impl Iterator<Item = (&'static str, Vec<&'static Entry>)> {
-        let entries = |section| NAVIGATION.iter().filter(|entry| entry.section == section).collect::<Vec<_>>();
+        let entries =
+            |section| NAVIGATION.iter().filter(|entry| entry.section == section).collect::<Vec<_>>();
         let sections = Section::ALL.into_iter().map(move |section| (section.heading(), entries(section)));
         sections.filter(|(_, entries)| !entries.is_empty())
     }

@@ -85,7 +85,8 @@ impl Pager {
 
     fn href(&self, page: usize) -> String {
         let page = page.to_string();
-        let mut pairs: Vec<_> = self.others.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        let mut pairs: Vec<_> =
+            self.others.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         pairs.extend((!self.query.is_empty()).then_some(("q", self.query.as_str())));
         pairs.push(("page", &page));
         url::with_query(&self.path, &pairs)

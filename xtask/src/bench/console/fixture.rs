@@ -3,7 +3,9 @@
 use crate::bench::Programs;
 use crate::bench::broker::{Broker, Implementation, LaunchSpec};
 use crate::bench::machine::back_page_cache_of;
-use crate::bench::registry::loads::{Measurement, append_schemas, avro_value, json_value, register, wait_until_ready};
+use crate::bench::registry::loads::{
+    Measurement, append_schemas, avro_value, json_value, register, wait_until_ready,
+};
 use crate::bench::rows::Mode;
 use crate::bench::wire::{Connection, Request};
 use std::thread;
@@ -78,7 +80,12 @@ pub(super) fn fill(broker: &Broker, content: Content, bytes: u64, programs: &Pro
     create_topics(&mut connection, &[content.topic().to_owned()])?;
     let value = match content {
         Content::Json => json_value().to_string().into_bytes(),
-        Content::SmallText => b"2025-01-31T12:00:00Z INFO Accepted an order of 3 items ".iter().copied().cycle().take(100).collect(),
+        Content::SmallText => b"2025-01-31T12:00:00Z INFO Accepted an order of 3 items "
+            .iter()
+            .copied()
+            .cycle()
+            .take(100)
+            .collect(),
         Content::Avro => avro_value(register(broker.addr(), "avro-1k-value")?),
     };
     let record = |number| (format!("key-{number}").into_bytes(), value.clone());
@@ -111,11 +118,18 @@ fn create_topics(connection: &mut Connection, names: &[String]) -> Measurement<(
 }
 
 fn commit(connection: &mut Connection, group: &str, topic: &str) -> Measurement<()> {
-    let (generation, retention_ms, one) = ((-1_i32).to_be_bytes(), (-1_i64).to_be_bytes(), 1_i32.to_be_bytes());
+    let (generation, retention_ms, one) =
+        ((-1_i32).to_be_bytes(), (-1_i64).to_be_bytes(), 1_i32.to_be_bytes());
     // Partition 0, offset 0, and no metadata.
     let partition = [0; 14];
-    let body = [&string(group)[..], &generation, &string(""), &retention_ms, &one, &string(topic), &one, &partition];
-    match connection.call(&Request::kafka(OFFSET_COMMIT, 2, &body.concat()))?.last_chunk().copied().map(i16::from_be_bytes) {
+    let body =
+        [&string(group)[..], &generation, &string(""), &retention_ms, &one, &string(topic), &one, &partition];
+    match connection
+        .call(&Request::kafka(OFFSET_COMMIT, 2, &body.concat()))?
+        .last_chunk()
+        .copied()
+        .map(i16::from_be_bytes)
+    {
         Some(0) => Ok(()),
         code => Err(format!("OffsetCommit failed with the error code {code:?}").into()),
     }

@@ -37,7 +37,12 @@ impl Matcher {
     }
 
     /// Adds the size of the decoded text to `work`. The error is a schema that `schemas` has to load first.
-    pub fn matches(&mut self, record: &Record, schemas: &Schemas, work: &mut usize) -> Result<bool, SchemaKey> {
+    pub fn matches(
+        &mut self,
+        record: &Record,
+        schemas: &Schemas,
+        work: &mut usize,
+    ) -> Result<bool, SchemaKey> {
         let mut decoded = |side| {
             let json = if self.decodes { schemas.decode(record, side)? } else { None };
             let json = json.and_then(|decoded| decoded.json.ok());
@@ -51,7 +56,8 @@ impl Matcher {
             return Ok(false);
         }
         let Some(text) = &mut self.text else { return Ok(true) };
-        let headers = record.headers.iter().flat_map(|header| std::iter::once(&header.key).chain(&header.value));
+        let headers =
+            record.headers.iter().flat_map(|header| std::iter::once(&header.key).chain(&header.value));
         if record.value.iter().chain(&record.key).chain(headers).any(|bytes| text.is_in(bytes)) {
             return Ok(true);
         }

@@ -24,7 +24,9 @@ fn avro(schemas: &mut Schemas, id: i32, text: &str, value: &Value) -> Vec<u8> {
 fn text_matches_in_the_key_the_value_or_a_header() {
     let mut record = record(Some(b"user-1"), Some(b"Green Tea"));
     record.headers.push(Header { key: "trace".into(), value: Some("abc".into()) });
-    let has = |text, ignores_case| matches(Matcher::new("", text, ignores_case, true), &record, &Schemas::default());
+    let has = |text, ignores_case| {
+        matches(Matcher::new("", text, ignores_case, true), &record, &Schemas::default())
+    };
     assert!(["", "user", "n Te", "trace", "bc"].into_iter().all(|text| has(text, false)));
     assert!(has("green TEA", true));
     assert!(!has("green TEA", false));
@@ -33,7 +35,9 @@ fn text_matches_in_the_key_the_value_or_a_header() {
 
 #[test]
 fn key_must_be_equal_and_text_must_match_too() {
-    let has = |record: &Record, key, text| matches(Matcher::new(key, text, true, true), record, &Schemas::default());
+    let has = |record: &Record, key, text| {
+        matches(Matcher::new(key, text, true, true), record, &Schemas::default())
+    };
     let tea = record(Some(b"user-1"), Some(b"tea"));
     assert!(has(&tea, "user-1", "") && has(&tea, "user-1", "tea"));
     assert!(!has(&tea, "user", "") && !has(&tea, "USER-1", "") && !has(&tea, "user-1", "rice"));

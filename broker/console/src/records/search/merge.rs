@@ -103,7 +103,13 @@ impl Merge {
 
     /// Takes the matches among the partition's next `offsets`, in the direction of the search. Returns whether
     /// the partition can add more to the page.
-    pub fn advance(&mut self, partition: i32, hits: Vec<Hit>, offsets: &Range<i64>, timestamp: Option<i64>) -> bool {
+    pub fn advance(
+        &mut self,
+        partition: i32,
+        hits: Vec<Hit>,
+        offsets: &Range<i64>,
+        timestamp: Option<i64>,
+    ) -> bool {
         for hit in hits {
             let time = self.reach(partition, hit.record.timestamp.0);
             self.insert(Rank { time, partition, offset: self.direction.order(hit.record.offset.0) }, hit);
@@ -181,7 +187,8 @@ impl Merge {
 /// The memory of a record's key, value and headers.
 pub(super) fn content_bytes(record: &Record) -> usize {
     let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-    let headers = record.headers.iter().map(|header| size_of::<Header>() + header.key.len() + len(&header.value));
+    let headers =
+        record.headers.iter().map(|header| size_of::<Header>() + header.key.len() + len(&header.value));
     len(&record.key) + len(&record.value) + headers.sum::<usize>()
 }
 

@@ -128,7 +128,12 @@ struct Run<'a, S> {
 
 impl Search {
     /// Runs one step. Unless it is throttled or every partition fails, it reads at least one batch.
-    pub async fn step(&mut self, source: &mut impl Source, spans: BTreeMap<i32, Span>, budget: Budget) -> Step {
+    pub async fn step(
+        &mut self,
+        source: &mut impl Source,
+        spans: BTreeMap<i32, Span>,
+        budget: Budget,
+    ) -> Step {
         let deadline = source.now() + budget.time;
         let merge = Merge::new(self.direction, budget.hits, spans);
         let mut run = Run { search: self, source, merge, step: Step::default(), work: 0 };
@@ -175,7 +180,8 @@ impl<S: Source> Run<'_, S> {
         let request = Fetch { partition, offset: wanted.start, bytes_max, is_stable };
         let mut batches = split(self.source.fetch(request).await?, is_stable)
             .map_err(|why| FetchError::Failed(format!("The leader returned an invalid batch: {why}.")))?;
-        let reached = batches.last().map(|batch| batch.header.next_offset().0).filter(|it| *it > wanted.start);
+        let reached =
+            batches.last().map(|batch| batch.header.next_offset().0).filter(|it| *it > wanted.start);
         let reached = reached.ok_or_else(|| FetchError::Failed("The leader returned no records.".into()))?;
         batches.retain(|batch| batch.header.base_offset.0 < wanted.end);
         window.fetched(&wanted, reached, batches.iter().map(|batch| batch.bytes.len()).sum());
@@ -202,7 +208,8 @@ impl<S: Source> Run<'_, S> {
         self.step.bytes_read += batch.as_ref().map_or(0, |batch| batch.bytes.len() as u64);
         self.account(RECORD_COST_BYTES).await;
         let includes_aborted = self.search.includes_aborted;
-        let batch = batch.filter(|it| !it.header.is_control() && (includes_aborted || it.outcome != Outcome::Aborted));
+        let batch = batch
+            .filter(|it| !it.header.is_control() && (includes_aborted || it.outcome != Outcome::Aborted));
         let Some(batch) = batch else { return self.merge.advance(partition, Vec::new(), &offsets, None) };
         let hits = self.matches(partition, &batch, &offsets).await.unwrap_or_else(|why| {
             self.report_skipped(partition, &batch.header, &why);
@@ -212,7 +219,12 @@ impl<S: Source> Run<'_, S> {
     }
 
     /// The first matches of a batch in the direction of the search: at most one more than a page holds.
-    async fn matches(&mut self, partition: i32, batch: &Batch, offsets: &Range<i64>) -> Result<Vec<Hit>, BatchError> {
+    async fn matches(
+        &mut self,
+        partition: i32,
+        batch: &Batch,
+        offsets: &Range<i64>,
+    ) -> Result<Vec<Hit>, BatchError> {
         batch::check_crc(&batch.bytes)?;
         let (direction, mut found) = (self.search.direction, VecDeque::new());
         for record in batch::records_capped(&batch.bytes, BATCH_BYTES_MAX) {

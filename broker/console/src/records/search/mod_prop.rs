@@ -82,14 +82,21 @@ impl Source for Logs {
         if self.fetches.is_multiple_of(self.fails_every) {
             return Err(FetchError::Failed("no leader".into()));
         }
-        let end = if request.is_stable { self.spans[&request.partition].last_stable_offset } else { i64::MAX };
+        let end =
+            if request.is_stable { self.spans[&request.partition].last_stable_offset } else { i64::MAX };
         let (mut records, mut aborted) = (Vec::new(), Vec::new());
         for (bytes, is_aborted) in &self.partitions[request.partition as usize] {
             let header = BatchHeader::parse(bytes).unwrap();
-            let room = if records.is_empty() { bytes.len() } else { request.bytes_max.saturating_sub(records.len()) };
+            let room = if records.is_empty() {
+                bytes.len()
+            } else {
+                request.bytes_max.saturating_sub(records.len())
+            };
             if (request.offset..end).contains(&header.last_offset().0) {
                 records.extend_from_slice(&bytes[..room.min(bytes.len())]);
-                aborted.extend((*is_aborted && request.is_stable).then_some((header.base_offset.0, header.producer_id)));
+                aborted.extend(
+                    (*is_aborted && request.is_stable).then_some((header.base_offset.0, header.producer_id)),
+                );
             }
         }
         self.fetched_bytes += records.len();

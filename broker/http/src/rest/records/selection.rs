@@ -145,9 +145,7 @@ impl ReadLimit {
     pub fn acquire(&self, principal: &KafkaPrincipal) -> Result<ReadPermit, ApiError> {
         let ReadLimit { node_max, principal_max, .. } = self;
         self.counts.with(|counts| {
-            if counts.values().sum::<usize>() >= *node_max
-                || counts.get(principal) >= Some(principal_max)
-            {
+            if counts.values().sum::<usize>() >= *node_max || counts.get(principal) >= Some(principal_max) {
                 let limits = format!("{node_max} for a node, and {principal_max} for a principal");
                 return Err(ApiError::coded(
                     42901,
