@@ -1,5 +1,5 @@
-//! `tidemark groups reset` and `delete-offsets`. As in Kafka's tool, a reset is a preview unless `--execute` is
-//! given.
+//! `tidemark groups reset` and `delete-offsets`. As in Kafka's tool, a reset is a preview unless `--execute`
+//! is given.
 
 use super::groups::group_failure;
 use super::report::{Report, Table, count, optional, partition_json, split_failures};
@@ -23,8 +23,8 @@ pub struct Reset {
     #[command(flatten)]
     position: Position,
 
-    /// Reset this topic, or some partitions such as orders:0,2. May be repeated. Defaults to all partitions in
-    /// which the group has an offset.
+    /// Reset this topic, or some partitions such as orders:0,2. May be repeated. Defaults to all partitions
+    /// in which the group has an offset.
     #[arg(long, value_name = SELECTION, value_parser = parse_selection)]
     topic: Vec<TopicSelection>,
 

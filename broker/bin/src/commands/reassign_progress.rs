@@ -1,4 +1,5 @@
-//! Follows reassignments until they complete, with a progress bar on a terminal and occasional lines elsewhere.
+//! Follows reassignments until they complete, with a progress bar on a terminal and occasional lines
+//! elsewhere.
 
 use super::reassign::{assignment_json, topics_of};
 use super::report::{Report, comma_list, count, format_duration, format_size};

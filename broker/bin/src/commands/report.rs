@@ -74,7 +74,8 @@ impl Output {
     }
 }
 
-/// Formats JSON so that it is also safe on a terminal. `serde_json` escapes only the ASCII control characters.
+/// Formats JSON so that it is also safe on a terminal. `serde_json` escapes only the ASCII control
+/// characters.
 pub fn json_document(value: &Value) -> String {
     let text = format!("{value:#}\n");
     let mut escaped = String::with_capacity(text.len());

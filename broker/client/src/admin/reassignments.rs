@@ -160,8 +160,8 @@ impl<R: Runtime> Admin<R> {
         Ok(results)
     }
 
-    /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments in
-    /// progress. `current` has the replicas before `plan`. The limit stays until
+    /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments
+    /// in progress. `current` has the replicas before `plan`. The limit stays until
     /// [`Admin::remove_reassignment_throttle`].
     pub async fn throttle_reassignment(
         &mut self,

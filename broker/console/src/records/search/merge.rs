@@ -101,8 +101,8 @@ impl Merge {
         self.queue.remove(&(self.partitions[&partition].1, partition));
     }
 
-    /// Takes the matches among the partition's next `offsets`, in the direction of the search. Returns whether
-    /// the partition can add more to the page.
+    /// Takes the matches among the partition's next `offsets`, in the direction of the search. Returns
+    /// whether the partition can add more to the page.
     pub fn advance(
         &mut self,
         partition: i32,

@@ -2,7 +2,8 @@
 //!
 //! Fetches start small, because most pages need few records of a partition, and then grow. Kafka can only
 //! read forward. So a backward search fetches a window of offsets that ends where it stands. It estimates the
-//! window from the previous fetch, and repeats the fetch with a smaller window if the response ends too early.
+//! window from the previous fetch, and repeats the fetch with a smaller window if the response ends too
+//! early.
 
 use super::{Direction, Span};
 use std::ops::Range;
