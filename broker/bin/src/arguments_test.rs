@@ -28,6 +28,7 @@ fn documented_commands_parse() {
     let pages = [
         read("README.md"),
         read("docs/cli.md"),
+        read("docs/cli-records.md"),
         read("docs/deployment.md"),
         read("docs/durability.md"),
         read("docs/getting-started.md"),
