@@ -3,11 +3,10 @@
 use crate::error::{PageError, Result};
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::response::Response;
 use client::admin::Admin;
 use client::{CallError, Link, single};
 use futures_util::future::join_all;
-use http::{Gateway, Session, SessionRuntime};
+use http::{Session, SessionRuntime};
 use model::time::Duration;
 use protocol::Request;
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseTopic};
@@ -24,12 +23,11 @@ const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Clone)]
 pub(crate) struct Context {
     pub session: Session,
-    gateway: Gateway,
 }
 
 impl Context {
-    pub fn new(session: Session, gateway: Gateway) -> Context {
-        Context { session, gateway }
+    pub fn new(session: Session) -> Context {
+        Context { session }
     }
 
     /// Sends a request to this node.
@@ -85,11 +83,6 @@ impl Context {
             E::None | E::UnknownTopicOrPartition | E::InvalidTopicException => Err(missing()),
             code => Err(PageError::kafka(code, None)),
         }
-    }
-
-    /// Passes a request to a route of the REST API or the schema registry.
-    pub async fn rest(&self, request: axum::extract::Request) -> Response {
-        self.gateway.call(&self.session, request).await
     }
 
     async fn metadata(&self, request: MetadataRequest) -> Result<MetadataResponse> {

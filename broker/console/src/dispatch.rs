@@ -58,7 +58,7 @@ impl Console {
         };
         let flash = Cookie::flash(gateway).read(request.headers());
         let viewer = Viewer::new(&login.session, login.has_cookie, path, flash);
-        request.extensions_mut().insert(Context::new(login.session, gateway.clone()));
+        request.extensions_mut().insert(Context::new(login.session));
         let mut router = self.router.get_or_init(|| async { routes() }).await.clone();
         let Ok(mut response) = router.call(request).await;
         response.extensions_mut().insert(viewer);

@@ -1,3 +1,5 @@
+//! Property tests of the indentation of JSON.
+
 use super::*;
 use proptest::prelude::*;
 use serde_json::Value;

@@ -1,3 +1,5 @@
+//! Tests of the console's benchmark.
+
 use super::*;
 
 #[test]

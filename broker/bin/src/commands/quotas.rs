@@ -113,7 +113,11 @@ async fn set(
     Ok(changed("set", &Quota { entity, values: limits.iter().cloned().collect() }))
 }
 
-async fn delete(admin: &mut Admin<TokioRuntime>, entity: QuotaEntity, keys: &[String]) -> Result<Report, Exit> {
+async fn delete(
+    admin: &mut Admin<TokioRuntime>,
+    entity: QuotaEntity,
+    keys: &[String],
+) -> Result<Report, Exit> {
     let current = admin.quotas().await?.into_iter().find(|quota| quota.entity == entity);
     let mut values = current.map(|quota| quota.values).unwrap_or_default();
     values.retain(|key, _| keys.is_empty() || keys.contains(key));
@@ -151,9 +155,10 @@ impl Entity {
     fn check_keys<'a>(&self, keys: impl IntoIterator<Item = &'a String>) -> Result<(), Exit> {
         let entity = self.resolve();
         match keys.into_iter().find(|key| !entity.keys().contains(&key.as_str())) {
-            Some(key) => {
-                Err(Exit::Usage(format!("{key} is not a quota of {entity}: use {}", entity.keys().join(", "))))
-            }
+            Some(key) => Err(Exit::Usage(format!(
+                "{key} is not a quota of {entity}: use {}",
+                entity.keys().join(", ")
+            ))),
             None => Ok(()),
         }
     }

@@ -85,7 +85,9 @@ pub fn run(arguments: &Arguments, options: &Transactions) -> Result<(), Exit> {
                 Command::List { all } => list(admin, *all, now_ms).await,
                 Command::Describe { id } => describe(admin, id, now_ms).await,
                 Command::FindHanging { topics } => find_hanging(admin, topics).await,
-                Command::Abort(Abort { id: Some(id), execute, .. }) => abort(admin, id, *execute, now_ms).await,
+                Command::Abort(Abort { id: Some(id), execute, .. }) => {
+                    abort(admin, id, *execute, now_ms).await
+                }
                 Command::Abort(hanging) => abort_hanging(admin, hanging).await,
             }
         };
@@ -129,17 +131,28 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str, now_ms: i64) -> Res
     Ok(Report::new(text, object).with_failures(failures))
 }
 
-async fn abort(admin: &mut Admin<TokioRuntime>, id: &str, execute: bool, now_ms: i64) -> Result<Report, Exit> {
+async fn abort(
+    admin: &mut Admin<TokioRuntime>,
+    id: &str,
+    execute: bool,
+    now_ms: i64,
+) -> Result<Report, Exit> {
     let transaction = find(admin, id).await?;
     if !transaction.is_ongoing() {
-        return Err(Exit::Client(format!("{id:?} has no ongoing transaction: its state is {}", transaction.state)));
+        return Err(Exit::Client(format!(
+            "{id:?} has no ongoing transaction: its state is {}",
+            transaction.state
+        )));
     }
     let subject = format!("the transaction of {id} in {}", count(transaction.partitions.len(), "partition"));
     let line = match execute {
         true => admin.abort_transaction(&transaction).await.map(|()| format!("aborted {subject}"))?,
         false => format!("add --execute to abort {subject} and fence its producer"),
     };
-    Ok(Report::lines([line], json!({"executed": execute, "transaction": transaction_json(&transaction, now_ms)})))
+    Ok(Report::lines(
+        [line],
+        json!({"executed": execute, "transaction": transaction_json(&transaction, now_ms)}),
+    ))
 }
 
 async fn find_hanging(admin: &mut Admin<TokioRuntime>, names: &[String]) -> Result<Report, Exit> {
@@ -150,20 +163,29 @@ async fn find_hanging(admin: &mut Admin<TokioRuntime>, names: &[String]) -> Resu
     let search = admin.find_hanging_transactions(&topics).await?;
     let mut table = Table::new(["TOPIC", "PARTITION", "START-OFFSET", "PRODUCER-ID", "TRANSACTIONAL-ID"]);
     for HangingTransaction { partition: at, start_offset, producer, transactional_id } in &search.hanging {
-        table.row([&at.topic, &at.partition, start_offset, &producer.id, &optional(transactional_id.as_ref())]);
+        table.row([
+            &at.topic,
+            &at.partition,
+            start_offset,
+            &producer.id,
+            &optional(transactional_id.as_ref()),
+        ]);
     }
-    let unchecked = search.unchecked.iter().map(|(at, error)| failure(format_args!("{at} was not checked"), error));
+    let unchecked =
+        search.unchecked.iter().map(|(at, error)| failure(format_args!("{at} was not checked"), error));
     let objects = search.hanging.iter().map(hanging_json).collect();
     Ok(Report::new(table.render(), objects).with_failures(unchecked.collect()))
 }
 
 async fn abort_hanging(admin: &mut Admin<TokioRuntime>, options: &Abort) -> Result<Report, Exit> {
-    let Abort { topic: Some(topic), partition: Some(index), start_offset: Some(offset), execute, .. } = options
+    let Abort { topic: Some(topic), partition: Some(index), start_offset: Some(offset), execute, .. } =
+        options
     else {
         unreachable!("clap requires all three options without a transactional ID");
     };
     let hanging = admin.hanging_transaction(&TopicPartition::new(topic, *index), *offset).await?;
-    let subject = format!("the hanging transaction of producer {} in {}", hanging.producer.id, hanging.partition);
+    let subject =
+        format!("the hanging transaction of producer {} in {}", hanging.producer.id, hanging.partition);
     let line = match execute {
         true => admin.abort_hanging_transaction(&hanging).await.map(|()| format!("aborted {subject}"))?,
         false => format!("add --execute to abort {subject}"),
@@ -180,12 +202,27 @@ fn id_failure(id: &str, error: &AdminError) -> String {
 }
 
 fn summary(transactions: &[TransactionDescription], now_ms: i64) -> String {
-    let mut table =
-        Table::new(["TRANSACTIONAL-ID", "STATE", "OPEN-FOR", "TIMEOUT", "PARTITIONS", "PRODUCER-ID", "COORDINATOR"]);
+    let mut table = Table::new([
+        "TRANSACTIONAL-ID",
+        "STATE",
+        "OPEN-FOR",
+        "TIMEOUT",
+        "PARTITIONS",
+        "PRODUCER-ID",
+        "COORDINATOR",
+    ]);
     for it in transactions {
         let open_for = optional(it.open_ms(now_ms).map(format_duration));
         let timeout = format_duration(it.timeout_ms.unsigned_abs().into());
-        table.row([&it.id, &it.state, &open_for, &timeout, &it.partitions.len(), &it.producer_id, &it.coordinator]);
+        table.row([
+            &it.id,
+            &it.state,
+            &open_for,
+            &timeout,
+            &it.partitions.len(),
+            &it.producer_id,
+            &it.coordinator,
+        ]);
     }
     table.render()
 }

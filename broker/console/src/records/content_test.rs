@@ -1,3 +1,5 @@
+//! Tests of how a key or a value is shown.
+
 use super::*;
 
 #[test]

@@ -1,3 +1,5 @@
+//! Tests of the form that produces a record.
+
 use super::*;
 use schema::{Format, Schema};
 

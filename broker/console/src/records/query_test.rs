@@ -1,3 +1,5 @@
+//! Tests of the parameters of a search.
+
 use super::*;
 
 const OFFSETS: Offsets = Offsets { log_start: 10, last_stable: 80, high_watermark: 100, at_time: Some(30) };

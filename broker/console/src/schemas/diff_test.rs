@@ -1,3 +1,5 @@
+//! Tests of the comparison of two schemas.
+
 use super::*;
 
 fn numbered(lines: std::ops::Range<usize>) -> String {

@@ -1,3 +1,5 @@
+//! Tests of the forms that change a topic.
+
 use super::*;
 
 #[test]

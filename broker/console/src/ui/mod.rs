@@ -11,12 +11,6 @@ pub(crate) mod page;
 pub(crate) mod paging;
 
 use askama::Template;
-use axum::response::{Html, IntoResponse, Response};
-
-/// A response with HTML for a script to insert into its page.
-pub(crate) fn fragment(template: &impl Template) -> Response {
-    Html(render(template)).into_response()
-}
 
 pub(crate) fn render(template: &impl Template) -> String {
     template.render().expect("the console's filters and values do not fail")

@@ -1,3 +1,5 @@
+//! Tests of which records a search matches.
+
 use super::*;
 use model::{Offset, Timestamp};
 use records::batch::Header;

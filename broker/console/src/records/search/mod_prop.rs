@@ -1,3 +1,5 @@
+//! Property tests of a search in several steps.
+
 use super::*;
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use proptest::prelude::*;
