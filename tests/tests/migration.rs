@@ -1,4 +1,4 @@
-//! Moves clusters with Apache Kafka's default features to Tidemark and back. `cargo xtask conformance
+//! Moves clusters of Apache Kafka to Tidemark and back. `cargo xtask conformance
 //! migration` runs these tests.
 
 // Runs real processes.
@@ -91,7 +91,7 @@ fn migration_node_by_node_under_load_loses_and_duplicates_nothing() {
             cluster.stop(id);
             cluster.start(&[id], software);
             wait_until("all replicas in sync", || admin(&cluster, "status").success);
-            admin(&cluster, "leaders elect").expect("electing the preferred leaders");
+            admin(&cluster, "cluster elect-leaders").expect("electing the preferred leaders");
             wait_for_progress(format!("node {id} runs {software:?}"));
         }
     }
