@@ -55,7 +55,7 @@ test("a group's offsets are reset after a preview", async () => {
   has(await tab.press("Members"), "orders 0");
   await tab.check("group-members");
   has(await tab.press("Delete"), "The group has 1 member");
-  has(await tab.press("Delete group"), "not empty");
+  has(await tab.press("Delete group"), "The group has members");
   consumer.kill("SIGTERM");
   await once(consumer, "exit");
 

@@ -17,7 +17,7 @@ use crate::ui::page::Flash;
 use crate::{assets, overview};
 use axum::extract::Request;
 use axum::http::header::{
-    ACCEPT, CACHE_CONTROL, CONNECTION, CONTENT_SECURITY_POLICY, ORIGIN, REFERRER_POLICY,
+    ACCEPT, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, ORIGIN, REFERRER_POLICY,
 };
 use axum::http::{HeaderMap, HeaderValue, Method};
 use http::{BoxFuture, Frontend, Gateway};
@@ -116,6 +116,8 @@ fn finish(gateway: &Gateway, mut response: Response) -> Response {
     let viewer = response.extensions_mut().remove::<Viewer>();
     if let Some(page) = response.extensions_mut().remove::<Page>() {
         *response.body_mut() = layout::render(&page, viewer.as_ref()).into();
+        // The router has set the length of the empty body.
+        response.headers_mut().remove(CONTENT_LENGTH);
         if viewer.as_ref().is_some_and(|viewer| viewer.flash.is_some()) {
             Cookie::flash(gateway).remove(&mut response);
         }
