@@ -34,7 +34,8 @@ pub const KNOWN: &[Known] = &[
             && d.requested_elements("FeatureUpdates").iter().any(enables)
     }),
     response("one-metadata-version", |d| {
-        d.key_in("SupportedFeatures") == Some("metadata.version") && d.field() == "MinVersion"
+        d.key_in("SupportedFeatures") == Some("metadata.version")
+            && (d.field() == "MinVersion" || d.field() == "MaxVersion")
     }),
     state("unnamed-topic", |d| {
         let unnamed = |topic: &&Value| topic["Name"].as_str().is_none_or(str::is_empty);
