@@ -87,7 +87,7 @@ test("an open transaction names the group that it blocks, and is aborted", async
   has(await tab.press("Abort transaction"), "Aborted the transaction");
   producer.stdin.end();
   assert.notEqual((await once(producer, "exit"))[0], 0, "a fenced producer cannot commit");
-  await eventually(async () => has(await tab.go("/transactions/all"), "CompleteAbort"));
+  await eventually(async () => has(await tab.go("/transactions/all"), `${MARKUP} Empty`));
   has(await tab.go("/transactions/hanging"), "No hanging transactions");
 });
 
