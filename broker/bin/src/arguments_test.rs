@@ -41,6 +41,8 @@ fn documented_commands_parse() {
     let documented = [commands(EXAMPLES), commands(&text)].concat();
     assert!(documented.len() > 15, "{documented:?}");
     for words in documented {
+        // A shell removes the quotes.
+        let words: Vec<&str> = words.iter().map(|word| word.trim_matches('\'')).collect();
         if let Err(error) = Arguments::from_words(&words) {
             panic!("{}\n{error}", words.join(" "));
         }

@@ -32,7 +32,7 @@ fn open_transaction_is_aborted_only_with_execute() {
     assert_eq!(cli.json("transactions abort payments --execute")["executed"], true);
     assert!(!producer.wait().expect("the producer ends").success(), "a fenced producer cannot commit");
     wait_until("the marker", || cli.json("transactions") == json!([]));
-    assert_eq!(column(&cli.json("transactions list --all"), "state"), json!(["CompleteAbort"]));
+    assert_eq!(column(&cli.json("transactions list --all"), "state"), json!(["Empty"]));
     cli.fails("transactions abort payments --execute", "has no ongoing transaction");
     cli.fails("transactions describe refunds", "TransactionalIdNotFound");
 }
