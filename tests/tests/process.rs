@@ -65,14 +65,14 @@ fn tls_client_or_malformed_request_is_logged_once() {
     }
 }
 
-/// Kafka's start script takes the file as a positional argument.
+/// Only a file whose name ends in `.properties` is accepted as a positional argument.
 #[test]
 fn positional_config_file_suggests_config_flag() {
     if tidemark_tests::Broker::skips_own() {
         return;
     }
     let dir = directory();
-    let file = dir.path().join("server.properties");
+    let file = dir.path().join("server.conf");
     std::fs::write(&file, "num.partitions=4\n").expect("writing the config file");
     let output = run(Command::new(binary()).arg(&file), b"");
     assert!(!output.success && output.stderr.contains("--config"), "{}", output.stderr);

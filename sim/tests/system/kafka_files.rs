@@ -147,8 +147,8 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
         let before = fixture.files();
         assert!(before.contains_key(Path::new(".kafka_cleanshutdown")));
 
-        let wrong = [("tidemark.cluster.id", "another"), ("listeners", "PLAINTEXT://0.0.0.0:9092")];
-        for (overrides, more) in [(&[][..], &[][..]), (&wrong, &["cluster another", "wildcard address"])] {
+        let wrong = [("tidemark.cluster.id", "another"), ("tidemark.shards", "0")];
+        for (overrides, more) in [(&[][..], &[][..]), (&wrong, &["cluster another", "tidemark.shards"])] {
             let error = fixture.start(overrides).await.unwrap().unwrap_err();
             fixture.node.ended().await;
             for reason in features.iter().chain(&["AccessControlEntryRecord"]).chain(more) {
