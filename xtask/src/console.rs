@@ -8,7 +8,12 @@ use std::process::Command;
 
 /// The accessibility checker, and the library that controls the browser.
 const PACKAGES: &[&str] = &["axe-core@4.14.1", "puppeteer-core@24.31.0"];
-const TESTS: &[&str] = &["tests/console/cluster.test.mjs", "tests/console/topics.test.mjs"];
+const TESTS: &[&str] = &[
+    "tests/console/cluster.test.mjs",
+    "tests/console/diagnosis.test.mjs",
+    "tests/console/hanging.test.mjs",
+    "tests/console/topics.test.mjs",
+];
 
 /// Runs the tests with this binary. Their screenshots stay in `target/console-test`.
 pub(crate) fn test(binary: &Path) -> Outcome {
