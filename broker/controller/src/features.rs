@@ -36,6 +36,9 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The highest level of [`TRANSACTION_VERSION`].
 const TRANSACTION_VERSION_MAX: i16 = 2;
 
+/// The feature that enables the consumer group protocol (KIP-848) at level 1.
+pub const GROUP_VERSION: &str = "group.version";
+
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -52,6 +55,7 @@ pub fn supported() -> BTreeMap<String, FeatureRange> {
         (METADATA_VERSION.to_owned(), metadata),
         (KRAFT_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible),
+        (GROUP_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (TRANSACTION_VERSION.to_owned(), FeatureRange { min: 0, max: TRANSACTION_VERSION_MAX }),
     ])
 }
@@ -62,5 +66,6 @@ pub fn bootstrap() -> &'static [(&'static str, i16)] {
         (METADATA_VERSION, METADATA_VERSION_4_3),
         (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_ENABLED),
         (TRANSACTION_VERSION, TRANSACTION_VERSION_MAX),
+        (GROUP_VERSION, 1),
     ]
 }

@@ -5,10 +5,12 @@
 //! offsets survive a change of kind, and may precede their group in a compacted log (KAFKA-20254).
 
 use crate::classic::group::Group;
+use crate::consumer_group::{self, ConsumerGroup};
 use crate::offsets::Subscribed;
 use crate::step_context::StepContext;
 use crate::timers::TimerKey;
 use crate::{Commit, FetchOffsets, GroupError};
+use records::consumer_group::ConsumerRecord;
 use records::group::{GroupRecord, GroupRecordError};
 
 /// The protocol that a group's members use, with its state.
@@ -17,6 +19,8 @@ pub(crate) enum GroupKind {
     /// JoinGroup and SyncGroup, or no members at all.
     #[default]
     Classic,
+    /// ConsumerGroupHeartbeat (KIP-848). Some members may use the classic protocol.
+    Consumer(Box<ConsumerGroup>),
 }
 
 /// The request that carries a [`Commit`].
@@ -79,6 +83,7 @@ impl GroupKind {
     pub(crate) fn get(&self) -> Option<&dyn HeartbeatGroup> {
         match self {
             GroupKind::Classic => None,
+            GroupKind::Consumer(group) => Some(&**group),
         }
     }
 
@@ -86,6 +91,7 @@ impl GroupKind {
     pub(crate) fn get_mut(&mut self) -> Option<&mut dyn HeartbeatGroup> {
         match self {
             GroupKind::Classic => None,
+            GroupKind::Consumer(group) => Some(&mut **group),
         }
     }
 
@@ -94,6 +100,9 @@ impl GroupKind {
     pub(crate) fn replay(&mut self, record: &GroupRecord) -> Result<(), GroupRecordError> {
         if let GroupRecord::Group(_, Some(_)) = record {
             *self = GroupKind::Classic;
+        }
+        if let (Some(id), Some(record)) = (record.other_group(), ConsumerRecord::decode(record)?) {
+            consumer_group::replay(self, id, record);
         }
         Ok(())
     }

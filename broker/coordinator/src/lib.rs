@@ -21,6 +21,7 @@
 
 mod classic;
 mod cluster;
+pub mod consumer_group;
 mod deprecated;
 mod describe;
 mod expiry;

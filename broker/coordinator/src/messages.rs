@@ -3,6 +3,7 @@
 //! They mirror Kafka's group APIs without the wire format. The server converts between them and the versioned
 //! protocol messages and error codes.
 
+use crate::consumer_group::{ConsumerRequest, ConsumerResponse};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use records::group::GroupRecord;
@@ -73,6 +74,8 @@ pub enum GroupRequest {
     Delete(String),
     /// Deletes the committed offsets of these deleted topics.
     TopicsDeleted(Topics),
+    /// A request of the consumer protocol (KIP-848).
+    Consumer(ConsumerRequest),
 }
 
 /// A set of topics, by name and ID. The zero ID matches offsets that were committed under that name without
@@ -105,6 +108,8 @@ pub enum GroupResponse {
     Surveyed(Vec<GroupSummary>),
     /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), GroupError>),
+    /// Response to `Consumer`.
+    Consumer(ConsumerResponse),
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.

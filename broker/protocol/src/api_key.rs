@@ -338,6 +338,14 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::ListTransactions, list_transactions::ListTransactionsRequest::SCHEMA.versions),
         Supported::of(
+            ApiKey::ConsumerGroupHeartbeat,
+            consumer_group_heartbeat::ConsumerGroupHeartbeatRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ConsumerGroupDescribe,
+            consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA.versions,
+        ),
+        Supported::of(
             ApiKey::ListConfigResources,
             list_config_resources::ListConfigResourcesRequest::SCHEMA.versions,
         ),

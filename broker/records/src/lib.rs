@@ -8,7 +8,7 @@
 //! - [`batch`]: record batches (magic 2) and their records. [`varint`] encodes their integers.
 //! - [`control`]: control records.
 //! - [`metadata`]: the records of the metadata log.
-//! - [`group`]: the records of `__consumer_offsets`.
+//! - [`group`]: the records of `__consumer_offsets`. [`consumer_group`] has those of KIP-848.
 //! - [`transaction`]: the records of `__transaction_state`.
 //! - [`consumer_protocol`]: the subscriptions and assignments of group members.
 //! - [`snapshot`]: the content of metadata snapshots.
@@ -16,6 +16,7 @@
 pub mod batch;
 pub mod codec;
 pub mod compression;
+pub mod consumer_group;
 pub mod consumer_protocol;
 pub mod control;
 mod deprecated;

@@ -21,7 +21,7 @@ use protocol::messages::{
 use protocol::{ApiKey, BodyError, Request};
 use records::codec::{DecodeError, EncodeError, Reader, Writer};
 use records::message::{Message, Schema};
-use records::{consumer_protocol, control, group, metadata as log};
+use records::{consumer_group, consumer_protocol, control, group, metadata as log};
 
 /// A declared message.
 #[derive(Clone, Copy)]
@@ -374,6 +374,20 @@ pub fn group_records() -> Vec<Subject> {
         subject::<group::OffsetCommitValue>("groups"),
         subject::<group::GroupMetadataKey>("groups"),
         subject::<group::GroupMetadataValue>("groups"),
+        subject::<consumer_group::ConsumerGroupCurrentMemberAssignmentKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupCurrentMemberAssignmentValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMemberMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMemberMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupPartitionMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupPartitionMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupRegularExpressionKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupRegularExpressionValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMemberKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMemberValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataValue>("consumer-groups"),
     ]
 }
 

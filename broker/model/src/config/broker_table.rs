@@ -24,6 +24,18 @@ const INT_MAX: &str = "2147483647";
 const PROTOCOLS: &str = "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT";
 const NON_EMPTY_LIST: Check = Check::ListOf { of: &[], empty: false };
 
+/// Kafka documents the policies in lower case, and lists them in upper case in its error message.
+const MIGRATION_POLICIES: &[&str] = &[
+    "bidirectional",
+    "upgrade",
+    "downgrade",
+    "disabled",
+    "BIDIRECTIONAL",
+    "UPGRADE",
+    "DOWNGRADE",
+    "DISABLED",
+];
+
 #[rustfmt::skip]
 pub(super) static BROKER: &[Entry] = &[
     Entry::broker("add.partitions.to.txn.retry.backoff.max.ms", Kind::Int, "100").check(Check::AtLeast(0)).obeyed(),
@@ -68,6 +80,18 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("early.start.listeners", Kind::List, "").unset().obeyed(),
     Entry::broker("fetch.max.bytes", Kind::Int, "57671680").check(Check::AtLeast(1024)).obeyed(),
     Entry::broker("follower.replication.throttled.rate", Kind::Long, "").unset().check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed().internal(),
+    Entry::broker("group.consumer.assignment.interval.ms", Kind::Int, "1000").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
+    Entry::broker("group.consumer.assignors", Kind::List, "uniform,range").check(Check::ListOf { of: &[], empty: false }).obeyed(),
+    Entry::broker("group.consumer.heartbeat.interval.ms", Kind::Int, "5000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.max.assignment.interval.ms", Kind::Int, "15000").check(Check::AtLeast(0)).obeyed(),
+    Entry::broker("group.consumer.max.heartbeat.interval.ms", Kind::Int, "15000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.max.session.timeout.ms", Kind::Int, "60000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.max.size", Kind::Int, INT_MAX).check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.migration.policy", Kind::Text, "bidirectional").check(Check::OneOf(MIGRATION_POLICIES)).obeyed(),
+    Entry::broker("group.consumer.min.assignment.interval.ms", Kind::Int, "0").check(Check::AtLeast(0)).obeyed(),
+    Entry::broker("group.consumer.min.heartbeat.interval.ms", Kind::Int, "5000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.min.session.timeout.ms", Kind::Int, "45000").check(Check::AtLeast(1)).obeyed(),
+    Entry::broker("group.consumer.session.timeout.ms", Kind::Int, "45000").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("group.initial.rebalance.delay.ms", Kind::Int, "0").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("group.max.session.timeout.ms", Kind::Int, "1800000").obeyed(),
     Entry::broker("group.max.size", Kind::Int, INT_MAX).check(Check::AtLeast(1)).obeyed(),

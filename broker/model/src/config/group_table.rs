@@ -18,10 +18,10 @@ const SESSION: Check = Check::Between(45_000, 60_000);
 #[rustfmt::skip]
 pub(super) static GROUP: &[Entry] = &[
     Entry::group("consumer.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT)
-        .from(&[same("group.consumer.assignment.interval.ms")]),
+        .from(&[same("group.consumer.assignment.interval.ms")]).obeyed(),
     Entry::group("consumer.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT)
-        .from(&[same("group.consumer.heartbeat.interval.ms")]),
-    Entry::group("consumer.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.consumer.session.timeout.ms")]),
+        .from(&[same("group.consumer.heartbeat.interval.ms")]).obeyed(),
+    Entry::group("consumer.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.consumer.session.timeout.ms")]).obeyed(),
     Entry::group("share.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT).from(&[same("group.share.assignment.interval.ms")]),
     Entry::group("share.auto.offset.reset", Kind::Text, "latest").check(Check::OffsetReset),
     Entry::group("share.delivery.count.limit", Kind::Int, "5").check(Check::Between(2, 10)).from(&[same("group.share.delivery.count.limit")]),

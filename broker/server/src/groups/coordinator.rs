@@ -9,6 +9,7 @@ use crate::coordinator_runtime::{
     Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
 use crate::diagnostics::timeline::TimelineRecorder;
+use ::coordinator::consumer_group::ConsumerRequest;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
 use bytes::Bytes;
 use controller::ClusterImage;
@@ -104,6 +105,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             request,
             GroupRequest::Heartbeat(_)
                 | GroupRequest::Describe(_)
+                | GroupRequest::Consumer(ConsumerRequest::Describe(_))
                 | GroupRequest::List(_)
                 | GroupRequest::Survey
                 | GroupRequest::Fetch(_)

@@ -74,6 +74,11 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::DescribeGroups, Resources("Describe on each group"))
         .on_broker(Local(handler!(group::describe_groups::apply)))
         .holding(RequestAndResponse),
+    api(ApiKey::ConsumerGroupHeartbeat, Resources("Read on the group, and Describe on each subscribed topic"))
+        .on_broker(Local(handler!(group::consumer_group_heartbeat::apply))),
+    api(ApiKey::ConsumerGroupDescribe, Resources("Describe on each group and on its assigned topics"))
+        .on_broker(Local(handler!(group::consumer_group_describe::apply)))
+        .holding(RequestAndResponse),
     api(ApiKey::ListGroups, Resources("Describe on each listed group, or on the cluster"))
         .on_broker(Local(handler!(group::list_groups::apply)))
         .holding(RequestAndResponse),

@@ -32,7 +32,7 @@ fn every_kind_of_unsupported_record_is_named() {
 fn features_count_at_their_last_committed_level() {
     let found = findings(&[
         feature("metadata.version", features::METADATA_VERSION_4_3),
-        feature("group.version", 1),
+        feature("group.version", 2),
         feature("share.version", 1),
         feature("transaction.version", 3),
         feature("share.version", 0),
@@ -42,7 +42,7 @@ fn features_count_at_their_last_committed_level() {
     ]);
     assert_eq!(found.errors(), [""; 0]);
     let refusal = feature_error(&unsupported_features(found.image.finalized_features())).unwrap();
-    assert!(refusal.contains("(group.version=1, transaction.version=3)"), "{refusal}");
+    assert!(refusal.contains("(group.version=2, transaction.version=3)"), "{refusal}");
     assert!(refusal.contains("downgrade --feature group.version=0 --feature transaction.version=0`"));
     assert_eq!(feature_error(&[]), None);
 }

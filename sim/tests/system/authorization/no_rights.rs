@@ -161,6 +161,20 @@ fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Cas
         ApiKey::OffsetFetch => case(GROUP, names.offset_fetch(version, version > 1)),
         ApiKey::OffsetDelete => case(GROUP, names.offset_delete()),
         ApiKey::DescribeGroups => case(GROUP, names.describe_groups()),
+        ApiKey::ConsumerGroupHeartbeat => case(
+            GROUP,
+            new!(consumer_group_heartbeat::ConsumerGroupHeartbeatRequest {
+                group_id: names.group.into(),
+                member_id: names.member.clone(),
+                member_epoch: 1
+            }),
+        ),
+        ApiKey::ConsumerGroupDescribe => case(
+            GROUP,
+            new!(consumer_group_describe::ConsumerGroupDescribeRequest {
+                group_ids: vec![names.group.into()]
+            }),
+        ),
         ApiKey::ListGroups => case(FILTERED, list_groups::ListGroupsRequest::default()),
         ApiKey::DeleteGroups => {
             case(GROUP, delete_groups::DeleteGroupsRequest { groups_names: vec![names.group.into()] })
