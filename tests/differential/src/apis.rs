@@ -34,6 +34,8 @@ pub const APIS: &[(&str, Effect)] = &[
     ("AlterReplicaLogDirs", Effect::None),
     ("AlterUserScramCredentials", Effect::Metadata),
     ("ApiVersions", Effect::None),
+    ("ConsumerGroupDescribe", Effect::None),
+    ("ConsumerGroupHeartbeat", Effect::Group),
     ("CreateAcls", Effect::Metadata),
     ("CreateDelegationToken", Effect::Metadata),
     ("CreatePartitions", Effect::Metadata),

@@ -38,6 +38,7 @@ const SETTINGS: &[&str] = &[
     "transaction.state.log.min.isr=1",
     "transaction.state.log.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",
+    "group.consumer.assignment.interval.ms=0",
     "controller.quorum.append.linger.ms=0",
 ];
 

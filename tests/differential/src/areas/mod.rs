@@ -6,6 +6,7 @@ mod values;
 mod admin;
 mod cluster;
 mod configs;
+mod consumer_groups;
 mod fetch;
 mod groups;
 mod produce;
@@ -32,6 +33,7 @@ const AREAS: &[Area] = &[
     ("cluster", cluster::case),
     ("groups", groups::case),
     ("transactions", transactions::case),
+    ("consumer-groups", consumer_groups::case),
 ];
 
 /// The area that only secured brokers have. For the others, `cluster` includes its requests.

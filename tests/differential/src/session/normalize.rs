@@ -112,6 +112,10 @@ impl Normalizer<'_> {
     }
 
     fn list(&self, name: &str, items: &[Value]) -> Value {
+        // Assignors may choose different partitions.
+        if self.api.starts_with("ConsumerGroup") && name == "Partitions" {
+            return json!(format!("{} partitions", items.len()));
+        }
         let items = items.iter().map(|item| self.value(name, item));
         let keyed: Vec<(String, Value)> = items.map(|item| (key(&item), item)).collect();
         // Topics, groups and quotas of the test itself and of earlier cases.
