@@ -1,9 +1,10 @@
 //! Runs the broker under test as a child process, on a free loopback port and in its own directory.
 
+use crate::ports::free_port;
 use crate::tools::root;
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::OnceLock;
@@ -251,12 +252,6 @@ pub fn binary() -> &'static Path {
 
 fn peer() -> Option<String> {
     std::env::var("TIDEMARK_PEER").ok()
-}
-
-/// Returns a port that is free now. If another process binds it first, the broker reports that and exits.
-pub fn free_port() -> u16 {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a free port");
-    listener.local_addr().expect("the listener is bound").port()
 }
 
 /// Waits until a broker responds on this port.

@@ -1,7 +1,8 @@
 //! A cluster whose nodes each run Apache Kafka or Tidemark, from the same `server.properties` and directory.
 
-use crate::broker::{binary, directory, free_port, serves, wait};
+use crate::broker::{binary, directory, serves, wait};
 use crate::cluster::{QUORUM, wait_until};
+use crate::ports::free_port;
 use crate::tools::{Output, kafka_release, kafka_tools, run};
 use std::fs::File;
 use std::path::PathBuf;

@@ -1,6 +1,7 @@
 //! Runs one Apache Kafka node from its jars, as the reference for Tidemark's responses.
 
-use crate::broker::{Broker, directory, free_port, wait, wait_until_served};
+use crate::broker::{Broker, directory, wait, wait_until_served};
+use crate::ports::free_port;
 use crate::tools::{kafka_tools, run};
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;

@@ -2,7 +2,8 @@
 //! Tidemark with the same settings. The brokers authenticate as a super user, because a test may set ACLs
 //! that deny everything.
 
-use crate::broker::{binary, directory, free_port, wait_until_served};
+use crate::broker::{binary, directory, wait_until_served};
+use crate::ports::free_port;
 use crate::tools::{kafka_tools, run};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};

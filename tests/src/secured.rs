@@ -2,8 +2,9 @@
 //!
 //! `admin` is a super user. `alice` may use the topics and groups whose names start with `alice-`.
 
-use crate::broker::{Broker, binary, directory, free_port, serves, wait};
+use crate::broker::{Broker, binary, directory, serves, wait};
 use crate::cluster::wait_until;
+use crate::ports::free_port;
 use crate::tools::{Output, kafka_tools, python, root, run};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

@@ -5,11 +5,11 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
-use tidemark_tests::{binary, directory, kafka_tools, kcat, run, wait_until};
+use tidemark_tests::{binary, directory, free_port, kafka_tools, kcat, run, wait_until};
 
 /// A running node process.
 struct Node {
@@ -74,8 +74,7 @@ fn separate_controller_and_broker_serve_clients() {
     if tidemark_tests::Broker::skips_own() || kcat("", &[]).is_none() {
         return;
     }
-    let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));
-    let [controllers, clients] = bound.map(|it| it.local_addr().expect("the listener is bound").port());
+    let (controllers, clients) = (free_port(), free_port());
     let dir = directory();
     let settings = |id: u16, role: &str, listener: &str, port: u16| {
         vec![
@@ -117,8 +116,7 @@ fn broker_without_controller_logs_it_and_is_not_ready() {
     if tidemark_tests::Broker::skips_own() {
         return;
     }
-    let bound = [(); 2].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a free port"));
-    let [controllers, clients] = bound.map(|it| it.local_addr().expect("the listener is bound").port());
+    let (controllers, clients) = (free_port(), free_port());
     let dir = directory();
     let settings = [
         "node.id=2".to_owned(),
