@@ -50,7 +50,11 @@ def rd_send(producer: Producer, name: str, values: list[bytes]) -> list[int | No
     """The error code of each record."""
     codes: list[int | None] = []
     for value in values:
-        producer.produce(name, value, on_delivery=lambda error, _: codes.append(error.code() if error else None))
+        try:
+            producer.produce(name, value, on_delivery=lambda error, _: codes.append(error.code() if error else None))
+        except KafkaException as rejected:
+            # librdkafka rejects the record at once if the topic's metadata error has already arrived.
+            codes.append(rejected.args[0].code())
     producer.flush(DEADLINE_S)
     return codes
 
