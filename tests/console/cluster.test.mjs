@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, Tab, eventually } from "./harness.mjs";
 
 /** A name that must stay text in a page and in a URL. */
@@ -159,8 +158,7 @@ test("pages work without a node, and a reassignment to it is cancelled", async (
 
   has(await move("1,3"), "orders-0 1 2 1 3");
   await tab.check("reassignment-plan");
-  // The throttle cannot be set during the two seconds for which Metadata responses still list the killed broker.
-  await sleep(3000);
+  // Metadata responses may still list the killed broker, which the throttle must not depend on.
   has(await tab.press("Move 1 partition", { throttle: "5" }), "Started to move 1 partition", "Throttle 5 MiB/s");
   await tab.check("reassignments");
   await tab.press("Cancel all");

@@ -196,7 +196,7 @@ impl<R: Runtime> Admin<R> {
         let rates = [LEADER_RATE, FOLLOWER_RATE].map(|name| ConfigChange::Set(name.to_owned(), rate.clone()));
         for broker in self.live_brokers().await? {
             if brokers.contains(&broker) {
-                self.alter_configs(&ConfigResource::Broker(broker), &rates, false).await?;
+                self.alter_unless_fenced(broker, &rates).await?;
             }
         }
         self.alter_topic_configs(&changes).await
@@ -219,10 +219,28 @@ impl<R: Runtime> Admin<R> {
         if running.is_empty() {
             let rates = delete([LEADER_RATE, FOLLOWER_RATE]);
             for broker in self.live_brokers().await? {
-                self.alter_configs(&ConfigResource::Broker(broker), &rates, false).await?;
+                self.alter_unless_fenced(broker, &rates).await?;
             }
         }
         Ok(())
+    }
+
+    /// Changes a broker's configs. Metadata responses list a broker that has just failed until the controller
+    /// fences it, so this retries a failed connection until the broker responds or is no longer listed.
+    async fn alter_unless_fenced(&mut self, broker: i32, changes: &[ConfigChange]) -> Result<(), AdminError> {
+        let mut retries = self.retries();
+        loop {
+            let error = match self.alter_configs(&ConfigResource::Broker(broker), changes, false).await {
+                Err(error @ (AdminError::Unreachable(_) | AdminError::Failed(_))) => error,
+                result => return result,
+            };
+            if !self.live_brokers().await?.contains(&broker) {
+                return Ok(());
+            }
+            if !retries.wait_for_next(&self.runtime).await {
+                return Err(error);
+            }
+        }
     }
 
     /// Elects the leaders of some partitions, or of all. The result is `false` for a partition that needed no
