@@ -19,6 +19,11 @@ import globals from "globals";
 export default [js.configs.recommended, { languageOptions: { globals: { ...globals.node, ...globals.browser } } }];
 "#;
 
+const TYPESCRIPT_PACKAGES: &[&str] = &["typescript@5.9.3"];
+
+/// The scripts that the broker serves to browsers, which have JSDoc types.
+const TYPED_SCRIPTS: &str = "broker/";
+
 struct Language {
     name: &'static str,
     extensions: &'static [&'static str],
@@ -29,7 +34,12 @@ struct Language {
 
 const LANGUAGES: &[Language] = &[
     Language { name: "Python", extensions: &[".py"], toolchain: "python3", lint: lint_python },
-    Language { name: "JavaScript", extensions: &[".js", ".mjs", ".cjs"], toolchain: "npm", lint: eslint },
+    Language {
+        name: "JavaScript",
+        extensions: &[".js", ".mjs", ".cjs"],
+        toolchain: "npm",
+        lint: lint_javascript,
+    },
     Language { name: "Go", extensions: &[".go"], toolchain: "go", lint: lint_go },
 ];
 
@@ -79,6 +89,19 @@ fn lint_python(files: &[&str]) -> Outcome {
 fn is_python_test(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     name.starts_with("test_") || name.ends_with("_test.py") || name == "conftest.py"
+}
+
+fn lint_javascript(files: &[&str]) -> Outcome {
+    let typed: Vec<&str> = files.iter().copied().filter(|path| path.starts_with(TYPED_SCRIPTS)).collect();
+    eslint(files).and(check_types(&typed))
+}
+
+fn check_types(files: &[&str]) -> Outcome {
+    let home = npm::install("lint-tsc", TYPESCRIPT_PACKAGES)?;
+    let mut tsc = in_root(&home.join("node_modules/.bin/tsc"));
+    tsc.args(["--allowJs", "--checkJs", "--noEmit", "--strict", "--skipLibCheck"]);
+    tsc.args(["--target", "es2022", "--module", "es2022", "--lib", "es2023,dom,dom.iterable"]);
+    run_command(tsc.args(files))
 }
 
 fn eslint(files: &[&str]) -> Outcome {
