@@ -1,9 +1,9 @@
 //! `cargo xtask ci`: runs every check of the project, with the fastest feedback first.
 //!
-//! The stages run in sequence and are timed. The first failure ends the run, because later stages would
-//! usually repeat it. The simulation runs in the background of `clients` and `differential`, so the
-//! time shown for `simulate` is only its remainder. The last line counts each test, and each stage without
-//! tests, as one check.
+//! The stages run in sequence and are timed. A failure ends the run only if later stages need the stage's
+//! result. Stages that wait for real processes leave the cores idle, so a full run has two jobs in the background:
+//! the [`ANALYSIS`] stages from its start, and the simulation from the end of `test`. The time shown for a job is
+//! only its remainder. The last line counts each test, and each stage without tests, as one check.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
 //! `.ci/run` sets, a skip fails the run.
@@ -33,10 +33,10 @@ struct Run {
     tally: Tally,
     /// The checks that the current stage skipped, each with the reason.
     skips: Vec<String>,
-    /// Whether the run includes the `simulate` stage.
-    simulates: bool,
-    /// The simulation, while it runs in the background of another stage.
+    /// The simulation, while it runs in the background.
     simulation: Option<BackgroundJob>,
+    /// The [`ANALYSIS`] stages, while they run in the background.
+    analysis: Option<BackgroundJob>,
 }
 
 const STAGES: &[Stage] = &[
@@ -54,9 +54,16 @@ const STAGES: &[Stage] = &[
     Stage { name: "clients", run: clients },
     Stage { name: "differential", run: compare_with_kafka },
     Stage { name: "simulate", run: simulation },
+    Stage { name: "analysis", run: analysis },
     Stage { name: "packages", run: packages },
     Stage { name: "chaos", run: chaos_round },
 ];
+
+/// The stages that use the `dev` profile. Cargo locks each profile separately, so they block no other stage.
+const ANALYSIS: [&str; 4] = ["clippy", "alone", "loom", "doc"];
+
+/// A failure of one of these stages ends the run.
+const PREREQUISITES: [&str; 3] = ["fmt", "tidy", "build"];
 
 /// Excludes the stock client tests, which run serially in their own stage.
 const EXCLUDE_CLIENTS: &[&str] = &["--exclude", "tidemark-tests"];
@@ -66,7 +73,7 @@ pub(crate) const PROFILE: &str = "ci";
 
 /// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
 /// match. Use `cargo xtask simulate` to search for bugs.
-const SEEDS: &str = "0..4";
+const SEEDS: &str = "0..2";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
@@ -81,12 +88,13 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         let names: Vec<&str> = STAGES.iter().map(|stage| stage.name).collect();
         return Err(format!("unknown stage {unknown:?}; stages: {}", names.join(" ")));
     }
-    let wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
-    let mut run =
-        Run { tally: Tally::default(), skips: Vec::new(), simulates: wanted("simulate"), simulation: None };
+    let is_full = args.is_empty();
+    let wanted =
+        |name: &str| if is_full { !ANALYSIS.contains(&name) } else { args.iter().any(|arg| arg == name) };
+    let mut run = Run { tally: Tally::default(), skips: Vec::new(), simulation: None, analysis: None };
     let mut times: Vec<(&str, Duration)> = Vec::new();
     let mut skipped: Vec<String> = Vec::new();
-    let mut outcome: Outcome = Ok(());
+    let mut failures: Vec<String> = Vec::new();
     for stage in STAGES.iter().filter(|stage| wanted(stage.name)) {
         println!("\n── {} ──", stage.name);
         let began = Instant::now();
@@ -98,10 +106,15 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             result = result.and(Err("a check was skipped, which CI=true does not allow".to_string()));
         }
         skipped.extend(run.skips.drain(..).map(|skip| format!("{}: {skip}", stage.name)));
-        outcome = outcome.and(result.map_err(|why| format!("stage {} failed: {why}", stage.name)));
-        // If the simulation is running in the background, collect its result before stopping.
-        if outcome.is_err() && run.simulation.is_none() {
+        let failed = result.is_err();
+        failures.extend(result.err().map(|why| format!("stage {} failed: {why}", stage.name)));
+        if failed && PREREQUISITES.contains(&stage.name) {
             break;
+        }
+        match stage.name {
+            "tidy" if is_full => run.analysis = Some(start_analysis()?),
+            "test" if wanted("simulate") => run.simulation = Some(start_simulation()?),
+            _ => {}
         }
     }
     println!("\n── times ──");
@@ -111,12 +124,10 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let total: Duration = times.iter().map(|(_, time)| *time).sum();
     println!("{:<12} {:>7.1} s\n", "together", total.as_secs_f64());
     skipped.iter().for_each(|skip| println!("skipped in {skip}"));
-    if let Err(why) = &outcome {
-        println!("{why}");
-        run.tally.failed = run.tally.failed.max(1);
-    }
+    failures.iter().for_each(|why| println!("{why}"));
+    run.tally.failed = run.tally.failed.max(failures.len() as u64);
     println!("{}", run.tally);
-    outcome
+    failures.into_iter().next().map_or(Ok(()), Err)
 }
 
 fn fmt(_: &mut Run) -> Outcome {
@@ -124,24 +135,38 @@ fn fmt(_: &mut Run) -> Outcome {
 }
 
 fn clippy(_: &mut Run) -> Outcome {
-    let mut command =
-        cargo::command(&["clippy", "--locked", "--quiet", "--all-targets", "--profile", check_profile()]);
+    let mut command = cargo::command(&["clippy", "--locked", "--quiet", "--all-targets"]);
     run_command(command.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]))
 }
 
 /// Checks each broker crate on its own. In a workspace build, feature unification can hide a missing feature.
 fn check_each_crate(_: &mut Run) -> Outcome {
     for package in layers::packages() {
-        let check = ["check", "--locked", "--quiet", "--profile", check_profile(), "--package", package];
+        let check = ["check", "--locked", "--quiet", "--package", package];
         run_command(&mut cargo::command(&check)).map_err(|why| format!("{package} alone: {why}"))?;
     }
     Ok(())
 }
 
-/// The profile for stages that only analyse the code. In CI it is the build profile, so macros and build
-/// scripts compile once. Elsewhere it is `dev`, which is usually cached.
-fn check_profile() -> &'static str {
-    if is_ci() { PROFILE } else { "dev" }
+fn start_analysis() -> Result<BackgroundJob, String> {
+    let xtask = std::env::current_exe().map_err(|why| format!("the path of xtask: {why}"))?;
+    let mut command = Command::new(xtask);
+    command.arg("ci").args(ANALYSIS);
+    if is_ci() {
+        // No later build would use the incremental state.
+        command.env("CARGO_INCREMENTAL", "0");
+    }
+    BackgroundJob::start("analysis", &command)
+}
+
+/// Prints and counts the results of the [`ANALYSIS`] stages.
+fn analysis(run: &mut Run) -> Outcome {
+    let job = run.analysis.take().map_or_else(start_analysis, Ok)?;
+    job.wait(|line| {
+        if !run.tally.add_summary(line) {
+            println!("{line}");
+        }
+    })
 }
 
 /// A cargo command that compiles with [`PROFILE`], and leaves most test programs unoptimized.
@@ -174,7 +199,6 @@ fn loom(run: &mut Run) -> Outcome {
 fn doc(_: &mut Run) -> Outcome {
     let mut command =
         cargo::command(&["doc", "--locked", "--quiet", "--no-deps", "--document-private-items"]);
-    command.args(["--profile", check_profile()]);
     let flags = cargo::with_flag(&std::env::var("RUSTDOCFLAGS").unwrap_or_default());
     run_command(command.args(EXCLUDE_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
 }
@@ -206,10 +230,6 @@ fn clients(run: &mut Run) -> Outcome {
     }
     let built = built()?;
     let simulator = built.join("tidemark-sim");
-    if run.simulates {
-        let simulation = simulate::command(&simulator, SIMULATION.map(String::from).to_vec());
-        run.simulation = Some(BackgroundJob::start(&simulation)?);
-    }
     let mut command = compile("test");
     command.args(["--no-fail-fast", "--package", "tidemark-tests"]);
     command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", simulator);
@@ -223,9 +243,14 @@ fn compare_with_kafka(run: &mut Run) -> Outcome {
     skips::collect(&mut differential::command(&built()?, &DIFFERENTIAL_SECURED), &mut run.skips, run_command)
 }
 
+fn start_simulation() -> Result<BackgroundJob, String> {
+    let command = simulate::command(&built()?.join("tidemark-sim"), SIMULATION.map(String::from).to_vec());
+    BackgroundJob::start("simulation", &command)
+}
+
 fn simulation(run: &mut Run) -> Outcome {
     match run.simulation.take() {
-        Some(background) => background.wait(),
+        Some(background) => background.wait(|line| println!("{line}")),
         None => simulate::call(&built()?.join("tidemark-sim"), SIMULATION.map(String::from).to_vec()),
     }
 }

@@ -24,6 +24,19 @@ impl Tally {
         self.skipped += skipped;
     }
 
+    /// Adds the counts from the last line of another `xtask ci`. Returns false for any other line.
+    pub(super) fn add_summary(&mut self, line: &str) -> bool {
+        let words: Vec<&str> = line.split(' ').collect();
+        let [passed, "passed,", failed, "failed,", skipped, "skipped"] = words[..] else { return false };
+        let [Ok(passed), Ok(failed), Ok(skipped)] = [passed, failed, skipped].map(str::parse::<u64>) else {
+            return false;
+        };
+        self.passed += passed;
+        self.failed += failed;
+        self.skipped += skipped;
+        true
+    }
+
     /// Adds the counts from a test runner's summary line (`test result: ok. 18 passed; 0 failed; ...`).
     /// Ignores other lines.
     pub(super) fn read(&mut self, line: &str) {

@@ -26,3 +26,11 @@ fn skipped_checks_do_not_count_as_passed() {
     tally.end_stage(tally, false, 0);
     assert_eq!(tally.to_string(), "3 passed, 1 failed, 3 skipped");
 }
+
+#[test]
+fn summary_of_another_run_is_added() {
+    let mut tally = Tally { passed: 1, failed: 0, skipped: 0 };
+    assert!(tally.add_summary(&Tally { passed: 7, failed: 2, skipped: 1 }.to_string()));
+    assert!(!tally.add_summary("7 passed, 0 failed"));
+    assert_eq!(tally, Tally { passed: 8, failed: 2, skipped: 1 });
+}
