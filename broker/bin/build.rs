@@ -1,6 +1,7 @@
 //! Defines `TIDEMARK_VERSION`: the package's version, followed by its commit if that is known.
 //!
 //! The commit comes from `TIDEMARK_COMMIT`, from the file that `cargo package` adds, or from git.
+//! In a release build, the script also passes those [`SIZE_FLAGS`] to the linker that work on this machine.
 
 // A build script reads files and runs programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -11,12 +12,36 @@ use std::process::Command;
 /// The length of an abbreviated commit.
 const COMMIT_DIGITS: usize = 10;
 
+/// The first flag merges identical functions, which generic code has many of. GNU ld lacks it. The second packs
+/// the relocations, which needs glibc 2.36.
+const SIZE_FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
+
 fn main() {
     println!("cargo::rerun-if-env-changed=TIDEMARK_COMMIT");
     let given = std::env::var("TIDEMARK_COMMIT").ok().filter(|commit| !commit.trim().is_empty());
     let found = || Some(packaged().or_else(checked_out)?.chars().take(COMMIT_DIGITS).collect());
     let commit = given.or_else(found).map(|commit| format!(" ({})", commit.trim())).unwrap_or_default();
     println!("cargo::rustc-env=TIDEMARK_VERSION={}{commit}", env!("CARGO_PKG_VERSION"));
+
+    let variable = |name| std::env::var(name).unwrap_or_default();
+    if variable("PROFILE") == "release" && variable("HOST") == variable("TARGET") {
+        for flag in SIZE_FLAGS.into_iter().filter(|flag| links_and_runs(flag) == Some(true)) {
+            println!("cargo::rustc-link-arg-bins={flag}");
+        }
+    }
+}
+
+/// Whether an empty program runs if the linker of this build gets the flag.
+fn links_and_runs(flag: &str) -> Option<bool> {
+    let program = PathBuf::from(std::env::var_os("OUT_DIR")?).join("probe");
+    let source = program.with_extension("rs");
+    std::fs::write(&source, "fn main() {}").ok()?;
+    let mut rustc = Command::new(std::env::var_os("RUSTC")?);
+    let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
+    rustc.args(flags.split('\x1f').filter(|flag| !flag.is_empty()));
+    rustc.args(std::env::var("RUSTC_LINKER").ok().map(|linker| format!("-Clinker={linker}")));
+    rustc.arg(format!("-Clink-arg={flag}")).arg("-o").arg(&program).arg(source);
+    Some(rustc.output().ok()?.status.success() && Command::new(program).status().ok()?.success())
 }
 
 /// The commit from which `cargo package` made this crate.
