@@ -17,8 +17,8 @@ use crate::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, update_raft_voter,
-    vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
+    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
 };
 
 macro_rules! api_keys {
@@ -143,6 +143,8 @@ impl ApiKey {
             ApiKey::AllocateProducerIds => allocate_producer_ids::AllocateProducerIdsRequest::SCHEMA,
             ApiKey::ConsumerGroupHeartbeat => consumer_group_heartbeat::ConsumerGroupHeartbeatRequest::SCHEMA,
             ApiKey::ConsumerGroupDescribe => consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA,
+            ApiKey::StreamsGroupHeartbeat => streams_group_heartbeat::StreamsGroupHeartbeatRequest::SCHEMA,
+            ApiKey::StreamsGroupDescribe => streams_group_describe::StreamsGroupDescribeRequest::SCHEMA,
             ApiKey::ControllerRegistration => controller_registration::ControllerRegistrationRequest::SCHEMA,
             ApiKey::AssignReplicasToDirs => assign_replicas_to_dirs::AssignReplicasToDirsRequest::SCHEMA,
             ApiKey::ListConfigResources => list_config_resources::ListConfigResourcesRequest::SCHEMA,

@@ -15,8 +15,8 @@ use protocol::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, update_raft_voter,
-    vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
+    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use protocol::{ApiKey, BodyError, Request};
 use records::codec::{DecodeError, EncodeError, Reader, Writer};
@@ -147,6 +147,8 @@ pub fn requests() -> Vec<RequestType> {
         request_type::<alter_client_quotas::AlterClientQuotasRequest>(),
         request_type::<consumer_group_heartbeat::ConsumerGroupHeartbeatRequest>(),
         request_type::<consumer_group_describe::ConsumerGroupDescribeRequest>(),
+        request_type::<streams_group_heartbeat::StreamsGroupHeartbeatRequest>(),
+        request_type::<streams_group_describe::StreamsGroupDescribeRequest>(),
         request_type::<add_partitions_to_txn::AddPartitionsToTxnRequest>(),
         request_type::<add_offsets_to_txn::AddOffsetsToTxnRequest>(),
         request_type::<end_txn::EndTxnRequest>(),
@@ -283,6 +285,10 @@ pub fn messages() -> Vec<Subject> {
         subject::<consumer_group_heartbeat::ConsumerGroupHeartbeatResponse>("clients"),
         subject::<consumer_group_describe::ConsumerGroupDescribeRequest>("clients"),
         subject::<consumer_group_describe::ConsumerGroupDescribeResponse>("clients"),
+        subject::<streams_group_heartbeat::StreamsGroupHeartbeatRequest>("clients"),
+        subject::<streams_group_heartbeat::StreamsGroupHeartbeatResponse>("clients"),
+        subject::<streams_group_describe::StreamsGroupDescribeRequest>("clients"),
+        subject::<streams_group_describe::StreamsGroupDescribeResponse>("clients"),
         subject::<add_partitions_to_txn::AddPartitionsToTxnRequest>("clients"),
         subject::<add_partitions_to_txn::AddPartitionsToTxnResponse>("clients"),
         subject::<add_offsets_to_txn::AddOffsetsToTxnRequest>("clients"),
