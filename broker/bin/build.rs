@@ -12,8 +12,8 @@ use std::process::Command;
 /// The length of an abbreviated commit.
 const COMMIT_DIGITS: usize = 10;
 
-/// The first flag merges identical functions, which generic code has many of. GNU ld lacks it. The second packs
-/// the relocations, which needs glibc 2.36.
+/// The first flag merges identical functions, which generic code has many of. GNU ld lacks it. The second
+/// packs the relocations, which needs glibc 2.36.
 const SIZE_FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
 
 fn main() {

@@ -1,9 +1,10 @@
 //! `cargo xtask ci`: runs every check of the project, with the fastest feedback first.
 //!
 //! The stages run in sequence and are timed. A failure ends the run only if later stages need the stage's
-//! result. Stages that wait for real processes leave the cores idle, so a full run has two jobs in the background:
-//! the [`ANALYSIS`] stages from its start, and the simulation from the end of `test`. The time shown for a job is
-//! only its remainder. The last line counts each test, and each stage without tests, as one check.
+//! result. Stages that wait for real processes leave the cores idle, so a full run has two jobs in the
+//! background: the [`ANALYSIS`] stages from its start, and the simulation from the end of `test`. The time
+//! shown for a job is only its remainder. The last line counts each test, and each stage without tests, as
+//! one check.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
 //! `.ci/run` sets, a skip fails the run.
