@@ -260,7 +260,7 @@ impl Fixture {
     }
 
     fn apply_effects(&mut self, effects: Effects) {
-        self.rebalances.extend(effects.rebalances);
+        self.rebalances.extend(self.groups.take_rebalances());
         for record in effects.records {
             if let GroupRecord::Group(_, None) = record {
                 // A deleted group restarts its generation numbers.

@@ -13,7 +13,8 @@ use crate::timers::Timers;
 use crate::txn_offsets::OpenTransaction;
 use crate::uncommitted::Uncommitted;
 use crate::{
-    Commit, Effects, FetchOffsets, GroupError, GroupRequest, GroupResponse, Join, Leave, Token, Topics,
+    Commit, Effects, FetchOffsets, GroupError, GroupRequest, GroupResponse, Join, Leave, Rebalance, Token,
+    Topics,
 };
 use model::{Instant, ProducerId, Timestamp, TopicId, Uuid};
 use records::group::GroupRecord;
@@ -34,6 +35,8 @@ pub struct Groups {
     pub(crate) transactions: BTreeMap<ProducerId, OpenTransaction>,
     /// Number of replayed records that could not be decoded.
     unreadable_records: usize,
+    /// The rebalances that the last step started.
+    rebalances: Vec<Rebalance>,
 }
 
 /// Groups by group ID.
@@ -52,6 +55,7 @@ impl Groups {
             memory: Memory::default(),
             transactions: BTreeMap::new(),
             unreadable_records: 0,
+            rebalances: Vec::new(),
         }
     }
 
@@ -149,6 +153,12 @@ impl Groups {
         context.effects
     }
 
+    /// Takes the rebalances that the last call of [`Groups::loaded`], [`Groups::handle`] or [`Groups::tick`]
+    /// started. The next such call drops them.
+    pub fn take_rebalances(&mut self) -> Vec<Rebalance> {
+        std::mem::take(&mut self.rebalances)
+    }
+
     /// Marks the oldest `records` uncommitted records, generated or replayed, as committed. Call it before
     /// sending the responses that waited for them.
     pub fn committed(&mut self, records: usize) {
@@ -184,12 +194,14 @@ impl Groups {
 
     /// Splits the state for one request or timer tick.
     fn step(&mut self, now: Instant, wall: Timestamp) -> (&mut GroupMap, &mut ExpiryScan, StepContext<'_>) {
-        let Groups { settings, cluster, by_id, timers, expiry_scan, uncommitted, memory, .. } = self;
+        let Groups { settings, cluster, by_id, timers, expiry_scan, uncommitted, memory, rebalances, .. } =
+            self;
+        rebalances.clear();
         let (cluster, effects) = (&**cluster, Effects::default());
         (
             by_id,
             expiry_scan,
-            StepContext { settings, cluster, timers, uncommitted, memory, now, wall, effects },
+            StepContext { settings, cluster, timers, uncommitted, memory, now, wall, effects, rebalances },
         )
     }
 

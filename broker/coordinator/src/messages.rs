@@ -21,8 +21,6 @@ pub struct Effects {
     pub records: Vec<GroupRecord>,
     /// Responses to send.
     pub answers: Vec<OutgoingResponse>,
-    /// Rebalances to report.
-    pub rebalances: Vec<crate::Rebalance>,
 }
 
 /// A response, with its request's token and the condition for sending it.

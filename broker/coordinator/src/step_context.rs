@@ -7,7 +7,7 @@ use crate::persisted_group::PersistedGroup;
 use crate::settings::Settings;
 use crate::timers::Timers;
 use crate::uncommitted::Uncommitted;
-use crate::{Effects, GroupError, GroupResponse, JoinGroupError, OutgoingResponse, Token, When};
+use crate::{Effects, GroupError, GroupResponse, JoinGroupError, OutgoingResponse, Rebalance, Token, When};
 use model::{Instant, Timestamp};
 use records::group::GroupRecord;
 
@@ -21,6 +21,7 @@ pub(crate) struct StepContext<'a> {
     /// The wall-clock time, used only for records.
     pub(crate) wall: Timestamp,
     pub(crate) effects: Effects,
+    pub(crate) rebalances: &'a mut Vec<Rebalance>,
 }
 
 impl StepContext<'_> {

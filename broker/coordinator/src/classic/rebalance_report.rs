@@ -14,7 +14,7 @@ impl Group {
         }
         let member = self.members.get(id).map(|member| (id.to_owned(), member.client.clone()));
         let (group, generation) = (self.id.clone(), self.generation);
-        context.effects.rebalances.push(Rebalance { group, generation, cause, member });
+        context.rebalances.push(Rebalance { group, generation, cause, member });
     }
 }
 

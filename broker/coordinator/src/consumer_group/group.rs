@@ -107,12 +107,7 @@ impl ConsumerGroup {
     /// Reports why the group epoch is about to grow, and which member caused it.
     pub(super) fn report(&self, cause: RebalanceCause, id: Option<&str>, context: &mut StepContext) {
         let member = id.map(|id| (id.to_owned(), self.members[id].client()));
-        context.effects.rebalances.push(Rebalance {
-            group: self.id.clone(),
-            generation: self.epoch,
-            cause,
-            member,
-        });
+        context.rebalances.push(Rebalance { group: self.id.clone(), generation: self.epoch, cause, member });
     }
 
     /// Counts the subscribed partitions, and returns the hash of their topics.

@@ -63,6 +63,14 @@ impl<R: Runtime> GroupCoordinator<R> {
         }
     }
 
+    /// Adds the rebalances of the last step to the timeline, with the reason that the client gave.
+    fn report_rebalances(&self, groups: &mut Groups, reason: Option<&str>) {
+        groups
+            .take_rebalances()
+            .into_iter()
+            .for_each(|rebalance| self.timeline.rebalanced(rebalance, reason));
+    }
+
     /// Finds the deleted topics for which groups have committed offsets.
     fn check_topics(&mut self, groups: &Groups, now: Instant) {
         self.next_topic_check = now + self.settings.expiry_check_every;
@@ -86,7 +94,8 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         state.groups.set_cluster(self.views.latest());
         let effects = state.groups.loaded(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        (state, output(effects, &self.timeline, None))
+        self.report_rebalances(&mut state.groups, None);
+        (state, output(effects))
     }
 
     fn defer(&mut self, request: Request) -> Option<Request> {
@@ -163,7 +172,8 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             state.memory.update(&mut state.groups);
             state.memory.report(&sender, &effects, time.now);
         }
-        let mut output = output(effects, &self.timeline, reason.as_deref());
+        self.report_rebalances(&mut state.groups, reason.as_deref());
+        let mut output = output(effects);
         for (_, _, response) in &mut output.responses {
             if let (Some(group), GroupResponse::Offsets(Ok(offsets))) = (&stable_group, &response.body) {
                 response.unstable = state.groups.unstable(group, offsets);
@@ -204,7 +214,8 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     fn tick(&mut self, state: &mut GroupState, time: Time) -> Output<CoordinatorResponse> {
         let effects = state.groups.tick(time.now, time.wall);
         state.memory.update(&mut state.groups);
-        output(effects, &self.timeline, None)
+        self.report_rebalances(&mut state.groups, None);
+        output(effects)
     }
 
     fn committed(&mut self, state: &mut GroupState, records: usize) {
@@ -239,12 +250,7 @@ fn encode(record: &GroupRecord) -> (Bytes, Option<Bytes>) {
     record.encode().expect("the core generates only records that it can encode")
 }
 
-fn output(
-    effects: Effects,
-    timeline: &TimelineRecorder,
-    reason: Option<&str>,
-) -> Output<CoordinatorResponse> {
-    effects.rebalances.into_iter().for_each(|rebalance| timeline.rebalanced(rebalance, reason));
+fn output(effects: Effects) -> Output<CoordinatorResponse> {
     let responses = effects.answers.into_iter().map(|response_result| {
         let release = match response_result.when {
             When::Now => Release::Now,
