@@ -30,7 +30,9 @@ pub use brokers::{
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
-pub use groups::{GroupDescription, GroupList, GroupListing, GroupMember, PerGroup};
+pub use groups::{
+    ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
+};
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};

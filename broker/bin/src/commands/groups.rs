@@ -8,7 +8,9 @@ use super::report::{
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, Subcommand};
-use client::admin::{Admin, AdminError, GroupDescription, GroupLag, GroupMember, TopicPartition};
+use client::admin::{
+    Admin, AdminError, ConsumerMember, GroupDescription, GroupLag, GroupMember, TopicPartition,
+};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -168,17 +170,22 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, E
         });
         partitions.push(partition_json(&at.partition, fields));
     }
-    let json = json!({
+    let mut json = json!({
         "group": group.id, "type": group.group_type, "protocol_type": group.protocol_type, "state": group.state,
         "assignor": group.assignor, "coordinator": group.coordinator, "lag": total_lag(&lag),
         "lag_ms": lag.max_lag_ms(), "members": group.members.iter().map(member_json).collect::<Value>(),
         "partitions": partitions,
     });
+    if let Some(epochs) = group.epochs {
+        (json["group_epoch"], json["assignment_epoch"]) = (epochs.group.into(), epochs.assignment.into());
+    }
     let mut report = Report::lines([summary(&group, &lag)], json);
     if !lag.partitions.is_empty() {
         report.text += &format!("\n{}", table.render());
     }
-    if !group.members.is_empty() {
+    if group.members.iter().any(|member| member.consumer.is_some()) {
+        report.text += &format!("\n{}", consumer_members_table(&group.members));
+    } else if !group.members.is_empty() {
         report.text += &format!("\n{}", members_table(&group.members));
     }
     Ok(report)
@@ -188,6 +195,9 @@ fn summary(group: &GroupDescription, lag: &GroupLag) -> String {
     let GroupDescription { id, group_type, state, assignor, coordinator, members, .. } = group;
     let mut parts = vec![state.clone(), group_type.clone(), count(members.len(), "member")];
     parts.extend((!assignor.is_empty()).then(|| format!("assignor {assignor}")));
+    parts.extend(
+        group.epochs.map(|it| format!("group epoch {}, assignment epoch {}", it.group, it.assignment)),
+    );
     parts.push(format!("coordinator {coordinator}"));
     parts.extend(total_lag(lag).map(|records| format!("lag {records}")));
     format!("group {id}: {}", parts.join(", "))
@@ -195,18 +205,51 @@ fn summary(group: &GroupDescription, lag: &GroupLag) -> String {
 
 fn members_table(members: &[GroupMember]) -> String {
     let mut table = Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"]);
-    for GroupMember { member_id, instance_id, client_id, host, assignment } in members {
+    for GroupMember { member_id, instance_id, client_id, host, assignment, .. } in members {
         table.row([member_id, &optional(instance_id.as_ref()), client_id, host, &assignment.len()]);
     }
     table.render()
 }
 
+fn consumer_members_table(members: &[GroupMember]) -> String {
+    let mut table =
+        Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PROTOCOL", "EPOCH", "PARTITIONS", "TARGET"]);
+    for GroupMember { member_id, instance_id, client_id, host, assignment, consumer } in members {
+        let Some(consumer) = consumer else { continue };
+        table.row([
+            member_id,
+            &optional(instance_id.as_ref()),
+            client_id,
+            host,
+            &protocol(consumer),
+            &consumer.epoch,
+            &assignment.len(),
+            &consumer.target.len(),
+        ]);
+    }
+    table.render()
+}
+
+/// The member's `group.protocol`.
+fn protocol(member: &ConsumerMember) -> &'static str {
+    if member.is_classic { "classic" } else { "consumer" }
+}
+
 fn member_json(member: &GroupMember) -> Value {
-    json!({
+    let partitions =
+        |all: &[TopicPartition]| all.iter().map(|at| partition_json(at, json!({}))).collect::<Value>();
+    let mut json = json!({
         "member_id": member.member_id, "instance_id": member.instance_id, "client_id": member.client_id,
-        "host": member.host,
-        "assignment": member.assignment.iter().map(|at| partition_json(at, json!({}))).collect::<Value>(),
-    })
+        "host": member.host, "assignment": partitions(&member.assignment),
+    });
+    if let Some(consumer) = &member.consumer {
+        json["protocol"] = protocol(consumer).into();
+        json["member_epoch"] = consumer.epoch.into();
+        json["subscribed_topics"] = json!(consumer.topics);
+        json["subscribed_regex"] = json!(consumer.regex);
+        json["target_assignment"] = partitions(&consumer.target);
+    }
+    json
 }
 
 async fn delete(

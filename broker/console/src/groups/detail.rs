@@ -23,6 +23,8 @@ struct Offsets<'a> {
 #[template(path = "groups/members.html")]
 struct Members<'a> {
     members: Vec<&'a GroupMember>,
+    /// Whether the members have epochs and target assignments.
+    has_targets: bool,
     pager: Pager,
 }
 
@@ -53,7 +55,8 @@ pub(super) async fn members(cx: Context, paging: Paging, Query(query): Query<Gro
         names.into_iter().chain(&member.instance_id).any(|name| paging.matches(name))
     };
     let (members, pager) = paging.cut(group.members.iter().filter(matches).collect());
-    Ok(frame(&group, &Members { members, pager }, true))
+    let has_targets = group.members.iter().any(|member| member.consumer.is_some());
+    Ok(frame(&group, &Members { members, has_targets, pager }, true))
 }
 
 /// The title, the actions and the tabs that the pages of a group share.
@@ -117,9 +120,9 @@ pub(super) fn warn_of_members(page: Page, group: &GroupDescription) -> Page {
     }
 }
 
-/// The first topics of a member's assignment, each with its first partitions.
-fn assigned_topics(member: &GroupMember) -> Vec<(&str, String)> {
-    let topics = member.assignment.chunk_by(|a, b| a.topic == b.topic).take(ASSIGNED_SHOWN);
+/// The first topics of an assignment, each with its first partitions.
+fn assigned_topics(assignment: &[TopicPartition]) -> Vec<(&str, String)> {
+    let topics = assignment.chunk_by(|a, b| a.topic == b.topic).take(ASSIGNED_SHOWN);
     let described = topics.map(|partitions| {
         let indexes: Vec<i32> = partitions.iter().take(ASSIGNED_SHOWN).map(|at| at.partition).collect();
         let rest = if partitions.len() > indexes.len() { ", …" } else { "" };
