@@ -35,6 +35,9 @@ const READ: &[&str] = &[
     "ssl.",
 ];
 
+/// The properties of the Java client and of librdkafka that have no dot in their names.
+const ONE_WORD_NAMES: &[&str] = &["acks", "debug", "partitioner", "retries"];
+
 /// The contents of a client properties file. Errors and warnings never show a value.
 pub struct ClientProperties {
     values: BTreeMap<String, String>,
@@ -59,6 +62,10 @@ impl ClientProperties {
         };
         let mut add = |(origin, more): (String, Vec<(String, String)>)| {
             origins.push(origin);
+            // Within one source, the JAAS entry has precedence. It must not hide the login of a later source.
+            if more.iter().any(|(name, _)| name == "sasl.username" || name == "sasl.password") {
+                pairs.retain(|(name, _): &(String, String)| name != "sasl.jaas.config");
+            }
             pairs.extend(more);
         };
         if let Some(path) = variable(FILE_VARIABLE)?.filter(|_| option.is_none()) {
@@ -135,7 +142,8 @@ impl ClientProperties {
     pub fn warning(&self) -> Option<String> {
         // A line that was meant to continue the one before is read as a name, and may be part of a password.
         let is_name = |name: &&str| {
-            name.contains('.') && name.bytes().all(|byte| byte == b'.' || byte.is_ascii_lowercase())
+            ONE_WORD_NAMES.contains(name)
+                || name.contains('.') && name.bytes().all(|byte| byte == b'.' || byte.is_ascii_lowercase())
         };
         let ignored = self.values.keys().map(String::as_str).filter(|name| !is_read(name));
         let (mut names, others): (Vec<&str>, Vec<&str>) = ignored.partition(is_name);

@@ -17,8 +17,8 @@ fn credentials_without_a_protocol_are_rejected() {
 
 #[test]
 fn warning_names_ignored_properties_but_no_stray_text() {
-    let warning = read("linger.ms=5\nclient.id=a\nhunter2\n").unwrap().warning().unwrap();
-    assert_eq!(warning, "ignoring linger.ms, lines that do not start with a property name");
+    let warning = read("acks=1\nlinger.ms=5\nclient.id=a\nhunter2\n").unwrap().warning().unwrap();
+    assert_eq!(warning, "ignoring acks, linger.ms, lines that do not start with a property name");
     assert_eq!(read("client.id=a").unwrap().warning(), None);
 }
 
@@ -61,4 +61,20 @@ fn option_overrides_variables_which_override_their_file() {
     assert_eq!(values(Some(&option)), r"c:3 back\slash -");
     assert_eq!(environment.settings().unwrap().pairs, [], "a node takes none of them for a setting");
     assert!(ClientProperties::gather(None, &Environment::default()).unwrap().is_none());
+}
+
+#[test]
+fn login_of_the_variables_replaces_the_jaas_entry_of_their_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("admin");
+    std::fs::write(&file, "security.protocol=SASL_SSL\nsasl.jaas.config=admin\n").unwrap();
+    let environment = Environment::from_iter([
+        (FILE_VARIABLE, file.to_str().unwrap()),
+        ("TIDEMARK_CLIENT_SASL_USERNAME", "alice"),
+        ("TIDEMARK_CLIENT_SASL_PASSWORD", "secret"),
+    ]);
+    let properties = ClientProperties::gather(None, &environment).unwrap().unwrap();
+    assert_eq!((properties.get("sasl.jaas.config"), properties.get("sasl.username")), (None, Some("alice")));
+    let properties = ClientProperties::gather(Some(&file), &environment).unwrap().unwrap();
+    assert_eq!(properties.get("sasl.jaas.config"), Some("admin"), "--command-config overrides the variables");
 }
