@@ -66,9 +66,4 @@ impl Gateway {
         let identity = self.client.log_in(authorization).await?;
         Ok(Session::new(self.node().clone(), identity, self.uses_tls(), headers.get(HOST).cloned()))
     }
-
-    /// Passes a request to a route of the API, as the principal of `session`.
-    pub async fn call(&self, session: &Session, request: Request) -> Response {
-        self.service.route(session.shared_identity(), session.uses_tls(), request).await
-    }
 }

@@ -40,18 +40,9 @@ impl Session {
         host.map(|host| format!("{scheme}://{host}")).unwrap_or_default()
     }
 
-    /// Whether the client's connection is encrypted.
-    pub(crate) fn uses_tls(&self) -> bool {
-        self.uses_tls
-    }
-
     /// The client. It is the key under which a route may keep a producer or a connection for later requests.
     pub fn identity(&self) -> &Identity {
         &self.identity
-    }
-
-    pub(crate) fn shared_identity(&self) -> Arc<Identity> {
-        self.identity.clone()
     }
 
     /// The node's ID, the cluster's ID, time and tasks.
