@@ -15,15 +15,8 @@ macro_rules! assets {
 }
 
 /// The parts of the one stylesheet, `all.css`.
-const STYLES: &[Asset] = assets![
-    "theme.css",
-    "layout.css",
-    "console.css",
-    "chart.css",
-    "diagnosis.css",
-    "pages.css",
-    "records.css",
-];
+const STYLES: &[Asset] =
+    assets!["theme.css", "layout.css", "console.css", "chart.css", "diagnosis.css", "records.css",];
 
 const SCRIPTS: &[Asset] = assets!["chart.js", "console.js", "live.js", "records.js", "theme.js",];
 

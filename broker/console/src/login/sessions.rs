@@ -78,3 +78,7 @@ impl Sessions {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "sessions_test.rs"]
+mod tests;

@@ -45,3 +45,7 @@ impl Health {
         }
     }
 }
+
+#[cfg(test)]
+#[path = "health_test.rs"]
+mod tests;

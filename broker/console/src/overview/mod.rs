@@ -43,7 +43,7 @@ async fn overview(cx: Context) -> Result<Page> {
     let overview = Overview {
         health,
         controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
-        address: own.map_or_else(|| "localhost:9092".to_owned(), |own| format!("{}:{}", own.host, own.port)),
+        address: own.map_or_else(|| "localhost:9092".to_owned(), |own| address(&own.host, own.port)),
         charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),
     };
     let page = Page::new("Overview", &overview).badge(state, tone).live();
@@ -52,6 +52,11 @@ async fn overview(cx: Context) -> Result<Page> {
         Ok(history) => warn_of_silent(page, &history.silent, "throughput and lag"),
         Err(_) => page.warning("The charts and the active controller need Describe on the cluster."),
     })
+}
+
+/// `HOST:PORT`, with an IPv6 address in brackets.
+fn address(host: &str, port: i32) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 fn charts(history: &History, now_ms: i64) -> Vec<Chart> {

@@ -29,3 +29,7 @@ fn is_hidden(character: char) -> bool {
         other => other.is_control(),
     }
 }
+
+#[cfg(test)]
+#[path = "escape_test.rs"]
+mod tests;

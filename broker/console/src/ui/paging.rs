@@ -92,3 +92,7 @@ impl Pager {
         url::with_query(&self.path, &pairs)
     }
 }
+
+#[cfg(test)]
+#[path = "paging_test.rs"]
+mod tests;

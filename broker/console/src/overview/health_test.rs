@@ -1,0 +1,42 @@
+//! Tests the counts and the badge of the overview.
+
+use super::*;
+use client::admin::PartitionDescription;
+use model::TopicId;
+
+fn broker(id: i32, is_fenced: bool) -> BrokerDescription {
+    BrokerDescription { id, endpoint: None, rack: None, is_fenced }
+}
+
+/// A topic with one partition on brokers 1 and 2, whose leader is the first of `in_sync`.
+fn topic(name: &str, in_sync: &[i32]) -> TopicDescription {
+    let (leader, in_sync) = (in_sync.first().copied(), in_sync.to_vec());
+    let partition = PartitionDescription { index: 0, leader, leader_epoch: 0, replicas: vec![1, 2], in_sync };
+    TopicDescription {
+        name: name.to_owned(),
+        id: TopicId::default(),
+        internal: false,
+        partitions: vec![partition],
+    }
+}
+
+#[test]
+fn counts_cover_all_brokers_and_partitions() {
+    let topics = [topic("_schemas", &[1, 2]), topic("a", &[1]), topic("b", &[])];
+    let health = Health::of(&[broker(1, false), broker(2, true)], &topics, true);
+    assert_eq!((health.brokers, health.offline_brokers), (2, vec![2]));
+    assert_eq!((health.topics, health.user_topics, health.partitions), (3, 2, 3));
+    assert_eq!((health.under_replicated, health.offline_partitions), (2, 1));
+}
+
+#[test]
+fn badge_names_the_worst_problem() {
+    let badge = |is_fenced, in_sync: &[i32], has_controller| {
+        Health::of(&[broker(1, is_fenced)], &[topic("a", in_sync)], has_controller).summary().0
+    };
+    assert_eq!(badge(false, &[1, 2], true), "Healthy");
+    assert_eq!(badge(true, &[1, 2], true), "Degraded");
+    assert_eq!(badge(false, &[1], true), "Degraded");
+    assert_eq!(badge(true, &[], true), "Unhealthy");
+    assert_eq!(badge(false, &[1, 2], false), "Unhealthy");
+}
