@@ -184,7 +184,7 @@ impl ConsumerGroup {
             topics: member.metadata.subscribed_topic_names.clone(),
             regex: super::member::regex(&member.metadata).to_owned(),
             is_classic: member.is_classic(),
-            assigned: member.current.assigned.keys().copied().collect(),
+            assigned: member.current.assigned.keys().chain(member.current.revoking.keys()).copied().collect(),
             target: member.target.clone(),
         };
         let members: Vec<MemberDescription> = self.members.iter().map(describe).collect();

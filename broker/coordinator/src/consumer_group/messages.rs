@@ -135,7 +135,7 @@ pub struct MemberDescription {
     pub regex: String,
     /// Whether the member uses the classic protocol.
     pub is_classic: bool,
-    /// The partitions that the member may use.
+    /// The partitions that the member may use or has yet to revoke.
     pub assigned: Partitions,
     /// The partitions that it will have when the group is stable.
     pub target: Partitions,

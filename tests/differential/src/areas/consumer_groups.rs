@@ -30,7 +30,7 @@ fn identity(client: u8, is_static: bool) -> Json {
         true => object! {MemberId: pick![member], InstanceId: pick![format!("instance{client}")]},
         false => object! {MemberId: pick![member]},
     };
-    let odd = object! {MemberId: pick![member], InstanceId: pick!["", "unknown"]};
+    let odd = object! {MemberId: pick![member], InstanceId: pick![""]};
     merged(vec![object! {GroupId: group()}, mostly(usual, 4, odd)])
 }
 

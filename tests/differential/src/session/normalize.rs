@@ -123,6 +123,9 @@ impl Normalizer<'_> {
         if (self.api, name) == ("DescribeTransactions", "Partitions") {
             keyed.sort_by_key(|(_, partition)| partition.as_i64());
         }
+        if name == "SubscribedTopicNames" {
+            keyed.sort_by_key(|(_, topic)| topic.to_string());
+        }
         if ORDERED.contains(&(self.api, name)) || keyed.iter().all(|(key, _)| key.is_empty()) {
             return keyed.into_iter().map(|(_, item)| item).collect();
         }
