@@ -55,6 +55,7 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             level("eligible.leader.replicas.version", 1),
             level("transaction.version", 2),
             level("group.version", 1),
+            level("share.version", 1),
             MetadataRecord::Config(config),
             MetadataRecord::EndTransaction(EndTransactionRecord {}),
         ]
@@ -67,10 +68,11 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             ("eligible.leader.replicas.version", 1),
             ("group.version", 1),
             ("metadata.version", 30),
+            ("share.version", 1),
             ("transaction.version", 2)
         ]
     );
-    assert_eq!(image.finalized_features_epoch(), 7);
+    assert_eq!(image.finalized_features_epoch(), 8);
     for (name, level) in image.finalized_features() {
         assert!(features::supported()[name].contains(level));
     }

@@ -307,6 +307,7 @@ fn dispatch(
             let listed = by_id.values().filter_map(|group| group.list(&list)).collect();
             context.respond(token, GroupResponse::Listed(listed));
         }
+        GroupRequest::Share(id, request) => crate::share_group::handle(by_id, token, &id, request, context),
         GroupRequest::Survey => {
             let surveyed = by_id.values().map(Group::survey).collect();
             context.respond(token, GroupResponse::Surveyed(surveyed));

@@ -7,6 +7,7 @@
 use crate::classic::group::Group;
 use crate::consumer_group::{self, ConsumerGroup};
 use crate::offsets::Subscribed;
+use crate::share_group::{self, ShareGroup};
 use crate::step_context::StepContext;
 use crate::timers::TimerKey;
 use crate::{Commit, FetchOffsets, GroupError};
@@ -21,6 +22,8 @@ pub(crate) enum GroupKind {
     Classic,
     /// ConsumerGroupHeartbeat (KIP-848). Some members may use the classic protocol.
     Consumer(Box<ConsumerGroup>),
+    /// ShareGroupHeartbeat (KIP-932).
+    Share(Box<ShareGroup>),
 }
 
 /// The request that carries a [`Commit`].
@@ -84,6 +87,7 @@ impl GroupKind {
         match self {
             GroupKind::Classic => None,
             GroupKind::Consumer(group) => Some(&**group),
+            GroupKind::Share(group) => Some(&**group),
         }
     }
 
@@ -92,6 +96,7 @@ impl GroupKind {
         match self {
             GroupKind::Classic => None,
             GroupKind::Consumer(group) => Some(&mut **group),
+            GroupKind::Share(group) => Some(&mut **group),
         }
     }
 
@@ -104,6 +109,7 @@ impl GroupKind {
         if let (Some(id), Some(record)) = (record.other_group(), ConsumerRecord::decode(record)?) {
             consumer_group::replay(self, id, record);
         }
+        share_group::replay(self, record)?;
         Ok(())
     }
 }

@@ -68,6 +68,8 @@ pub enum GroupRequest {
     List(List),
     /// Lists the member count and committed offsets of all groups, for monitoring.
     Survey,
+    /// A request for the share group with this ID.
+    Share(String, crate::share_group::ShareRequest),
     /// DeleteGroups, for one group.
     Delete(String),
     /// Deletes the committed offsets of these deleted topics.
@@ -104,6 +106,8 @@ pub enum GroupResponse {
     Listed(Vec<Listed>),
     /// Response to `Survey`.
     Surveyed(Vec<GroupSummary>),
+    /// Response to `Share`.
+    Share(crate::share_group::ShareResponse),
     /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), GroupError>),
     /// Response to `Consumer`.
@@ -156,6 +160,8 @@ pub enum GroupError {
     StaleMemberEpoch,
     /// UNRELEASED_INSTANCE_ID: the static member that has the instance ID has not left.
     UnreleasedInstanceId,
+    /// COORDINATOR_LOAD_IN_PROGRESS: the state of a share group is being deleted, so the client must retry.
+    DeletionInProgress,
     /// UNSUPPORTED_ASSIGNOR.
     UnsupportedAssignor,
     /// INVALID_REGULAR_EXPRESSION.

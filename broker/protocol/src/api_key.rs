@@ -20,6 +20,12 @@ use crate::messages::{
     sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
     unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
 };
+use crate::messages::{
+    alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
+    describe_share_group_offsets, initialize_share_group_state, read_share_group_state,
+    read_share_group_state_summary, share_acknowledge, share_fetch, share_group_describe,
+    share_group_heartbeat, write_share_group_state,
+};
 
 macro_rules! api_keys {
     ($($name:ident = $key:literal),* $(,)?) => {
@@ -161,6 +167,28 @@ impl ApiKey {
             ApiKey::ExpireDelegationToken => expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA,
             ApiKey::DescribeDelegationToken => {
                 describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA
+            }
+            ApiKey::ShareGroupHeartbeat => share_group_heartbeat::ShareGroupHeartbeatRequest::SCHEMA,
+            ApiKey::ShareGroupDescribe => share_group_describe::ShareGroupDescribeRequest::SCHEMA,
+            ApiKey::ShareFetch => share_fetch::ShareFetchRequest::SCHEMA,
+            ApiKey::ShareAcknowledge => share_acknowledge::ShareAcknowledgeRequest::SCHEMA,
+            ApiKey::InitializeShareGroupState => {
+                initialize_share_group_state::InitializeShareGroupStateRequest::SCHEMA
+            }
+            ApiKey::ReadShareGroupState => read_share_group_state::ReadShareGroupStateRequest::SCHEMA,
+            ApiKey::WriteShareGroupState => write_share_group_state::WriteShareGroupStateRequest::SCHEMA,
+            ApiKey::DeleteShareGroupState => delete_share_group_state::DeleteShareGroupStateRequest::SCHEMA,
+            ApiKey::ReadShareGroupStateSummary => {
+                read_share_group_state_summary::ReadShareGroupStateSummaryRequest::SCHEMA
+            }
+            ApiKey::DescribeShareGroupOffsets => {
+                describe_share_group_offsets::DescribeShareGroupOffsetsRequest::SCHEMA
+            }
+            ApiKey::AlterShareGroupOffsets => {
+                alter_share_group_offsets::AlterShareGroupOffsetsRequest::SCHEMA
+            }
+            ApiKey::DeleteShareGroupOffsets => {
+                delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA
             }
             _ => return None,
         };
@@ -357,6 +385,48 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
         Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::ShareGroupHeartbeat,
+            share_group_heartbeat::ShareGroupHeartbeatRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ShareGroupDescribe,
+            share_group_describe::ShareGroupDescribeRequest::SCHEMA.versions,
+        ),
+        Supported::of(ApiKey::ShareFetch, share_fetch::ShareFetchRequest::SCHEMA.versions),
+        Supported::of(ApiKey::ShareAcknowledge, share_acknowledge::ShareAcknowledgeRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::InitializeShareGroupState,
+            initialize_share_group_state::InitializeShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ReadShareGroupState,
+            read_share_group_state::ReadShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::WriteShareGroupState,
+            write_share_group_state::WriteShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DeleteShareGroupState,
+            delete_share_group_state::DeleteShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ReadShareGroupStateSummary,
+            read_share_group_state_summary::ReadShareGroupStateSummaryRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DescribeShareGroupOffsets,
+            describe_share_group_offsets::DescribeShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::AlterShareGroupOffsets,
+            alter_share_group_offsets::AlterShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DeleteShareGroupOffsets,
+            delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
     ];
     TABLE
 }

@@ -10,6 +10,7 @@
 //! - [`metadata`]: the records of the metadata log.
 //! - [`group`]: the records of `__consumer_offsets`. [`consumer_group`] has those of KIP-848.
 //! - [`transaction`]: the records of `__transaction_state`.
+//! - [`share_group`], [`share_state`]: the records of share groups, and of `__share_group_state`.
 //! - [`consumer_protocol`]: the subscriptions and assignments of group members.
 //! - [`snapshot`]: the content of metadata snapshots.
 
@@ -23,6 +24,8 @@ mod deprecated;
 pub mod group;
 pub mod message;
 pub mod metadata;
+pub mod share_group;
+pub mod share_state;
 pub mod snapshot;
 pub mod transaction;
 pub mod varint;

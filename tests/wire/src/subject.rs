@@ -18,6 +18,12 @@ use protocol::messages::{
     sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
     unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
 };
+use protocol::messages::{
+    alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
+    describe_share_group_offsets, initialize_share_group_state, read_share_group_state,
+    read_share_group_state_summary, share_acknowledge, share_fetch, share_group_describe,
+    share_group_heartbeat, write_share_group_state,
+};
 use protocol::{ApiKey, BodyError, Request};
 use records::codec::{DecodeError, EncodeError, Reader, Writer};
 use records::message::{Message, Schema};
@@ -319,6 +325,30 @@ pub fn messages() -> Vec<Subject> {
         subject::<expire_delegation_token::ExpireDelegationTokenResponse>("clients"),
         subject::<describe_delegation_token::DescribeDelegationTokenRequest>("clients"),
         subject::<describe_delegation_token::DescribeDelegationTokenResponse>("clients"),
+        subject::<share_group_heartbeat::ShareGroupHeartbeatRequest>("clients"),
+        subject::<share_group_heartbeat::ShareGroupHeartbeatResponse>("clients"),
+        subject::<share_group_describe::ShareGroupDescribeRequest>("clients"),
+        subject::<share_group_describe::ShareGroupDescribeResponse>("clients"),
+        subject::<share_fetch::ShareFetchRequest>("clients"),
+        subject::<share_fetch::ShareFetchResponse>("clients"),
+        subject::<share_acknowledge::ShareAcknowledgeRequest>("clients"),
+        subject::<share_acknowledge::ShareAcknowledgeResponse>("clients"),
+        subject::<initialize_share_group_state::InitializeShareGroupStateRequest>("clients"),
+        subject::<initialize_share_group_state::InitializeShareGroupStateResponse>("clients"),
+        subject::<read_share_group_state::ReadShareGroupStateRequest>("clients"),
+        subject::<read_share_group_state::ReadShareGroupStateResponse>("clients"),
+        subject::<write_share_group_state::WriteShareGroupStateRequest>("clients"),
+        subject::<write_share_group_state::WriteShareGroupStateResponse>("clients"),
+        subject::<delete_share_group_state::DeleteShareGroupStateRequest>("clients"),
+        subject::<delete_share_group_state::DeleteShareGroupStateResponse>("clients"),
+        subject::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>("clients"),
+        subject::<read_share_group_state_summary::ReadShareGroupStateSummaryResponse>("clients"),
+        subject::<describe_share_group_offsets::DescribeShareGroupOffsetsRequest>("clients"),
+        subject::<describe_share_group_offsets::DescribeShareGroupOffsetsResponse>("clients"),
+        subject::<alter_share_group_offsets::AlterShareGroupOffsetsRequest>("clients"),
+        subject::<alter_share_group_offsets::AlterShareGroupOffsetsResponse>("clients"),
+        subject::<delete_share_group_offsets::DeleteShareGroupOffsetsRequest>("clients"),
+        subject::<delete_share_group_offsets::DeleteShareGroupOffsetsResponse>("clients"),
         subject::<produce::ProduceRequest>("clients"),
         subject::<produce::ProduceResponse>("clients"),
         subject::<consumer_protocol::ConsumerProtocolSubscription>("clients"),
@@ -397,7 +427,30 @@ pub fn group_records() -> Vec<Subject> {
     ]
 }
 
+/// Keys and values of share groups in `__consumer_offsets` and `__share_group_state`.
+pub fn share_records() -> Vec<Subject> {
+    use records::{share_group, share_state};
+    vec![
+        subject::<share_group::ShareGroupMemberMetadataKey>("share"),
+        subject::<share_group::ShareGroupMemberMetadataValue>("share"),
+        subject::<share_group::ShareGroupMetadataKey>("share"),
+        subject::<share_group::ShareGroupMetadataValue>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMetadataKey>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMetadataValue>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMemberKey>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMemberValue>("share"),
+        subject::<share_group::ShareGroupCurrentMemberAssignmentKey>("share"),
+        subject::<share_group::ShareGroupCurrentMemberAssignmentValue>("share"),
+        subject::<share_group::ShareGroupStatePartitionMetadataKey>("share"),
+        subject::<share_group::ShareGroupStatePartitionMetadataValue>("share"),
+        subject::<share_state::ShareSnapshotKey>("share"),
+        subject::<share_state::ShareSnapshotValue>("share"),
+        subject::<share_state::ShareUpdateKey>("share"),
+        subject::<share_state::ShareUpdateValue>("share"),
+    ]
+}
+
 /// All declared messages.
 pub fn all() -> Vec<Subject> {
-    [messages(), control_records(), metadata_records(), group_records()].concat()
+    [messages(), control_records(), metadata_records(), group_records(), share_records()].concat()
 }

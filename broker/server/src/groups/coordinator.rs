@@ -117,6 +117,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
                 | GroupRequest::Consumer(ConsumerRequest::Describe(_))
                 | GroupRequest::List(_)
                 | GroupRequest::Survey
+                | GroupRequest::Share(_, ::coordinator::share_group::ShareRequest::Describe)
                 | GroupRequest::Fetch(_)
         );
         RequestClass {

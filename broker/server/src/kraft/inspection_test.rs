@@ -2,8 +2,8 @@
 
 use super::*;
 use records::metadata::{
-    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord, EntityData,
-    FeatureLevelRecord, RemoveUserScramCredentialRecord,
+    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord,
+    ConfigRecord, EntityData, FeatureLevelRecord, RemoveUserScramCredentialRecord,
 };
 
 fn feature(name: &str, feature_level: i16) -> MetadataRecord {
@@ -26,6 +26,24 @@ fn every_kind_of_unsupported_record_is_named() {
         ["metadata.version is finalized at level 21", "2 record(s) of a quota", "AccessControlEntryRecord"];
     assert_eq!(refusals.len(), expected.len(), "{refusals:?}");
     assert!(refusals.iter().zip(expected).all(|(refusal, part)| refusal.contains(part)), "{refusals:?}");
+}
+
+#[test]
+fn dead_letter_topic_prevents_a_start_until_its_config_is_deleted() {
+    let config = |topic: Option<&str>| {
+        MetadataRecord::Config(ConfigRecord {
+            resource_type: GROUP_RESOURCE,
+            resource_name: "jobs".to_owned(),
+            name: DEAD_LETTER_TOPIC.to_owned(),
+            value: topic.map(str::to_owned),
+        })
+    };
+    let refusals = findings(&[config(Some("dlq"))]).errors();
+    assert!(
+        matches!(&refusals[..], [only] if only.contains("\"jobs\" has a dead-letter topic")),
+        "{refusals:?}"
+    );
+    assert_eq!(findings(&[config(Some("dlq")), config(None)]).errors(), [""; 0]);
 }
 
 #[test]

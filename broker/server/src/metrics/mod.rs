@@ -13,6 +13,7 @@ mod node;
 mod partitions;
 mod prometheus;
 mod registry;
+mod share;
 mod topics;
 mod transactions;
 
@@ -71,6 +72,7 @@ pub async fn page(
     certificates::write(&mut memory, context);
     groups::write_states(&mut memory, context).await;
     transactions::write(&mut memory, context).await;
+    share::write(&mut memory, context).await;
     registry::write(&mut memory, context).await;
     write(&MetricsInputs {
         me,
