@@ -1,5 +1,6 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,6 +56,7 @@ public final class ShareGroups {
             } else {
                 acknowledgementTypes();
                 locks();
+                minBytes();
                 readCommittedAndOffsets();
             }
         } catch (Throwable failure) {
@@ -74,6 +76,7 @@ public final class ShareGroups {
             commit(consumer);
             records = take(consumer, 1);
             expect(show(records), List.of("release#2"));
+            expectOnConsole(topic, "2\u00d7: 1");
             consumer.acknowledge(records.get(0), AcknowledgeType.RELEASE);
             commit(consumer);
             produce(topic, List.of("later"));
@@ -103,6 +106,30 @@ public final class ShareGroups {
             slow.acknowledge(record, AcknowledgeType.ACCEPT);
             var error = slow.commitSync().values().iterator().next().orElseThrow();
             expect(error.getClass().getSimpleName(), "InvalidRecordStateException");
+        }
+    }
+
+    /** A fetch waits for its bytes without holding locks, and returns as soon as they are there. */
+    private static void minBytes() throws Exception {
+        String topic = create(1, Map.of());
+        produce(topic, List.of("small"));
+        try (var consumer = consumer(topic, Map.of("fetch.min.bytes", 1000, "fetch.max.wait.ms", 20_000))) {
+            expect(consumer.poll(Duration.ofSeconds(1)).count(), 0);
+            long produced = System.nanoTime();
+            produce(topic, List.of("x".repeat(1000)));
+            take(consumer, 2);
+            expect(System.nanoTime() - produced < Duration.ofSeconds(15).toNanos(), true);
+        }
+    }
+
+    /** Checks the group's page, unless the broker is Apache Kafka. */
+    private static void expectOnConsole(String group, String text) throws Exception {
+        if (System.getenv("TIDEMARK_PEER") == null) {
+            var url = URI.create("http://" + bootstrap + "/console/groups/group?id=" + group).toURL();
+            try (var body = url.openStream()) {
+                String page = new String(body.readAllBytes(), "UTF-8");
+                expect(page.contains(text) ? text : page, text);
+            }
         }
     }
 
@@ -171,6 +198,8 @@ public final class ShareGroups {
             }
         }
         expect(confirmed.size() > 15 * count, true);
+        // Some share coordinators are on other brokers than the group coordinator.
+        admin.deleteShareGroupOffsets(topic, Set.of(topic)).all().get();
     }
 
     private static String create(int partitions, Map<String, String> configs) throws Exception {
@@ -203,8 +232,12 @@ public final class ShareGroups {
     }
 
     private static KafkaShareConsumer<String, String> consumer(String topic) {
-        Map<String, Object> configs = Map.of("bootstrap.servers", bootstrap, "group.id", topic,
-            "share.acknowledgement.mode", "explicit", "fetch.max.wait.ms", 100);
+        return consumer(topic, Map.of("fetch.max.wait.ms", 100));
+    }
+
+    private static KafkaShareConsumer<String, String> consumer(String topic, Map<String, Object> fetch) {
+        var configs = new HashMap<>(fetch);
+        configs.putAll(Map.of("bootstrap.servers", bootstrap, "group.id", topic, "share.acknowledgement.mode", "explicit"));
         var consumer = new KafkaShareConsumer<>(configs, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(topic));
         return consumer;

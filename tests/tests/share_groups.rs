@@ -4,8 +4,9 @@
 // Runs Java.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+use serde_json::Value;
 use std::process::Command;
-use tidemark_tests::{Broker, Peer, full, kafka_tools, root, run, run_interactive};
+use tidemark_tests::{Broker, Peer, binary, kafka_tools, root, run, run_interactive};
 
 /// Small internal topics, short heartbeats and short locks.
 const SETTINGS: [&str; 6] = [
@@ -33,9 +34,36 @@ fn java_client_acknowledges_renews_and_resets() {
     tool.args(["--bootstrap-server", &broker.address(), "--describe", "--all-groups"]);
     let described = run(&mut tool, b"").expect("kafka-share-groups").text();
     assert!(described.contains("START-OFFSET") && described.contains("queue-"), "{described}");
+    if std::env::var_os("TIDEMARK_PEER").is_none() {
+        commands_describe_reset_and_delete(&broker);
+    }
+}
+
+/// Uses the group with the most records: it has four, and the last one was released.
+fn commands_describe_reset_and_delete(broker: &Broker) {
+    let groups = |line: String| -> Value {
+        let mut command = Command::new(binary());
+        command.arg("groups").args(line.split(' ')).args(["-b", &broker.address(), "--output", "json"]);
+        serde_json::from_str(&run(&mut command, b"").expect(&line).text()).expect("JSON")
+    };
+    let listed = groups("list --type share".to_owned());
+    let ids = listed.as_array().expect("groups").iter().filter_map(|group| group["group"].as_str());
+    let position = |id: &str| {
+        let partition = &groups(format!("describe {id}"))["partitions"][0];
+        (partition["start_offset"].as_i64(), partition["lag"].as_i64())
+    };
+    let id = ids.max_by_key(|id| position(id)).expect("the checks have left groups");
+    assert_eq!(position(id), (Some(3), Some(1)));
+    assert_eq!(groups(format!("reset {id} --shift-by -2"))["partitions"][0]["new_offset"], 1);
+    groups(format!("reset {id} --to-earliest --execute"));
+    assert_eq!(position(id), (Some(0), Some(4)));
+    groups(format!("delete-offsets {id} --topic {id}"));
+    assert_eq!(position(id), (None, None));
+    assert_eq!(groups(format!("delete {id}"))["deleted"][0], id);
 }
 
 #[test]
+#[ignore = "cargo xtask conformance"]
 fn accepted_records_are_not_delivered_again_after_kills() {
     let settings = [&SETTINGS[..], &["share.coordinator.state.topic.prune.interval.ms=500"]].concat();
     let Some(mut nodes) = Broker::start_cluster(3, &settings) else { return };
@@ -54,7 +82,7 @@ fn accepted_records_are_not_delivered_again_after_kills() {
 fn take_over_in_both_directions() -> Option<()> {
     let one_replica =
         ["share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"];
-    let features = ["group.version=0", "streams.version=0"];
+    let features = ["streams.version=0"];
     let mut kafka = Some(Peer::start_configured(&features, &[&SETTINGS[..], &one_replica].concat())?);
     let mut tidemark = None;
     let mut java = java(&kafka.as_ref()?.address(), &["restarts", "2"])?;
@@ -67,8 +95,7 @@ fn take_over_in_both_directions() -> Option<()> {
 }
 
 #[test]
+#[ignore = "cargo xtask conformance"]
 fn share_groups_pass_from_kafka_to_tidemark_and_back() {
-    if full() {
-        let _ = take_over_in_both_directions();
-    }
+    let _ = take_over_in_both_directions();
 }

@@ -13,7 +13,8 @@
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
 //!
-//! The groups `security`, `registry`, `console` and `consumer-groups` each have their own module and page.
+//! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
+//! module and page.
 
 mod broker;
 mod charts;
@@ -32,6 +33,7 @@ mod results;
 mod rows;
 mod run;
 mod sample;
+mod share_groups;
 mod scale;
 mod security;
 mod setup;
@@ -89,6 +91,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         .and_then(|()| registry::measure(&options, &programs))
         .and_then(|()| console::measure(&options, &programs))
         .and_then(|()| consumer_groups::measure(&options, &programs))
+        .and_then(|()| share_groups::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
     let mut failed = measured?;
@@ -227,6 +230,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
     let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
     let needs_jars = options.selects_consumer_groups()
+        || options.selects_share_groups()
         || (options.measures(System::Kafka) && !options.brings_its_own_clients())
         || cases.any(|case| case.library() == Some(Library::Java));
     let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };

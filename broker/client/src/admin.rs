@@ -21,6 +21,7 @@ mod producers;
 mod quotas;
 mod reassignments;
 mod routing;
+mod share_groups;
 mod transactions;
 mod users;
 
@@ -39,6 +40,7 @@ pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignm
 pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
 pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
+pub use share_groups::{ShareOffset, ShareOffsets};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };

@@ -2,6 +2,7 @@
 
 use super::bootstrap::{self, Bootstrap};
 use super::groups_offsets::{self, DeleteOffsets, Reset};
+use super::groups_share;
 use super::report::{
     Output, Report, Table, count, failure, format_duration, optional, partition_json, waiting_for_brokers,
 };
@@ -107,6 +108,8 @@ async fn list(admin: &mut Admin<TokioRuntime>, filter: &Filter) -> Result<Report
     let active = listed.groups.iter().filter(|group| !group.is_empty());
     let described = admin.describe_groups(&active.map(|group| group.id.clone()).collect::<Vec<_>>()).await?;
     let lags = admin.group_lags(&ids).await?;
+    let share = listed.groups.iter().filter(|group| group.group_type == "share");
+    let share = admin.share_offsets(&share.map(|group| group.id.clone()).collect::<Vec<_>>()).await?;
 
     let mut table = Table::new(["GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "COORDINATOR"]);
     let mut objects = Vec::new();
@@ -116,6 +119,7 @@ async fn list(admin: &mut Admin<TokioRuntime>, filter: &Filter) -> Result<Report
             None => Some(0),
         };
         let lag = lags.get(&group.id).and_then(|lag| total_lag(lag.as_ref().ok()?));
+        let lag = lag.or_else(|| share.get(&group.id)?.as_ref().ok()?.lag());
         table.row([
             &group.id,
             &group.group_type,
@@ -144,6 +148,9 @@ fn total_lag(lag: &GroupLag) -> Option<u64> {
 async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, Exit> {
     let failed = |error: AdminError| Exit::Client(group_failure(id, &error));
     let group = admin.describe_group(id).await.map_err(failed)?;
+    if group.is_share() {
+        return groups_share::describe(admin, &group).await.map_err(failed);
+    }
     let lag = admin.group_lag(&group).await.map_err(failed)?;
     let owners: BTreeMap<&TopicPartition, &GroupMember> = group
         .members
@@ -203,7 +210,7 @@ fn summary(group: &GroupDescription, lag: &GroupLag) -> String {
     format!("group {id}: {}", parts.join(", "))
 }
 
-fn members_table(members: &[GroupMember]) -> String {
+pub fn members_table(members: &[GroupMember]) -> String {
     let mut table = Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"]);
     for GroupMember { member_id, instance_id, client_id, host, assignment, .. } in members {
         table.row([member_id, &optional(instance_id.as_ref()), client_id, host, &assignment.len()]);
@@ -235,7 +242,7 @@ fn protocol(member: &ConsumerMember) -> &'static str {
     if member.is_classic { "classic" } else { "consumer" }
 }
 
-fn member_json(member: &GroupMember) -> Value {
+pub fn member_json(member: &GroupMember) -> Value {
     let partitions =
         |all: &[TopicPartition]| all.iter().map(|at| partition_json(at, json!({}))).collect::<Value>();
     let mut json = json!({

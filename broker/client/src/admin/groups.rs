@@ -58,12 +58,12 @@ impl GroupListing {
     }
 }
 
-/// A classic or consumer group with its members.
+/// A classic, consumer or share group with its members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupDescription {
     /// The group ID.
     pub id: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer` or `share`.
     pub group_type: String,
     /// See [`GroupListing::protocol_type`].
     pub protocol_type: String,
@@ -153,12 +153,12 @@ impl<R: Runtime> Admin<R> {
         Ok(list)
     }
 
-    /// Describes one classic or consumer group.
+    /// Describes one classic, consumer or share group.
     pub async fn describe_group(&mut self, group: &str) -> Result<GroupDescription, AdminError> {
         only(self.describe_groups(&[group.to_owned()]).await?)
     }
 
-    /// Describes classic and consumer groups. The error for any other ID is GROUP_ID_NOT_FOUND.
+    /// Describes classic, consumer and share groups. The error for any other ID is GROUP_ID_NOT_FOUND.
     pub async fn describe_groups(
         &mut self,
         groups: &[String],
@@ -168,23 +168,15 @@ impl<R: Runtime> Admin<R> {
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &classic_groups };
         let mut described = self.call_coordinators(groups, &call).await?;
 
-        let not_classic =
-            described.iter().filter(|(_, group)| group.as_ref().is_err_and(AdminError::is_unknown_group));
-        let not_classic: Vec<String> = not_classic.map(|(id, _)| id.clone()).collect();
         let build = |groups: &[String]| ConsumerGroupDescribeRequest {
             group_ids: groups.to_vec(),
             ..Default::default()
         };
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &consumer_groups };
-        for (id, group) in self.call_coordinators(&not_classic, &call).await? {
-            let is_unsupported = group.as_ref().is_err_and(|error| {
-                *error == AdminError::Failed(CallError::Unspoken)
-                    || error.code() == Some(ErrorCode::UnsupportedVersion)
-            });
-            if !is_unsupported {
-                described.insert(id, group);
-            }
-        }
+        let consumer = self.call_coordinators(&not_found(&described), &call).await?;
+        described.extend(consumer.into_iter().filter(is_supported));
+        let share = self.describe_share_groups(&not_found(&described)).await?;
+        described.extend(share.into_iter().filter(is_supported));
 
         for group in described.values_mut().flatten() {
             group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
@@ -204,6 +196,21 @@ impl<R: Runtime> Admin<R> {
         self.call_coordinators(groups, &Batched { newest_version: i16::MAX, build: &build, parse: &parse })
             .await
     }
+}
+
+/// The groups that may be of another type.
+fn not_found(described: &PerGroup<GroupDescription>) -> Vec<String> {
+    let unknown =
+        described.iter().filter(|(_, group)| group.as_ref().is_err_and(AdminError::is_unknown_group));
+    unknown.map(|(id, _)| id.clone()).collect()
+}
+
+/// Whether the coordinator has the type of group that it was asked to describe.
+fn is_supported((_, group): &(String, Result<GroupDescription, AdminError>)) -> bool {
+    !group.as_ref().is_err_and(|error| {
+        *error == AdminError::Failed(CallError::Unspoken)
+            || error.code() == Some(ErrorCode::UnsupportedVersion)
+    })
 }
 
 /// The result of a call for one group.

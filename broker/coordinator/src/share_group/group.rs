@@ -87,12 +87,7 @@ impl ShareGroup {
         member: Option<(String, Client)>,
         context: &mut StepContext,
     ) {
-        context.effects.rebalances.push(Rebalance {
-            group: self.id.clone(),
-            generation: self.epoch,
-            cause,
-            member,
-        });
+        context.rebalances.push(Rebalance { group: self.id.clone(), generation: self.epoch, cause, member });
     }
 
     /// Computes the target assignment for the group epoch.

@@ -30,7 +30,8 @@ fn setup() -> Steps {
 
 fn describe(catalog: &Catalog) -> Steps {
     let topics = one(object! {TopicName: name(), Partitions: pick![[0]]});
-    let offsets = object! {Groups: one(object! {GroupId: pick!["~g"], Topics: mostly(topics, 40, pick![NULL])})};
+    let offsets =
+        object! {Groups: one(object! {GroupId: pick!["~g"], Topics: mostly(topics, 40, pick![NULL])})};
     let groups = object! {GroupIds: one(group()), IncludeAuthorizedOperations: flag(20)};
     weighted(vec![
         (2, catalog.request("DescribeShareGroupOffsets", offsets)),
@@ -67,7 +68,11 @@ fn membership(catalog: &Catalog) -> Steps {
         (6, catalog.request("ShareGroupHeartbeat", heartbeat)),
         (3, describe(catalog)),
         (1, alter(catalog, pick!["~a"])),
-        (1, catalog.request("ListGroups", object! {TypesFilter: sometimes(50, pick![["share"], ["classic"]])})),
+        (
+            1,
+            catalog
+                .request("ListGroups", object! {TypesFilter: sometimes(50, pick![["share"], ["classic"]])}),
+        ),
     ])
 }
 
