@@ -39,7 +39,7 @@ fn java_client_acknowledges_renews_and_resets() {
     }
 }
 
-/// Uses the group with the most records: it has four, and the last one was released.
+/// Uses the group with the most records: it has four, and their delivery is complete.
 fn commands_describe_reset_and_delete(broker: &Broker) {
     let groups = |line: String| -> Value {
         let mut command = Command::new(binary());
@@ -53,8 +53,8 @@ fn commands_describe_reset_and_delete(broker: &Broker) {
         (partition["start_offset"].as_i64(), partition["lag"].as_i64())
     };
     let id = ids.max_by_key(|id| position(id)).expect("the checks have left groups");
-    assert_eq!(position(id), (Some(3), Some(1)));
-    assert_eq!(groups(format!("reset {id} --shift-by -2"))["partitions"][0]["new_offset"], 1);
+    assert_eq!(position(id), (Some(4), Some(0)));
+    assert_eq!(groups(format!("reset {id} --shift-by -2"))["partitions"][0]["new_offset"], 2);
     groups(format!("reset {id} --to-earliest --execute"));
     assert_eq!(position(id), (Some(0), Some(4)));
     groups(format!("delete-offsets {id} --topic {id}"));

@@ -202,7 +202,8 @@ impl Options {
 
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
-        let has_other_clients = |name: &String| [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str());
+        let has_other_clients =
+            |name: &String| [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str());
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
 

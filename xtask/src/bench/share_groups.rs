@@ -90,7 +90,12 @@ fn tables(ours: &Runs, theirs: &Runs) -> [Vec<Line>; 2] {
     let verdicts = vec![
         targets::HEAD.iter().map(|column| column.to_string()).collect(),
         targets::line("queue", "acknowledged records/s over Kafka's", Limit::AtLeast(1.5), ratio),
-        targets::line("coordinator killed", "seconds until an acknowledgement succeeds", Limit::AtMost(1.0), resumed),
+        targets::line(
+            "coordinator killed",
+            "seconds until an acknowledgement succeeds",
+            Limit::AtMost(1.0),
+            resumed,
+        ),
     ];
     let (queues, kills) = ([&ours.queues, &theirs.queues], [&ours.kills, &theirs.kills]);
     let mut figures = vec![["case", "metric", "Tidemark", "Apache Kafka"].map(str::to_string).to_vec()];

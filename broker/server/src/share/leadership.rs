@@ -205,7 +205,8 @@ impl Leadership {
             PartitionMessage::Release(member, reply) => {
                 self.withdraw_unsent(&member);
                 self.partition.release_member(&member, &limits);
-                if self.partition.has_changes() || self.write.is_some() {
+                // The reply keeps this task running for the acknowledgements of the session's last request.
+                if self.partition.has_changes() || self.write.is_some() || !self.queued.is_empty() {
                     self.queued.push(Waiting { reply, unsent: None });
                 }
             }

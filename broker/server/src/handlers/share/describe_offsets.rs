@@ -96,6 +96,8 @@ async fn describe(
                 result.unwrap_or((StoredState::NONE, -1));
             let (error_code, error_message) =
                 (code.map_or(0, |code| code as i16), code.and_then(denial::message));
+            // As in Kafka, it is 0 until a leader has read the state.
+            let leader_epoch = leader_epoch.max(0);
             ResponsePartition { partition_index, start_offset, leader_epoch, lag, error_code, error_message }
         };
         let topic_id = known.ok().flatten().map_or(Uuid::ZERO, |known| known.id.0);
