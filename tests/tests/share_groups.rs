@@ -1,5 +1,5 @@
-//! Tests share groups with Apache Kafka's Java client and `kafka-share-groups`: through kills of all nodes, and
-//! across a change from Apache Kafka to Tidemark and back.
+//! Tests share groups with Apache Kafka's Java client and `kafka-share-groups`: through kills of all nodes,
+//! and across a change from Apache Kafka to Tidemark and back.
 
 // Runs Java.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

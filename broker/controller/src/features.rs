@@ -40,7 +40,8 @@ const TRANSACTION_VERSION_MAX: i16 = 2;
 pub const GROUP_VERSION: &str = "group.version";
 
 /// The feature that enables share groups (KIP-932) from level 1 on. At level 2, Kafka also writes dead-letter
-/// topics. Tidemark accepts that level, so that it can open a Kafka directory, but rejects their group configs.
+/// topics. Tidemark accepts that level, so that it can open a Kafka directory, but rejects their group
+/// configs.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.

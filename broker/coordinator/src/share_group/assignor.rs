@@ -1,8 +1,8 @@
 //! The `simple` assignor of share groups.
 //!
-//! Each topic is assigned separately. If it has at least as many partitions as subscribers, each partition gets
-//! one member. Otherwise each member gets one partition. Either way the counts differ by at most one, and
-//! earlier pairs are kept where that allows.
+//! Each topic is assigned separately. If it has at least as many partitions as subscribers, each partition
+//! gets one member. Otherwise each member gets one partition. Either way the counts differ by at most one,
+//! and earlier pairs are kept where that allows.
 
 use std::collections::BTreeSet;
 
@@ -36,8 +36,8 @@ pub(super) fn assign(
     assigned
 }
 
-/// Returns a bin for each item, such that the bins' sizes differ by at most one. It prefers the pairs of an item
-/// and a bin in `kept`.
+/// Returns a bin for each item, such that the bins' sizes differ by at most one. It prefers the pairs of an
+/// item and a bin in `kept`.
 fn spread(
     items: usize,
     bins: usize,

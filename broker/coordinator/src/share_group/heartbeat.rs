@@ -137,7 +137,8 @@ impl ShareGroup {
         Ok(is_resubscribed)
     }
 
-    /// Follows changes of the subscribed topics. Returns the partitions whose state the caller must initialize.
+    /// Follows changes of the subscribed topics. Returns the partitions whose state the caller must
+    /// initialize.
     fn follow_topics(&mut self, context: &mut StepContext) -> Option<StateWork> {
         let version = context.cluster.version();
         if self.complete_in == Some(version) {

@@ -6,8 +6,8 @@
 //!                 └──── a member subscribes ─────┘
 //! ```
 //!
-//! An initialization in a later epoch erases the state. So only the report of a topic's latest attempt counts:
-//! no such request can then be on its way while members consume.
+//! An initialization in a later epoch erases the state. So only the report of a topic's latest attempt
+//! counts: no such request can then be on its way while members consume.
 
 use super::{Assignment, StateWork};
 use crate::{ClusterView, TopicMetadata};
@@ -89,8 +89,8 @@ impl StatePartitions {
         }
     }
 
-    /// Begins an attempt to initialize some partitions, which it adds to `work`. Returns whether the record has
-    /// changed.
+    /// Begins an attempt to initialize some partitions, which it adds to `work`. Returns whether the record
+    /// has changed.
     pub(super) fn initialize(
         &mut self,
         topic: &TopicMetadata,

@@ -317,8 +317,8 @@ fn unlock(first: i64, range: &mut Range, state: DeliveryState) -> StateBatch {
 }
 
 /// The number of records that one fetch may acquire, if they have been delivered often. As in Kafka, it
-/// halves with each delivery, and the last delivery has one record. So a record that crashes its consumer does
-/// not take the rest of its batch to the delivery limit.
+/// halves with each delivery, and the last delivery has one record. So a record that crashes its consumer
+/// does not take the rest of its batch to the delivery limit.
 fn throttled_count(deliveries: i16, batch_records: i64, limits: &Limits) -> Option<i64> {
     let from = ((limits.deliveries_max + 1) / 2).max(2);
     if deliveries < from {

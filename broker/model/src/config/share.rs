@@ -18,9 +18,11 @@ pub struct ShareSettings {
     pub write_timeout: Duration,
     /// `share.coordinator.state.topic.num.partitions`.
     pub topic_partitions: u32,
-    /// `share.coordinator.state.topic.replication.factor`. If unset, the factor is that of `__consumer_offsets`.
+    /// `share.coordinator.state.topic.replication.factor`. If unset, the factor is that of
+    /// `__consumer_offsets`.
     pub topic_replication_factor: Option<u16>,
-    /// `share.coordinator.state.topic.min.isr`. If unset, it is 2 with at least three replicas, and otherwise 1.
+    /// `share.coordinator.state.topic.min.isr`. If unset, it is 2 with at least three replicas, and otherwise
+    /// 1.
     pub topic_min_isr: Option<u32>,
     /// `share.coordinator.state.topic.segment.bytes`.
     pub topic_segment_bytes: u32,

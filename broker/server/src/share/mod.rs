@@ -1,5 +1,5 @@
-//! Share groups outside the group coordinator (KIP-932): share sessions, the share-partitions of the partitions
-//! that this broker leads, and the share coordinators.
+//! Share groups outside the group coordinator (KIP-932): share sessions, the share-partitions of the
+//! partitions that this broker leads, and the share coordinators.
 //!
 //! ```text
 //! ShareFetch, ShareAcknowledge ──▶ sessions ──▶ partition task (1 per share-partition) ──reads──▶ shard

@@ -1,5 +1,5 @@
-//! The task of one share-partition. It reads the stored state when a member first fetches, and again after the
-//! leader epoch or the state epoch has changed.
+//! The task of one share-partition. It reads the stored state when a member first fetches, and again after
+//! the leader epoch or the state epoch has changed.
 
 use super::ShareService;
 use super::leadership::{Leadership, Waiters};
@@ -58,7 +58,8 @@ pub(super) async fn run(
 }
 
 impl PartitionTask {
-    /// Handles a message while there is no state. Returns the leader epoch if a fetch now waits for the state.
+    /// Handles a message while there is no state. Returns the leader epoch if a fetch now waits for the
+    /// state.
     fn handle_unloaded(&mut self, message: PartitionMessage) -> Option<LeaderEpoch> {
         let epoch =
             self.service.led_epoch(&self.service.image.load(), self.key.partition).map_err(ShareError::from);

@@ -77,8 +77,8 @@ impl RemoteCoordinators {
 }
 
 impl ShareService {
-    /// Queues an operation at this broker's coordinator, and returns the future of its result. `sent_after` is
-    /// a time at which its sender had not sent it yet.
+    /// Queues an operation at this broker's coordinator, and returns the future of its result. `sent_after`
+    /// is a time at which its sender had not sent it yet.
     pub async fn submit(
         &self,
         key: SharePartitionKey,
@@ -94,8 +94,8 @@ impl ShareService {
         Box::pin(async move { pending.response().await?.result })
     }
 
-    /// Performs operations concurrently, and returns their results in order. After COORDINATOR_NOT_AVAILABLE an
-    /// operation may still take effect.
+    /// Performs operations concurrently, and returns their results in order. After COORDINATOR_NOT_AVAILABLE
+    /// an operation may still take effect.
     pub async fn call_all(
         self: &Arc<Self>,
         operations: Vec<(SharePartitionKey, StateOperation)>,

@@ -1,5 +1,5 @@
-//! AlterShareGroupOffsets (key 91) and DeleteShareGroupOffsets (key 92): reset or delete the state of an empty
-//! share group.
+//! AlterShareGroupOffsets (key 91) and DeleteShareGroupOffsets (key 92): reset or delete the state of an
+//! empty share group.
 //!
 //! * Altering needs Read on the group, and deleting needs Delete. Both need Read on each topic.
 //! * Altering creates the group if it does not exist. It also erases the delivery counts.

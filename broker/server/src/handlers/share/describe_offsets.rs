@@ -1,4 +1,5 @@
-//! DescribeShareGroupOffsets (key 90): returns the start offsets of share groups, and from version 1 their lag.
+//! DescribeShareGroupOffsets (key 90): returns the start offsets of share groups, and from version 1 their
+//! lag.
 //!
 //! * The client needs Describe on the group and on each topic. Without a list of topics, the response has the
 //!   partitions with state that the client may describe.

@@ -1,8 +1,8 @@
 //! ShareFetch (key 78): acknowledges records as ShareAcknowledge does, and acquires further ones.
 //!
 //! * Versions 1 to 2. Version 2 can acquire parts of batches (KIP-1206), and renew locks without fetching.
-//! * The response is sent when the partitions have `min_bytes` from their first available records on, when the
-//!   client must find another leader, or after `max_wait_ms`. No lock runs during that wait.
+//! * The response is sent when the partitions have `min_bytes` from their first available records on, when
+//!   the client must find another leader, or after `max_wait_ms`. No lock runs during that wait.
 //! * Each request of a session starts at the next partition, so that all partitions get their turn.
 //! * While the share coordinator is unavailable, a partition has no records and no error.
 //! * The client needs Read on the group and on each topic. Fetch quotas apply.
@@ -106,8 +106,8 @@ pub(crate) async fn handle(
                 return encode(&request_ctx, &response, Vec::new());
             }
         };
-        // A member that only waits for its write should hold no locks, which other members could use. With more
-        // partitions it is faster to have their writes in flight together.
+        // A member that only waits for its write should hold no locks, which other members could use. With
+        // more partitions it is faster to have their writes in flight together.
         if applied.acknowledged.0.len() >= applied.fetched.len() {
             await_acknowledgements(&mut applied, &mut results).await;
         }

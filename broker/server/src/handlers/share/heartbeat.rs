@@ -1,8 +1,8 @@
 //! ShareGroupHeartbeat (key 76): a member joins or leaves a share group, and gets its assignment.
 //!
 //! * Version 1. The client needs Read on the group and Describe on each subscribed topic.
-//! * If subscribed partitions have no state yet, the response waits for their initialization and assigns them.
-//!   Apache Kafka assigns them with a later heartbeat.
+//! * If subscribed partitions have no state yet, the response waits for their initialization and assigns
+//!   them. Apache Kafka assigns them with a later heartbeat.
 
 use super::routing::{self, Failure};
 use crate::context::Context;

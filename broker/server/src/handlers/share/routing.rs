@@ -1,5 +1,5 @@
-//! Helpers for the share group APIs: the common checks, requests to the group coordinator, and the work that it
-//! returns for the share coordinators.
+//! Helpers for the share group APIs: the common checks, requests to the group coordinator, and the work that
+//! it returns for the share coordinators.
 
 use crate::context::Context;
 use crate::handlers::common::denial;
@@ -84,8 +84,8 @@ pub(super) async fn begin(
     }
 }
 
-/// Performs work at the share coordinators, and reports it to the group coordinator. Returns the errors of the
-/// partitions that failed. A partition without an entry in `start_offsets` gets none.
+/// Performs work at the share coordinators, and reports it to the group coordinator. Returns the errors of
+/// the partitions that failed. A partition without an entry in `start_offsets` gets none.
 pub(super) async fn perform(
     context: &Arc<Context>,
     group: &str,

@@ -1,8 +1,9 @@
 //! The APIs of the share coordinator (keys 83 to 87): InitializeShareGroupState, ReadShareGroupState,
 //! WriteShareGroupState, DeleteShareGroupState and ReadShareGroupStateSummary.
 //!
-//! Only brokers send them, with ClusterAction. Errors are per partition. The first deletion of existing state on
-//! a connection gets COORDINATOR_LOAD_IN_PROGRESS, because it could be a late copy (`share/coordinator.rs`).
+//! Only brokers send them, with ClusterAction. Errors are per partition. The first deletion of existing state
+//! on a connection gets COORDINATOR_LOAD_IN_PROGRESS, because it could be a late copy
+//! (`share/coordinator.rs`).
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, decode, encode};
