@@ -11,6 +11,7 @@ mod fetch;
 mod groups;
 mod produce;
 mod security;
+mod share_groups;
 mod transactions;
 
 use crate::case::Step;
@@ -39,7 +40,8 @@ const AREAS: &[Area] = &[
 const SECURITY: Area = ("security", security::case);
 
 /// The areas that run only if they are selected.
-const ON_REQUEST: &[Area] = &[("consumer-groups", consumer_groups::case)];
+const ON_REQUEST: &[Area] =
+    &[("consumer-groups", consumer_groups::case), ("share-groups", share_groups::case)];
 
 /// The broker versions and configs that the generators use.
 #[derive(Default)]
