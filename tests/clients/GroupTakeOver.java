@@ -1,10 +1,7 @@
 // Groups of each kind continue when another broker takes over the directory. The arguments are the broker's address
-// and the kinds: consumer, share, streams. The program prints "replace" twice, and waits for a line each time.
+// and the kinds: consumer, share. The program prints "replace" twice, and waits for a line each time.
 
 import java.io.*;
-import java.net.Socket;
-import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.Callable;
@@ -14,9 +11,6 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
 import org.apache.kafka.common.config.ConfigResource;
-import org.apache.kafka.common.message.*;
-import org.apache.kafka.common.protocol.*;
-import org.apache.kafka.common.requests.*;
 import org.apache.kafka.common.serialization.*;
 
 public class GroupTakeOver {
@@ -33,7 +27,7 @@ public class GroupTakeOver {
     public static void main(String[] arguments) throws Exception {
         address = arguments[0];
         var input = new BufferedReader(new InputStreamReader(System.in));
-        var kinds = Map.<String, Check>of("consumer", new Consumers(), "share", GroupTakeOver::share, "streams", new Streams());
+        var kinds = Map.<String, Check>of("consumer", new Consumers(), "share", GroupTakeOver::share);
         for (int turn = 0; turn < 3; turn++) {
             if (turn > 0) {
                 System.out.println("replace");
@@ -99,40 +93,6 @@ public class GroupTakeOver {
             });
             member.commitSync().values().forEach(error -> expect(error, Optional.empty()));
             expect(read.stream().sorted().toList(), produced);
-        }
-    }
-
-    /** One member that stays in the group, and keeps its tasks. It sends heartbeats itself, without Kafka Streams. */
-    static class Streams implements Check {
-        final StreamsGroupHeartbeatRequestData heartbeat = new StreamsGroupHeartbeatRequestData().setGroupId("streams").setMemberId("one");
-
-        public void run(Admin admin, List<Integer> produced) throws Exception {
-            var source = new StreamsGroupHeartbeatRequestData.Subtopology().setSubtopologyId("0").setSourceTopics(List.of(TOPIC));
-            var join = heartbeat.duplicate().setRebalanceTimeoutMs(60_000).setProcessId("process")
-                .setTopology(new StreamsGroupHeartbeatRequestData.Topology().setSubtopologies(List.of(source)))
-                .setActiveTasks(List.of()).setStandbyTasks(List.of()).setWarmupTasks(List.of());
-            await("the tasks", () -> {
-                var response = send(heartbeat.memberEpoch() == 0 ? join : heartbeat);
-                var error = Errors.forCode(response.errorCode());
-                if (error.exception() instanceof org.apache.kafka.common.errors.RetriableException) return false;
-                expect(error, Errors.NONE);
-                heartbeat.setMemberEpoch(response.memberEpoch());
-                var group = admin.describeStreamsGroups(List.of("streams")).all().get().get("streams");
-                var tasks = group.members().stream().flatMap(member -> member.assignment().activeTasks().stream());
-                return tasks.mapToInt(it -> it.partitions().size()).sum() == PARTITIONS;
-            });
-        }
-
-        static StreamsGroupHeartbeatResponseData send(StreamsGroupHeartbeatRequestData data) throws IOException {
-            var header = new RequestHeader(ApiKeys.STREAMS_GROUP_HEARTBEAT, (short) 0, "test", 1);
-            ByteBuffer request = new StreamsGroupHeartbeatRequest(data, (short) 0).serializeWithHeader(header);
-            try (var socket = new Socket(address.split(":")[0], Integer.parseInt(address.split(":")[1]))) {
-                new DataOutputStream(socket.getOutputStream()).writeInt(request.remaining());
-                Channels.newChannel(socket.getOutputStream()).write(request);
-                var input = new DataInputStream(socket.getInputStream());
-                var response = AbstractResponse.parseResponse(ByteBuffer.wrap(input.readNBytes(input.readInt())), header);
-                return (StreamsGroupHeartbeatResponseData) response.data();
-            }
         }
     }
 

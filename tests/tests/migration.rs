@@ -68,6 +68,8 @@ fn migration_keeps_the_members_and_positions_of_each_kind_of_group() {
         cluster.format(1, Kafka(release), &["--standalone"]);
         cluster.start(&[1], Kafka(release));
         java.arg(root().join("tests/clients/GroupTakeOver.java")).args([&cluster.bootstrap(), "consumer"]);
+        // Share groups are on by default from Kafka 4.2.
+        java.args((release >= "4.2").then_some("share"));
         let mut successors = [Tidemark, Kafka(release)].into_iter();
         let passed = run_interactive(&mut java, "replace", || {
             cluster.stop(1);
