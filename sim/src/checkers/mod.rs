@@ -303,6 +303,7 @@ impl Checkers {
             with_events(one_vote::OneVote::default()),
             without_events(one_topic::OneTopic::default()),
             with_events(committed::Committed::new(voters)),
+            with_events(quorum::voter_sets::VoterSets::default()),
             with_events(quorum_epochs::QuorumEpochs::default()),
             with_events(snapshot_below::SnapshotBelow::default()),
             without_events(image::Image::default()),

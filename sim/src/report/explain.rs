@@ -75,6 +75,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("stale_epochs", "A node changed the metadata log in a stale epoch."),
     ("tombstones", "Compaction removed a tombstone too early, or kept a record that it deletes."),
     ("unique_records", "A topic with transactions has a record twice, or two records at one offset."),
+    ("voter_sets", "A change of the voters could have allowed two disjoint majorities, or was lost."),
     ("watermark", "A broker served uncommitted records, or a high watermark went back."),
 ];
 

@@ -51,6 +51,8 @@ pub enum Audit {
     RestrictedUser,
     /// Registers, reads and deletes schemas, and produces over HTTP to a topic that validates its keys.
     Registry,
+    /// Adds and removes voters. A cluster with this auditor has a dynamic quorum.
+    VoterChanges,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -74,6 +76,7 @@ pub(super) struct Audits {
     security_admins: Option<Range>,
     restricted_users: Option<Range>,
     registry_clients: Option<Range>,
+    voter_changes: Option<Range>,
 }
 
 impl Audits {
@@ -99,6 +102,7 @@ impl Audits {
             ("security", Audit::SecurityAdmin, self.security_admins, Range(50, 500)),
             (RESTRICTED, Audit::RestrictedUser, self.restricted_users, Range(20, 200)),
             ("registry", Audit::Registry, self.registry_clients, Range(50, 500)),
+            ("voters", Audit::VoterChanges, self.voter_changes, Range(100, 1_500)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {

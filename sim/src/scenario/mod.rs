@@ -10,6 +10,7 @@
 
 mod audits;
 pub mod distribution;
+pub(crate) mod dynamic_quorum;
 mod environment;
 mod extremes;
 pub mod fault;
@@ -118,6 +119,7 @@ impl Scenario {
             // only on the sole voter.
             Action::Disk { fault: disk, .. } => {
                 self.topology.voters() == [fault.broker]
+                    && !self.has_dynamic_quorum()
                     && matches!(disk, DiskFault::HungSync | DiskFault::HungWrite)
             }
             Action::Pause { .. } | Action::Clock { .. } | Action::Fail { .. } | Action::Partition { .. } => {
@@ -307,6 +309,7 @@ impl Scenario {
         }
         self.validate_transactions()?;
         self.validate_security()?;
+        self.validate_dynamic_quorum()?;
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
                 return Err(format!("{}: there is no broker {}", fault.name, fault.broker));

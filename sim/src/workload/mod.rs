@@ -33,7 +33,7 @@ mod zombie_committer;
 
 pub(crate) use auditors::{
     Facts, RECREATED, cluster_state, elect_preferred, group_with_members, misplaced_leader, read_registry,
-    security,
+    security, settle_voters,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;

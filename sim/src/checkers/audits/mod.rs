@@ -67,4 +67,6 @@ pub(crate) enum Observation {
     Security(super::security::observed::Observed),
     /// The schema registry has responded.
     Registry(super::registry::Observed),
+    /// The harness or an operator has observed the voters of a dynamic quorum.
+    Voters(super::quorum::voter_sets::Observed),
 }

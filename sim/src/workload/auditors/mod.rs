@@ -18,12 +18,14 @@ mod rounds;
 pub(crate) mod security;
 mod topics;
 mod transactions;
+mod voter_changes;
 
 pub(crate) use cluster_state::{Facts, cluster_state};
 pub(crate) use elections::{elect_preferred, misplaced_leader};
 pub(crate) use rebalances::group_with_members;
 pub(crate) use recreation::RECREATED;
 pub(crate) use registry::read_registry;
+pub(crate) use voter_changes::settle_voters;
 
 use super::{Client, Session, code};
 use crate::checkers::audits::{Audited, Observation};
@@ -67,6 +69,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::SecurityAdmin => security::admin::run(client).await,
         Audit::RestrictedUser => security::user::run(client, number).await,
         Audit::Registry => registry::run(client, number).await,
+        Audit::VoterChanges => voter_changes::run(client, number).await,
         Audit::Cleanup => {}
     }
 }
