@@ -14,6 +14,7 @@ mod broker;
 mod chaos;
 mod extremes;
 mod groups;
+mod heartbeat_groups;
 mod liveness;
 mod lost_link;
 mod readback;
@@ -181,12 +182,15 @@ impl Run {
         self.wait_for_reassignments().await?;
         self.check_security(1).await;
         self.read_registry(1).await?;
+        self.finish_rebalances(1, self.begin_rebalances(1).await).await?;
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
+        let rebalancing = self.begin_rebalances(2).await;
         self.leave_transactions_unfinished().await;
         self.cut_power();
         self.start_brokers();
+        self.finish_rebalances(2, rebalancing).await?;
         self.read_records(2).await?;
         self.check_voters(2).await?;
         self.read_transactions(2).await?;
@@ -223,6 +227,20 @@ impl Run {
 
     fn quiesce_context(&self) -> ClientContext {
         self.client_context(self.world.now_nanos() + self.scenario.quiesce_ms * 1_000_000)
+    }
+
+    /// Runs a client on the harness's machine, with the scenario's time limit, and returns its result.
+    async fn as_client<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &self,
+        name: String,
+        main: impl FnOnce(Client) -> F + Send + 'static,
+    ) -> T {
+        let (context, (sender, result)) = (self.quiesce_context(), tokio::sync::oneshot::channel());
+        self.harness.boot(move |runtime| async move {
+            let _ = sender.send(main(Client::of_harness(&name, context, runtime)).await);
+        });
+        self.harness.ended().await;
+        result.await.expect("no fault ends a process of the harness")
     }
 
     async fn create_topics(&self) -> Result<(), PhaseFailed> {

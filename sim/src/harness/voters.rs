@@ -5,9 +5,8 @@ use crate::ports::CONTROLLER_PORT;
 use crate::runtime::NodeHandle;
 use crate::scenario::Scenario;
 use crate::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
-use crate::workload::{self, Client};
+use crate::workload;
 use model::Uuid;
-use tokio::sync::oneshot;
 
 /// The configs with which the nodes of a cluster find the quorum.
 pub(super) fn quorum_configs(scenario: &Scenario, nodes: &[NodeHandle]) -> Vec<(String, String)> {
@@ -41,13 +40,8 @@ impl Run {
         if !self.scenario.has_dynamic_quorum() {
             return Ok(());
         }
-        let (context, (sender, result)) = (self.quiesce_context(), oneshot::channel());
-        self.harness.boot(move |runtime| async move {
-            let client = Client::of_harness(&format!("quorum-operator-{round}"), context, runtime);
-            let _ = sender.send(workload::settle_voters(client, round == 1).await);
-        });
-        self.harness.ended().await;
-        match result.await.unwrap_or_else(|error| Err(error.to_string())) {
+        let settle = move |client| workload::settle_voters(client, round == 1);
+        match self.as_client(format!("quorum-operator-{round}"), settle).await {
             Ok(voters) => _ = self.final_voters.set(voters),
             Err(why) => {
                 self.recorder.stuck(&why);

@@ -15,6 +15,7 @@ mod environment;
 mod extremes;
 pub mod fault;
 mod fault_distribution;
+mod heartbeat_groups;
 pub mod liveness;
 pub(crate) mod load;
 pub mod partition;
@@ -30,6 +31,7 @@ pub mod workload;
 pub use audits::Audit;
 pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+pub(crate) use heartbeat_groups::{Group, MEMBER_SESSION_MS_MIN};
 pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 

@@ -69,4 +69,6 @@ pub(crate) enum Observation {
     Registry(super::registry::Observed),
     /// The harness or an operator has observed the voters of a dynamic quorum.
     Voters(super::quorum::voter_sets::Observed),
+    /// This member of a consumer group of KIP-848 has sent or received something.
+    Membership(String, super::membership::Observed),
 }

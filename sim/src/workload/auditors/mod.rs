@@ -7,6 +7,7 @@ mod fetch_sessions;
 mod groups;
 mod lookups;
 mod member;
+pub(crate) mod membership;
 mod offset_expiry;
 mod producer_expiry;
 mod quotas;
@@ -30,7 +31,7 @@ pub(crate) use voter_changes::settle_voters;
 use super::{Client, Session, code};
 use crate::checkers::audits::{Audited, Observation};
 use crate::history::{COMPACTED, Call, Reply, Value};
-use crate::scenario::Audit;
+use crate::scenario::{Audit, Group};
 use bytes::Bytes;
 use client::single::{self, Topic};
 use model::{PartitionIndex, Timestamp};
@@ -70,6 +71,7 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::RestrictedUser => security::user::run(client, number).await,
         Audit::Registry => registry::run(client, number).await,
         Audit::VoterChanges => voter_changes::run(client, number).await,
+        Audit::ConsumerMember => membership::run(client, Group::Consumer, number).await,
         Audit::Cleanup => {}
     }
 }
