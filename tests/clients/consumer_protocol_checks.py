@@ -1,9 +1,8 @@
 """Consumer groups of KIP-848 with confluent-kafka (librdkafka). A short heartbeat interval makes them fast."""
 
+from checks import DEADLINE_S, check, equal, main, topic, until
 from confluent_kafka import Consumer, ConsumerGroupType, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
-
-from checks import DEADLINE_S, check, equal, main, topic, until
 from librdkafka import create, fill, member, producer, take
 
 
