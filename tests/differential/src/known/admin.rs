@@ -37,12 +37,6 @@ pub const KNOWN: &[Known] = &[
         d.key_in("SupportedFeatures") == Some("metadata.version")
             && (d.field() == "MinVersion" || d.field() == "MaxVersion")
     }),
-    response("share-version-2", |d| {
-        d.key_in("SupportedFeatures") == Some("share.version")
-            && d.field() == "MaxVersion"
-            && *d.kafka == 1
-            && *d.tidemark == 2
-    }),
     state("unnamed-topic", |d| {
         let unnamed = |topic: &&Value| topic["Name"].as_str().is_none_or(str::is_empty);
         (d.api("Metadata") || d.api("DescribeTopicPartitions"))
