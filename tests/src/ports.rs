@@ -10,7 +10,7 @@ const PORTS: Range<u32> = 10_000..19_000;
 /// The distance between the first ports of two test programs with consecutive process IDs.
 const STRIDE: u32 = 487;
 
-/// Returns a port that is free now. A process gets a port again only after all others in [`PORTS`].
+/// Returns a port that is free now. A process gets a port again only after all others in the range.
 pub fn free_port() -> u16 {
     static TAKEN: AtomicU32 = AtomicU32::new(0);
     let count = PORTS.end - PORTS.start;
