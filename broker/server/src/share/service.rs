@@ -20,9 +20,11 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 /// Maximum segment reads of all share-partitions at once. Each uses reserved file descriptors.
 const COLD_READS_MAX: usize = 16;
 
+type StartService = Box<dyn Fn(&BrokerSettings) -> Arc<ShareService> + Send + Sync>;
+
 /// Starts the [`ShareService`] when a request first needs it.
 pub struct Shares {
-    start: Box<dyn Fn(&BrokerSettings) -> Arc<ShareService> + Send + Sync>,
+    start: StartService,
     started: OnceCell<Arc<ShareService>>,
 }
 
