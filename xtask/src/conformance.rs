@@ -57,8 +57,6 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "migration",
         "--test",
         "voters",
-        "--test",
-        "share_groups",
         "--no-fail-fast",
         "--",
     ]);

@@ -16,7 +16,6 @@ use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
-use crate::share::Shares;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
@@ -77,8 +76,6 @@ pub struct Context {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
-    /// Share sessions, share-partitions and share coordinators.
-    pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
     image: Arc<Snapshot<ClusterImage>>,
@@ -136,8 +133,6 @@ pub struct TaskHandles {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
-    /// Share sessions, share-partitions and share coordinators.
-    pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
 }
@@ -165,7 +160,6 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
-            shares,
             diagnostics,
         } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
@@ -192,7 +186,6 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
-            shares,
             diagnostics,
             image,
             request_settings,

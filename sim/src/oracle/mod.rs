@@ -7,4 +7,3 @@ mod journal;
 pub(crate) mod metadata;
 pub(crate) mod producers;
 mod transactions;
-pub(crate) mod voters;

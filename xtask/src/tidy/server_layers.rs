@@ -18,7 +18,6 @@ const LAYERS: &[&str] = &[
     "coordinator_runtime",
     "groups",
     "transactions",
-    "share",
     "security",
     "registry",
     "context",

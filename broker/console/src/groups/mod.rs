@@ -5,7 +5,6 @@ mod lag;
 mod list;
 mod reset;
 mod reset_form;
-mod share;
 
 use crate::prelude::*;
 

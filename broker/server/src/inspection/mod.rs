@@ -13,7 +13,6 @@ mod messages;
 mod peers;
 mod replicas;
 pub(crate) mod sampler;
-mod share_groups;
 mod timeline;
 
 pub(crate) use inspector::Inspector;
@@ -36,7 +35,6 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
                 connections::Node { id: context.settings.node_id, listeners: &listeners, now: context.now() };
             Reply::Connections(connections::select(&diagnostics.connections, &node, query))
         }
-        Query::ShareGroup(group) => Reply::ShareGroup(share_groups::local(context, access, group).await),
         Query::Timeline(query) => {
             Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))
         }

@@ -9,7 +9,6 @@ mod fetch;
 mod groups;
 mod produce;
 mod security;
-mod share_groups;
 mod transactions;
 
 use crate::case::{elements, find_all};
@@ -43,7 +42,6 @@ fn all() -> impl Iterator<Item = &'static Known> {
         groups::KNOWN,
         produce::KNOWN,
         security::KNOWN,
-        share_groups::KNOWN,
         transactions::KNOWN,
     ]
     .into_iter()
