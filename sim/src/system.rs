@@ -5,11 +5,12 @@
 use crate::harness::{BrokerSpec, Format, Stop};
 use crate::ports::CONTROLLER_PORT;
 use crate::runtime::SimRuntime;
+use crate::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
 use crate::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
 use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use sasl::scram::{self, ScramUser};
-use server::{Broker, Formatting, Stopped};
+use server::{Broker, Formatting, InitialControllers, Stopped};
 use std::future::Future;
 use std::pin::Pin;
 
@@ -26,13 +27,18 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     let mut pairs = spec.configs;
     pairs.insert("node.id".into(), spec.id.to_string());
     let mut listeners = format!("{}://{}", listener_name(&pairs), spec.listen);
-    if let Some(voters) = pairs.get("controller.quorum.voters") {
-        if voters.split(',').any(|voter| voter.starts_with(&format!("{}@", spec.id))) {
-            listeners += &format!(",CONTROLLER://{}:{CONTROLLER_PORT}", spec.listen.ip());
+    let controller = format!("{}:{CONTROLLER_PORT}", spec.listen.ip());
+    if let Some(all) =
+        pairs.get("controller.quorum.voters").or(pairs.get("controller.quorum.bootstrap.servers"))
+    {
+        if all.split(',').any(|entry| entry == controller || entry.starts_with(&format!("{}@", spec.id))) {
+            listeners += &format!(",CONTROLLER://{controller}");
         } else {
             pairs.insert("process.roles".into(), "broker".into());
         }
     }
+    let initial =
+        pairs.remove(INITIAL_CONTROLLERS).map(|list| initial_controllers(&list, spec.id)).transpose()?;
     pairs.insert("listeners".into(), listeners);
     let scram = scram_between_nodes(&pairs);
     let (settings, _) = BrokerSettings::from_pairs(pairs).map_err(|e| e.to_string())?;
@@ -41,7 +47,7 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     {
         let formatting = Formatting { replacement: format == Format::Replacement, ..Formatting::default() };
         let users = Vec::from_iter(scram.map(node_user));
-        server::format_with_users(&runtime, &settings, formatting, &users)
+        server::format_with_quorum(&runtime, &settings, formatting, &users, initial.as_ref())
             .await
             .map_err(|e| e.to_string())?;
     }
@@ -55,6 +61,14 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
         Stopped::Clean => Ok(()),
         Stopped::Unclean => Err("stopped, but the clean-shutdown file was not written".to_owned()),
         Stopped::Fenced(why) => Err(format!("fenced: {why:?}")),
+    }
+}
+
+/// The option of `tidemark format` for a node of a dynamic quorum with these initial voters.
+fn initial_controllers(list: &str, node: i32) -> Result<InitialControllers, String> {
+    match list.split(',').any(|voter| voter.starts_with(&format!("{node}@"))) {
+        true => list.split(',').map(str::parse).collect::<Result<_, _>>().map(InitialControllers::Listed),
+        false => Ok(InitialControllers::None),
     }
 }
 

@@ -39,7 +39,7 @@ def transactional(name: str) -> Producer:
 
 
 def reader(group: str, topic: str) -> Consumer:
-    settings = {"group.id": group, "auto.offset.reset": "earliest"}
+    settings = {"group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest"}
     consumer = Consumer({**LOGIN, **settings, "enable.auto.commit": False, "isolation.level": "read_committed"})
     consumer.subscribe([topic])
     return consumer

@@ -80,11 +80,9 @@ impl MixedCluster {
     pub fn format(&self, id: usize, software: Software, options: &[&str]) {
         let mut format = command(software, "kafka.tools.StorageTool");
         format.args(["format", "-t", CLUSTER_ID, "-c"]).arg(self.settings_file(id)).args(options);
-        if let Software::Kafka(version) = software {
-            // Tidemark has only classic groups. Kafka 4.0 does not know the other two features.
-            let features = ["group.version=0", "share.version=0", "streams.version=0"];
-            let known = if version.starts_with("4.0") { 1 } else { features.len() };
-            format.args(features[..known].iter().flat_map(|feature| ["--feature", feature]));
+        // Tidemark has no streams groups. Kafka 4.0 does not know the feature.
+        if matches!(software, Software::Kafka(version) if !version.starts_with("4.0")) {
+            format.args(["--feature", "streams.version=0"]);
         }
         run(&mut format, b"").expect("formatting");
     }

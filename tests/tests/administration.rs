@@ -153,7 +153,7 @@ fn kafka_features_describes_and_updates_finalized_features() {
     assert_level(0);
     features(&["upgrade", "--feature", &format!("{feature}=1")]).expect("upgrading");
     assert_level(1);
-    let rejected = features(&["upgrade", "--feature", "group.version=1"]);
+    let rejected = features(&["upgrade", "--feature", "no.such.feature=1"]);
     assert!(!rejected.success && rejected.text().contains("does not support this feature"), "{rejected:?}");
 }
 

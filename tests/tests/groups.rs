@@ -5,7 +5,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::process::Command;
-use tidemark_tests::{Broker, kafka_tools, kcat, python, run, script};
+use tidemark_tests::{Broker, kafka_tools, kcat, python, root, run, script};
 
 /// Produces 10 lines to partition 0 of a topic, then consumes and commits them as a group.
 fn read_by_a_group(address: &str, topic: &str, group: &str) -> Option<()> {
@@ -27,6 +27,30 @@ fn librdkafka_and_kafka_python_read_as_groups() {
     let Some(python) = python() else { return };
     let broker = Broker::start(&[]);
     script(&python, "group_checks.py", &[&broker.address()]).expect("group_checks.py");
+}
+
+/// Makes members of the consumer protocol notice changes quickly.
+const SHORT_HEARTBEATS: &[&str] = &[
+    "group.consumer.heartbeat.interval.ms=100",
+    "group.consumer.min.heartbeat.interval.ms=100",
+    "group.consumer.assignment.interval.ms=0",
+];
+
+#[test]
+fn librdkafka_uses_the_consumer_protocol() {
+    let Some(python) = python() else { return };
+    let broker = Broker::start(SHORT_HEARTBEATS);
+    script(&python, "consumer_protocol_checks.py", &[&broker.address()])
+        .expect("consumer_protocol_checks.py");
+}
+
+#[test]
+fn java_consumers_of_both_protocols_share_a_group() {
+    let Some(mut java) = kafka_tools() else { return };
+    let broker = Broker::start(SHORT_HEARTBEATS);
+    java.arg(root().join("tests").join("clients").join("ConsumerProtocol.java")).arg(broker.address());
+    let output = run(&mut java, b"").expect("ConsumerProtocol.java").text();
+    assert!(output.contains("uniform"), "kafka-consumer-groups shows the assignor: {output}");
 }
 
 #[test]

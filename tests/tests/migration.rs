@@ -7,7 +7,9 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 use tidemark_tests::Software::{Kafka, Tidemark};
-use tidemark_tests::{MixedCluster, files, python, script_command, wait_until};
+use tidemark_tests::{
+    MixedCluster, files, kafka_tools, python, root, run_interactive, script_command, wait_until,
+};
 
 const RELEASES: [&str; 5] = ["4.0.0", "4.1.0", "4.2.0", "4.3.0", "4.4.0"];
 
@@ -48,6 +50,34 @@ fn migration_of_a_standalone_directory_works_for_each_release() {
             cluster.stop(1);
         }
         assert!(files(&cluster.data(1).join("__cluster_metadata-0"), ".checkpoint").len() > 1, "no snapshot");
+    }
+}
+
+#[test]
+#[ignore = "starts Apache Kafka: cargo xtask conformance migration"]
+fn migration_keeps_the_members_and_positions_of_each_kind_of_group() {
+    let settings = [
+        "offsets.topic.replication.factor=1",
+        "share.coordinator.state.topic.replication.factor=1",
+        "share.coordinator.state.topic.min.isr=1",
+    ];
+    for release in RELEASES.into_iter().rev() {
+        let (Some(mut cluster), Some(mut java)) = (MixedCluster::new(1, &settings), kafka_tools()) else {
+            return;
+        };
+        cluster.format(1, Kafka(release), &["--standalone"]);
+        cluster.start(&[1], Kafka(release));
+        java.arg(root().join("tests/clients/GroupTakeOver.java")).args([&cluster.bootstrap(), "consumer"]);
+        // Share groups are on by default from Kafka 4.2.
+        java.args((release >= "4.2").then_some("share"));
+        let mut successors = [Tidemark, Kafka(release)].into_iter();
+        let passed = run_interactive(&mut java, "replace", || {
+            cluster.stop(1);
+            cluster.start(&[1], successors.next().expect("two replacements"));
+        });
+        assert!(passed && successors.len() == 0, "GroupTakeOver.java failed with Kafka {release}");
+        let log = std::fs::read_to_string(cluster.settings_file(1).with_extension("log")).unwrap();
+        assert!(!log.contains("cannot be decoded"), "Tidemark skipped records of Kafka {release}");
     }
 }
 

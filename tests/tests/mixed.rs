@@ -11,7 +11,7 @@ use tidemark_tests::{
     Broker, Peer, TOPICS, batches, dump, files, java_transactions, kafka_tools, kcat, python, run, script,
 };
 
-const DOWNGRADED: &[&str] = &["group.version=0", "share.version=0", "streams.version=0"];
+const DOWNGRADED: &[&str] = &["streams.version=0"];
 const METADATA: &str = "__cluster_metadata-0";
 
 /// Sets a quota for each of `clients` client ids in one AlterClientQuotas request, version 0.

@@ -8,7 +8,7 @@ use tidemark_tests::{Peer, directory, kafka_tools, kcat, run};
 
 /// Client-facing features that Tidemark does not support. On a cluster where they are finalized,
 /// `kafka-features downgrade` disables them.
-const DOWNGRADED: &[&str] = &["group.version=0", "share.version=0", "streams.version=0"];
+const DOWNGRADED: &[&str] = &["streams.version=0"];
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 /// A kcat format that prints every field of a record.
 const RECORD_FORMAT: &str = "%p %o %T %k %h %s\n";

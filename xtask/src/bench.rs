@@ -13,13 +13,15 @@
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
 //!
-//! The groups `security`, `registry` and `console` each have their own module, runs and page.
+//! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
+//! module and page.
 
 mod broker;
 mod charts;
 mod clients;
 mod cluster;
 mod console;
+mod consumer_groups;
 mod kafka;
 mod machine;
 mod options;
@@ -34,6 +36,7 @@ mod sample;
 mod scale;
 mod security;
 mod setup;
+mod share_groups;
 mod steady;
 mod summary;
 mod svg;
@@ -87,6 +90,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         .and_then(|()| security::measure(&options, &programs))
         .and_then(|()| registry::measure(&options, &programs))
         .and_then(|()| console::measure(&options, &programs))
+        .and_then(|()| consumer_groups::measure(&options, &programs))
+        .and_then(|()| share_groups::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
     let mut failed = measured?;
@@ -218,13 +223,15 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let features = if options.selects_security() { "tls" } else { "" };
     let generator = match &options.generator {
         Some(path) => existing(path)?,
-        None if options.brings_its_own_clients() => PathBuf::new(),
+        None if !options.needs_generator() => PathBuf::new(),
         None => build("tidemark-bench", features)?,
     };
     let scratch = cargo::target_dir().join("bench");
     std::fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
     let mut cases = System::ALL.into_iter().flat_map(|system| options.cases(system));
-    let needs_jars = (options.measures(System::Kafka) && !options.brings_its_own_clients())
+    let needs_jars = options.selects_consumer_groups()
+        || options.selects_share_groups()
+        || (options.measures(System::Kafka) && !options.brings_its_own_clients())
         || cases.any(|case| case.library() == Some(Library::Java));
     let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
     if needs_jars && kafka.is_none() {

@@ -57,6 +57,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "migration",
         "--test",
         "voters",
+        "--test",
+        "share_groups",
         "--no-fail-fast",
         "--",
     ]);

@@ -21,6 +21,7 @@ mod producers;
 mod quotas;
 mod reassignments;
 mod routing;
+mod share_groups;
 mod transactions;
 mod users;
 
@@ -30,13 +31,16 @@ pub use brokers::{
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
-pub use groups::{GroupDescription, GroupList, GroupListing, GroupMember, PerGroup};
+pub use groups::{
+    ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
+};
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
 pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
 pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
+pub use share_groups::{ShareOffset, ShareOffsets};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };

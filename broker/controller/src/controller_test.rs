@@ -54,6 +54,8 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             level("metadata.version", 30),
             level("eligible.leader.replicas.version", 1),
             level("transaction.version", 2),
+            level("group.version", 1),
+            level("share.version", 1),
             MetadataRecord::Config(config),
             MetadataRecord::EndTransaction(EndTransactionRecord {}),
         ]
@@ -62,9 +64,15 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
     let finalized: Vec<_> = image.finalized_features().collect();
     assert_eq!(
         finalized,
-        [("eligible.leader.replicas.version", 1), ("metadata.version", 30), ("transaction.version", 2)]
+        [
+            ("eligible.leader.replicas.version", 1),
+            ("group.version", 1),
+            ("metadata.version", 30),
+            ("share.version", 1),
+            ("transaction.version", 2)
+        ]
     );
-    assert_eq!(image.finalized_features_epoch(), 6);
+    assert_eq!(image.finalized_features_epoch(), 8);
     for (name, level) in image.finalized_features() {
         assert!(features::supported()[name].contains(level));
     }

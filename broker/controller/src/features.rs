@@ -36,6 +36,14 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The highest level of [`TRANSACTION_VERSION`].
 const TRANSACTION_VERSION_MAX: i16 = 2;
 
+/// The feature that enables the consumer group protocol (KIP-848) at level 1.
+pub const GROUP_VERSION: &str = "group.version";
+
+/// The feature that enables share groups (KIP-932) from level 1 on. At level 2, Kafka also writes dead-letter
+/// topics. Tidemark accepts that level, so that it can open a Kafka directory, but rejects their group
+/// configs.
+pub const SHARE_VERSION: &str = "share.version";
+
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -52,6 +60,8 @@ pub fn supported() -> BTreeMap<String, FeatureRange> {
         (METADATA_VERSION.to_owned(), metadata),
         (KRAFT_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible),
+        (GROUP_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
+        (SHARE_VERSION.to_owned(), FeatureRange { min: 0, max: 2 }),
         (TRANSACTION_VERSION.to_owned(), FeatureRange { min: 0, max: TRANSACTION_VERSION_MAX }),
     ])
 }
@@ -62,5 +72,7 @@ pub fn bootstrap() -> &'static [(&'static str, i16)] {
         (METADATA_VERSION, METADATA_VERSION_4_3),
         (ELIGIBLE_LEADER_REPLICAS, ELIGIBLE_LEADER_REPLICAS_ENABLED),
         (TRANSACTION_VERSION, TRANSACTION_VERSION_MAX),
+        (GROUP_VERSION, 1),
+        (SHARE_VERSION, 1),
     ]
 }

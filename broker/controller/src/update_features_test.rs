@@ -79,7 +79,8 @@ fn invalid_update_fails_whole_request() {
             "Refusing to perform the requested downgrade because it might delete metadata information.",
         ),
         (update("no.such.feature", 0, down), "Feature no.such.feature not found."),
-        (update("group.version", 1, up), "Local controller 1 does not support this feature."),
+        (update("group.version", 2, up), "Local controller 1 only supports versions 0-1"),
+        (update("no.such.feature", 1, up), "Local controller 1 does not support this feature."),
         (update("transaction.version", 3, up), "Local controller 1 only supports versions 0-2"),
         (
             update(ELR, 0, up),

@@ -77,7 +77,8 @@ impl Group {
         for key in expired {
             self.append(GroupRecord::Offset(key, None), context);
         }
-        let is_empty = self.member_count() == 0 && self.pending.is_empty();
+        let is_empty =
+            matches!(self.state, State::Empty) && self.member_count() == 0 && self.pending.is_empty();
         let is_unused = is_empty && self.stores_offsets() && !self.persisted.has_offsets();
         if is_unused {
             self.tombstone(context);

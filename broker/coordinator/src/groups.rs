@@ -2,6 +2,7 @@
 
 use crate::classic::group::Group;
 use crate::cluster::{ClusterView, EmptyCluster};
+use crate::consumer_group;
 use crate::expiry::ExpiryScan;
 use crate::kind::CommitKind;
 use crate::memory::Memory;
@@ -144,6 +145,7 @@ impl Groups {
                 Some(group) => group.on_timer(key, &mut context),
                 None => group.on_timer(key, &mut context),
             }
+            group.downgrade_if_classic(&mut context);
             context.memory.recount(group);
             group.assert_invariants();
         }
@@ -250,7 +252,13 @@ fn dispatch(
     random_uuid: Uuid,
     context: &mut StepContext,
 ) {
+    if consumer_group::handle_classic(by_id, token, &request, random_uuid, context) {
+        return;
+    }
     match request {
+        GroupRequest::Consumer(request) => {
+            consumer_group::handle(by_id, token, request, random_uuid, context)
+        }
         GroupRequest::Join(join) => join_group(by_id, token, &join, random_uuid, context),
         GroupRequest::Sync(sync) => {
             let sync = with_group(by_id, &sync.who.group, GroupError::UnknownMemberId, |group| {
@@ -299,6 +307,7 @@ fn dispatch(
             let listed = by_id.values().filter_map(|group| group.list(&list)).collect();
             context.respond(token, GroupResponse::Listed(listed));
         }
+        GroupRequest::Share(id, request) => crate::share_group::handle(by_id, token, &id, request, context),
         GroupRequest::Survey => {
             let surveyed = by_id.values().map(Group::survey).collect();
             context.respond(token, GroupResponse::Surveyed(surveyed));

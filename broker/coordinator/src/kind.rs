@@ -5,10 +5,13 @@
 //! offsets survive a change of kind, and may precede their group in a compacted log (KAFKA-20254).
 
 use crate::classic::group::Group;
+use crate::consumer_group::{self, ConsumerGroup};
 use crate::offsets::Subscribed;
+use crate::share_group::{self, ShareGroup};
 use crate::step_context::StepContext;
 use crate::timers::TimerKey;
 use crate::{Commit, FetchOffsets, GroupError};
+use records::consumer_group::ConsumerRecord;
 use records::group::{GroupRecord, GroupRecordError};
 
 /// The protocol that a group's members use, with its state.
@@ -17,6 +20,10 @@ pub(crate) enum GroupKind {
     /// JoinGroup and SyncGroup, or no members at all.
     #[default]
     Classic,
+    /// ConsumerGroupHeartbeat (KIP-848). Some members may use the classic protocol.
+    Consumer(Box<ConsumerGroup>),
+    /// ShareGroupHeartbeat (KIP-932).
+    Share(Box<ShareGroup>),
 }
 
 /// The request that carries a [`Commit`].
@@ -79,6 +86,8 @@ impl GroupKind {
     pub(crate) fn get(&self) -> Option<&dyn HeartbeatGroup> {
         match self {
             GroupKind::Classic => None,
+            GroupKind::Consumer(group) => Some(&**group),
+            GroupKind::Share(group) => Some(&**group),
         }
     }
 
@@ -86,6 +95,8 @@ impl GroupKind {
     pub(crate) fn get_mut(&mut self) -> Option<&mut dyn HeartbeatGroup> {
         match self {
             GroupKind::Classic => None,
+            GroupKind::Consumer(group) => Some(&mut **group),
+            GroupKind::Share(group) => Some(&mut **group),
         }
     }
 
@@ -95,6 +106,10 @@ impl GroupKind {
         if let GroupRecord::Group(_, Some(_)) = record {
             *self = GroupKind::Classic;
         }
+        if let (Some(id), Some(record)) = (record.other_group(), ConsumerRecord::decode(record)?) {
+            consumer_group::replay(self, id, record);
+        }
+        share_group::replay(self, record)?;
         Ok(())
     }
 }

@@ -21,6 +21,7 @@
 
 mod classic;
 mod cluster;
+pub mod consumer_group;
 mod deprecated;
 mod describe;
 mod expiry;
@@ -33,6 +34,9 @@ mod pending_offsets;
 mod persisted_group;
 mod rebalance;
 mod settings;
+pub mod share_group;
+pub mod share_partition;
+pub mod share_state;
 mod step_context;
 mod timers;
 pub mod transaction;

@@ -3,6 +3,7 @@
 //! They mirror Kafka's group APIs without the wire format. The server converts between them and the versioned
 //! protocol messages and error codes.
 
+use crate::consumer_group::{ConsumerRequest, ConsumerResponse};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use records::group::GroupRecord;
@@ -67,10 +68,14 @@ pub enum GroupRequest {
     List(List),
     /// Lists the member count and committed offsets of all groups, for monitoring.
     Survey,
+    /// A request for the share group with this ID.
+    Share(String, crate::share_group::ShareRequest),
     /// DeleteGroups, for one group.
     Delete(String),
     /// Deletes the committed offsets of these deleted topics.
     TopicsDeleted(Topics),
+    /// A request of the consumer protocol (KIP-848).
+    Consumer(ConsumerRequest),
 }
 
 /// A set of topics, by name and ID. The zero ID matches offsets that were committed under that name without
@@ -101,8 +106,12 @@ pub enum GroupResponse {
     Listed(Vec<Listed>),
     /// Response to `Survey`.
     Surveyed(Vec<GroupSummary>),
+    /// Response to `Share`.
+    Share(crate::share_group::ShareResponse),
     /// Response to `Delete` and to `TopicsDeleted`.
     Deleted(Result<(), GroupError>),
+    /// Response to `Consumer`.
+    Consumer(ConsumerResponse),
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.
@@ -151,6 +160,8 @@ pub enum GroupError {
     StaleMemberEpoch,
     /// UNRELEASED_INSTANCE_ID: the static member that has the instance ID has not left.
     UnreleasedInstanceId,
+    /// COORDINATOR_LOAD_IN_PROGRESS: the state of a share group is being deleted, so the client must retry.
+    DeletionInProgress,
     /// UNSUPPORTED_ASSIGNOR.
     UnsupportedAssignor,
     /// INVALID_REGULAR_EXPRESSION.

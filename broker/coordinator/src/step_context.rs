@@ -11,7 +11,6 @@ use crate::{Effects, GroupError, GroupResponse, JoinGroupError, OutgoingResponse
 use model::{Instant, Timestamp};
 use records::group::GroupRecord;
 
-#[allow(dead_code, reason = "only groups that are not classic use the cluster")]
 pub(crate) struct StepContext<'a> {
     pub(crate) settings: &'a Settings,
     pub(crate) cluster: &'a dyn ClusterView,
@@ -27,7 +26,6 @@ pub(crate) struct StepContext<'a> {
 
 impl StepContext<'_> {
     /// Queues a record that is not an offset for appending. The caller applies it to its own state.
-    #[allow(dead_code, reason = "only groups that are not classic append this way")]
     pub(crate) fn append(&mut self, record: GroupRecord) {
         self.uncommitted.track(&record, &PersistedGroup::default());
         self.effects.records.push(record);

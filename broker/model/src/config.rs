@@ -37,6 +37,7 @@ mod schema_validation;
 mod security;
 mod security_checks;
 mod security_names;
+mod share;
 mod static_configs;
 mod subsystems;
 mod throttled;
@@ -61,6 +62,7 @@ pub use requests::RequestSettings;
 pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
+pub use share::{ShareGroupConfig, ShareOffsetReset, ShareSettings};
 pub use subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };

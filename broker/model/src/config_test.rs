@@ -46,6 +46,15 @@ topic config, the first one that is set applies.
 |---|---|---|---|---|
 ";
 
+const GROUP_INTRODUCTION: &str = "
+## Group configs
+
+Tidemark obeys these configs of a group. Broker configs set their defaults and bounds.
+
+| name | type | default | description |
+|---|---|---|---|
+";
+
 const IGNORED_INTRODUCTION: &str = "
 ## Ignored configs
 
@@ -131,6 +140,10 @@ fn page() -> String {
             Unit::Hours => ", in hours",
         };
         page += &format!("{} {} | `{}`{unit} |\n", row_start(entry), update_mode(entry), topic.name);
+    }
+    page += GROUP_INTRODUCTION;
+    for entry in entries(Scope::Group, Effect::Obeyed) {
+        page += &format!("{} {} |\n", row_start(entry), documentation(entry));
     }
     page + IGNORED_INTRODUCTION + &ignored_configs()
 }

@@ -17,8 +17,14 @@ use crate::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, update_raft_voter,
-    vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
+    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
+};
+use crate::messages::{
+    alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
+    describe_share_group_offsets, initialize_share_group_state, read_share_group_state,
+    read_share_group_state_summary, share_acknowledge, share_fetch, share_group_describe,
+    share_group_heartbeat, write_share_group_state,
 };
 
 macro_rules! api_keys {
@@ -143,6 +149,8 @@ impl ApiKey {
             ApiKey::AllocateProducerIds => allocate_producer_ids::AllocateProducerIdsRequest::SCHEMA,
             ApiKey::ConsumerGroupHeartbeat => consumer_group_heartbeat::ConsumerGroupHeartbeatRequest::SCHEMA,
             ApiKey::ConsumerGroupDescribe => consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA,
+            ApiKey::StreamsGroupHeartbeat => streams_group_heartbeat::StreamsGroupHeartbeatRequest::SCHEMA,
+            ApiKey::StreamsGroupDescribe => streams_group_describe::StreamsGroupDescribeRequest::SCHEMA,
             ApiKey::ControllerRegistration => controller_registration::ControllerRegistrationRequest::SCHEMA,
             ApiKey::AssignReplicasToDirs => assign_replicas_to_dirs::AssignReplicasToDirsRequest::SCHEMA,
             ApiKey::ListConfigResources => list_config_resources::ListConfigResourcesRequest::SCHEMA,
@@ -159,6 +167,28 @@ impl ApiKey {
             ApiKey::ExpireDelegationToken => expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA,
             ApiKey::DescribeDelegationToken => {
                 describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA
+            }
+            ApiKey::ShareGroupHeartbeat => share_group_heartbeat::ShareGroupHeartbeatRequest::SCHEMA,
+            ApiKey::ShareGroupDescribe => share_group_describe::ShareGroupDescribeRequest::SCHEMA,
+            ApiKey::ShareFetch => share_fetch::ShareFetchRequest::SCHEMA,
+            ApiKey::ShareAcknowledge => share_acknowledge::ShareAcknowledgeRequest::SCHEMA,
+            ApiKey::InitializeShareGroupState => {
+                initialize_share_group_state::InitializeShareGroupStateRequest::SCHEMA
+            }
+            ApiKey::ReadShareGroupState => read_share_group_state::ReadShareGroupStateRequest::SCHEMA,
+            ApiKey::WriteShareGroupState => write_share_group_state::WriteShareGroupStateRequest::SCHEMA,
+            ApiKey::DeleteShareGroupState => delete_share_group_state::DeleteShareGroupStateRequest::SCHEMA,
+            ApiKey::ReadShareGroupStateSummary => {
+                read_share_group_state_summary::ReadShareGroupStateSummaryRequest::SCHEMA
+            }
+            ApiKey::DescribeShareGroupOffsets => {
+                describe_share_group_offsets::DescribeShareGroupOffsetsRequest::SCHEMA
+            }
+            ApiKey::AlterShareGroupOffsets => {
+                alter_share_group_offsets::AlterShareGroupOffsetsRequest::SCHEMA
+            }
+            ApiKey::DeleteShareGroupOffsets => {
+                delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA
             }
             _ => return None,
         };
@@ -338,6 +368,14 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::ListTransactions, list_transactions::ListTransactionsRequest::SCHEMA.versions),
         Supported::of(
+            ApiKey::ConsumerGroupHeartbeat,
+            consumer_group_heartbeat::ConsumerGroupHeartbeatRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ConsumerGroupDescribe,
+            consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA.versions,
+        ),
+        Supported::of(
             ApiKey::ListConfigResources,
             list_config_resources::ListConfigResourcesRequest::SCHEMA.versions,
         ),
@@ -347,6 +385,48 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
         Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::ShareGroupHeartbeat,
+            share_group_heartbeat::ShareGroupHeartbeatRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ShareGroupDescribe,
+            share_group_describe::ShareGroupDescribeRequest::SCHEMA.versions,
+        ),
+        Supported::of(ApiKey::ShareFetch, share_fetch::ShareFetchRequest::SCHEMA.versions),
+        Supported::of(ApiKey::ShareAcknowledge, share_acknowledge::ShareAcknowledgeRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::InitializeShareGroupState,
+            initialize_share_group_state::InitializeShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ReadShareGroupState,
+            read_share_group_state::ReadShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::WriteShareGroupState,
+            write_share_group_state::WriteShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DeleteShareGroupState,
+            delete_share_group_state::DeleteShareGroupStateRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::ReadShareGroupStateSummary,
+            read_share_group_state_summary::ReadShareGroupStateSummaryRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DescribeShareGroupOffsets,
+            describe_share_group_offsets::DescribeShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::AlterShareGroupOffsets,
+            alter_share_group_offsets::AlterShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DeleteShareGroupOffsets,
+            delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
     ];
     TABLE
 }

@@ -234,7 +234,7 @@ impl OffsetCommitValue {
 }
 
 /// Encodes a key with its type prefix and a value with its version prefix.
-fn encode<K: Message, V: Message>(
+pub(crate) fn encode<K: Message, V: Message>(
     kind: i16,
     key: &K,
     value: Option<(i16, &V)>,
@@ -251,13 +251,13 @@ fn encode<K: Message, V: Message>(
 }
 
 /// Decodes a value with its version prefix.
-fn versioned<M: Message>(value: Bytes) -> Result<M, GroupRecordError> {
+pub(crate) fn versioned<M: Message>(value: Bytes) -> Result<M, GroupRecordError> {
     let mut reader = Reader::new(value);
     let version = reader.i16().map_err(|_| GroupRecordError::Prefix)?;
     body(reader, version)
 }
 
-fn body<M: Message>(mut reader: Reader, version: i16) -> Result<M, GroupRecordError> {
+pub(crate) fn body<M: Message>(mut reader: Reader, version: i16) -> Result<M, GroupRecordError> {
     let message = M::decode(&mut reader, version).map_err(|cause| GroupRecordError::Body {
         message: M::SCHEMA.name,
         version,

@@ -8,20 +8,24 @@
 //! - [`batch`]: record batches (magic 2) and their records. [`varint`] encodes their integers.
 //! - [`control`]: control records.
 //! - [`metadata`]: the records of the metadata log.
-//! - [`group`]: the records of `__consumer_offsets`.
+//! - [`group`]: the records of `__consumer_offsets`. [`consumer_group`] has those of KIP-848.
 //! - [`transaction`]: the records of `__transaction_state`.
+//! - [`share_group`], [`share_state`]: the records of share groups, and of `__share_group_state`.
 //! - [`consumer_protocol`]: the subscriptions and assignments of group members.
 //! - [`snapshot`]: the content of metadata snapshots.
 
 pub mod batch;
 pub mod codec;
 pub mod compression;
+pub mod consumer_group;
 pub mod consumer_protocol;
 pub mod control;
 mod deprecated;
 pub mod group;
 pub mod message;
 pub mod metadata;
+pub mod share_group;
+pub mod share_state;
 pub mod snapshot;
 pub mod transaction;
 pub mod varint;

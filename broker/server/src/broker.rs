@@ -32,6 +32,7 @@ use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::outbox::{AssignmentSender, ProposalSender};
 use crate::shard::{INBOX_MAX, Shard, ShardHandles};
+use crate::share::Shares;
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
@@ -162,6 +163,8 @@ impl<R: Runtime> Broker<R> {
         let (news, transaction_news) = (publisher.image_changed(), publisher.image_changed());
         let images = (published.clone(), publisher.image_changed());
         let registry = SchemaRegistry::new(&rt, &settings, (shards.clone(), node_security.clone()), images);
+        let images = (published.clone(), publisher.image_changed());
+        let shares = Shares::new(&rt, (shards.clone(), node_security.clone()), images);
         let (handle, controller_tasks) =
             recovered.start(&rt, &settings, committed, &checkpoints, &dir_failure);
         rt.spawn_detached("applier", publisher.run());
@@ -190,6 +193,7 @@ impl<R: Runtime> Broker<R> {
             forwarder: Forwarder::start(&rt, &replicas, &handle),
             producer_ids: ids,
             registry,
+            shares,
             diagnostics,
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(&rt, windows),
@@ -387,6 +391,7 @@ impl<R: Runtime> Broker<R> {
         }
         // The next coordinator writes the markers that are still missing.
         self.stop_transactions.notify_one();
+        self.context.shares.stop();
         let mut closed = self.context.metadata.stop().await;
         tokio::select! { biased;
             () = self.context.metadata.stop_applying() => {}

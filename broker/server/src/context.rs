@@ -16,6 +16,7 @@ use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
+use crate::share::Shares;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
@@ -76,6 +77,8 @@ pub struct Context {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
+    /// Share sessions, share-partitions and share coordinators.
+    pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
     image: Arc<Snapshot<ClusterImage>>,
@@ -133,6 +136,8 @@ pub struct TaskHandles {
     pub remote_offsets: EndOffsetLookup,
     /// The schema registry.
     pub registry: SchemaRegistry,
+    /// Share sessions, share-partitions and share coordinators.
+    pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
 }
@@ -160,6 +165,7 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
+            shares,
             diagnostics,
         } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
@@ -186,6 +192,7 @@ impl Context {
             quotas,
             remote_offsets,
             registry,
+            shares,
             diagnostics,
             image,
             request_settings,

@@ -13,6 +13,7 @@
 //! context.rs            the handles that a request handler may use
 //! registry/             the schema registry: its coordinator, cache, ACLs and connections to other brokers
 //! security/             authentication, the authorizer, the audit log
+//! share/                share sessions, share-partitions and the share coordinator
 //! transactions/         the transaction coordinator, and the requests between it and partition leaders
 //! groups/               the group coordinator
 //! coordinator_runtime/  runs a coordinator on each led partition of an internal topic
@@ -46,6 +47,7 @@ mod registry;
 mod replication;
 mod security;
 mod shard;
+mod share;
 mod startup_checks;
 mod storage;
 mod support;

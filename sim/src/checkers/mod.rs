@@ -13,6 +13,7 @@ pub(crate) mod durability;
 pub(crate) mod groups;
 pub(crate) mod liveness;
 pub(crate) mod log;
+pub(crate) mod membership;
 pub(crate) mod quorum;
 pub(crate) mod registry;
 pub(crate) mod replication;
@@ -303,6 +304,7 @@ impl Checkers {
             with_events(one_vote::OneVote::default()),
             without_events(one_topic::OneTopic::default()),
             with_events(committed::Committed::new(voters)),
+            with_events(quorum::voter_sets::VoterSets::default()),
             with_events(quorum_epochs::QuorumEpochs::default()),
             with_events(snapshot_below::SnapshotBelow::default()),
             without_events(image::Image::default()),
@@ -347,6 +349,8 @@ impl Checkers {
             without_events(security::security_progress::SecurityProgress),
             without_events(registry::schema_ids::SchemaIds::default()),
             without_events(registry::subject_versions::SubjectVersions::default()),
+            without_events(membership::one_owner::OneOwner::default()),
+            without_events(membership::member_commits::MemberCommits::default()),
         ]);
         all
     }

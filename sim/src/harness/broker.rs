@@ -4,6 +4,7 @@ use crate::checkers::Usage;
 use crate::history::Note;
 use crate::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub_at, stored, unproven};
 use crate::oracle::metadata::{DIR as METADATA_DIR, records_at};
+use crate::oracle::voters::{self, META_PROPERTIES};
 use crate::ports::PORT;
 use crate::recorder::{MachineInspector, Recorder};
 use crate::runtime::{NodeHandle, SimRuntime, World};
@@ -117,6 +118,7 @@ impl Broker {
         main: Main,
     ) -> Broker {
         let (metadata_node, records_node, log_node) = (node.clone(), node.clone(), node.clone());
+        let voters_node = node.clone();
         let inspector = MachineInspector {
             metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
             metadata_records: Arc::new(move |offsets| {
@@ -124,6 +126,11 @@ impl Broker {
             }),
             log: Arc::new(move |partition| {
                 (stored(&log_of(&log_node, partition)), log_node.clock().latest_wall_ms())
+            }),
+            voter_files: Arc::new(move || {
+                voters::read(&files(&voters_node, |path| {
+                    path.starts_with(METADATA_DIR) || path == META_PROPERTIES
+                }))
             }),
         };
         recorder.name_broker(node.id(), id, inspector);

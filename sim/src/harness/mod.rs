@@ -14,6 +14,7 @@ mod broker;
 mod chaos;
 mod extremes;
 mod groups;
+mod heartbeat_groups;
 mod liveness;
 mod lost_link;
 mod readback;
@@ -21,6 +22,7 @@ mod registry;
 mod same_state;
 mod security;
 mod transactions;
+mod voters;
 
 pub use crate::oracle::data_dir as replay;
 pub use crate::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
@@ -48,8 +50,8 @@ use model::time::Duration;
 use model::{TopicId, Uuid};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// Time limit of a run, in simulated seconds.
 const LIMIT_S: u64 = 3_600;
@@ -123,13 +125,15 @@ struct Run {
     clients: Vec<NodeHandle>,
     harness: NodeHandle,
     batches: Arc<Batches>,
+    /// The voters of a dynamic quorum after its last change.
+    final_voters: OnceLock<Vec<i32>>,
 }
 
 impl Run {
     fn new(world: World, recorder: Arc<Recorder>, scenario: Scenario, main: Main) -> Run {
         let mut params = scenario.knobs.clone();
-        // Only `tidemark format` can store the nodes' first credential.
-        params.formatted |= scram_between_nodes(&params.configs).is_some();
+        // Only `tidemark format` can store the nodes' first credential, or the initial voters.
+        params.formatted |= scram_between_nodes(&params.configs).is_some() || scenario.has_dynamic_quorum();
         let configs = &mut params.configs;
         for (key, value) in scenario.security_configs() {
             configs.entry(key).or_insert(value);
@@ -138,10 +142,7 @@ impl Run {
         let ids = &scenario.topology.brokers;
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
         if ids.len() > 1 {
-            let at = |(id, node): (&i32, &NodeHandle)| format!("{id}@{}:{CONTROLLER_PORT}", node.ip());
-            let voting = scenario.topology.voters().iter();
-            let voters: Vec<String> = voting.zip(&nodes).map(at).collect();
-            configs.insert("controller.quorum.voters".into(), voters.join(","));
+            configs.extend(voters::quorum_configs(&scenario, &nodes));
             configs.insert("controller.listener.names".into(), "CONTROLLER".into());
             configs.insert("tidemark.cluster.id".into(), "c2ltdWxhdGVkY2x1c3RlcQ".into());
         }
@@ -163,7 +164,8 @@ impl Run {
         let clients = scenario.clients.iter().map(|client| world.node(&client.name)).collect();
         let harness = world.node("harness");
         recorder.name_machines();
-        Run { world, recorder, scenario, brokers, addrs, clients, harness, batches: Arc::default() }
+        let (batches, final_voters) = Default::default();
+        Run { world, recorder, scenario, brokers, addrs, clients, harness, batches, final_voters }
     }
 
     async fn play(&self, timed: TimedFaults) -> Result<(), PhaseFailed> {
@@ -176,16 +178,21 @@ impl Run {
         self.chaos(timed).await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
+        self.check_voters(1).await?;
         self.wait_for_reassignments().await?;
         self.check_security(1).await;
         self.read_registry(1).await?;
+        self.finish_rebalances(1, self.begin_rebalances(1).await).await?;
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
+        let rebalancing = self.begin_rebalances(2).await;
         self.leave_transactions_unfinished().await;
         self.cut_power();
         self.start_brokers();
+        self.finish_rebalances(2, rebalancing).await?;
         self.read_records(2).await?;
+        self.check_voters(2).await?;
         self.read_transactions(2).await?;
         self.compare_cluster(before, &readback::marker_name(2)).await;
         self.read_in_groups(2).await?;
@@ -220,6 +227,20 @@ impl Run {
 
     fn quiesce_context(&self) -> ClientContext {
         self.client_context(self.world.now_nanos() + self.scenario.quiesce_ms * 1_000_000)
+    }
+
+    /// Runs a client on the harness's machine, with the scenario's time limit, and returns its result.
+    async fn as_client<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &self,
+        name: String,
+        main: impl FnOnce(Client) -> F + Send + 'static,
+    ) -> T {
+        let (context, (sender, result)) = (self.quiesce_context(), tokio::sync::oneshot::channel());
+        self.harness.boot(move |runtime| async move {
+            let _ = sender.send(main(Client::of_harness(&name, context, runtime)).await);
+        });
+        self.harness.ended().await;
+        result.await.expect("no fault ends a process of the harness")
     }
 
     async fn create_topics(&self) -> Result<(), PhaseFailed> {
@@ -375,7 +396,11 @@ impl Run {
     fn expect_controlled_shutdown(&self) {
         let Scenario { topology, net, .. } = &self.scenario;
         if net.link.loss_ppm == 0 {
-            let first = topology.brokers.get(topology.voters().len()).unwrap_or(&topology.brokers[0]);
+            let first = topology
+                .brokers
+                .iter()
+                .find(|id| !self.voters().contains(id))
+                .unwrap_or(&topology.brokers[0]);
             let (began, what) = (self.world.now_nanos(), Observation::ShutdownRequested(*first));
             self.recorder.audited(&Audited { client: "harness", began, what });
         }
@@ -383,7 +408,7 @@ impl Run {
 
     async fn stop_and_scrub(&self) -> Result<(), PhaseFailed> {
         // Stop non-voters first, because a controlled shutdown needs an active controller.
-        let voters = self.scenario.topology.voters();
+        let voters = self.voters();
         let (last, first): (Vec<_>, Vec<_>) =
             self.brokers.iter().partition(|broker| voters.contains(&broker.id));
         for broker in first.into_iter().chain(last) {

@@ -25,7 +25,10 @@ pub(crate) fn read(files: &Files, dir: &str, start: Offset, located: Vec<(Batch,
     let in_dir = |path: &str| path.strip_prefix(dir)?.strip_prefix('/').map(str::to_string);
     for (path, bytes) in files {
         let Some((end, epoch)) = in_dir(path).and_then(|name| snapshot_id(&name)) else { continue };
-        if let Ok(records) = snapshot(bytes) {
+        // The snapshot at offset 0 has what a dynamic quorum was formatted with, and is not an image.
+        if end > Offset::ZERO
+            && let Ok(records) = snapshot(bytes)
+        {
             read.snapshots.push(Snapshot { end, epoch, records });
         }
     }

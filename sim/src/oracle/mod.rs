@@ -7,3 +7,4 @@ mod journal;
 pub(crate) mod metadata;
 pub(crate) mod producers;
 mod transactions;
+pub(crate) mod voters;

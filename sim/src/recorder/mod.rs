@@ -8,8 +8,10 @@ mod leader_appends;
 mod quorum_leaders;
 mod security;
 pub(crate) mod triggers;
+mod voters;
 
 use crate::checkers::audits::Observation;
+use crate::checkers::quorum::voter_files::VoterFiles;
 use crate::checkers::registry;
 use crate::checkers::transactions::Observed;
 use crate::checkers::{
@@ -73,6 +75,8 @@ pub struct MachineInspector {
     pub metadata_records: ReadRecords,
     /// Reads a partition's batches from its disk, and its wall clock in milliseconds.
     pub log: Arc<dyn Fn(PartitionKey) -> (Vec<Stored>, i64) + Send + Sync>,
+    /// Reads the voters of a dynamic quorum from its disk.
+    pub(crate) voter_files: Arc<dyn Fn() -> VoterFiles + Send + Sync>,
 }
 
 /// A callback that returns the metadata records at a range of offsets.
@@ -370,7 +374,8 @@ impl Recorder {
         let needs_inspection =
             matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
         let committed = inner.newly_committed(&record.what);
-        if due.is_empty() && !needs_inspection && committed.is_none() {
+        let concerns_voters = inner.concerns_voters(&record.what);
+        if due.is_empty() && !needs_inspection && committed.is_none() && !concerns_voters {
             // The common case.
             return;
         }
@@ -382,6 +387,9 @@ impl Recorder {
         drop(inner);
         if let (Some(offsets), Some((_, inspector))) = (committed, &inspector) {
             self.read_security_records(inspector, offsets);
+        }
+        if concerns_voters && let Some((broker, inspector)) = &inspector {
+            self.read_voter_files(*broker, inspector);
         }
         match (&record.what, inspector) {
             (RecordKind::Event(Event::SnapshotTaken { .. }), Some((broker, inspector))) => {

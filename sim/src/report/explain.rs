@@ -43,9 +43,11 @@ const SENTENCES: &[(&str, &str)] = &[
     ("log_starts", "A log start offset moved back, or passed records that had to be kept."),
     ("lookups", "A broker returned an offset that does not match its log."),
     ("majority_progress", "A healthy, connected majority of the cluster made no progress."),
+    ("member_commits", "A group lost an acknowledged commit, or has a rejected one."),
     ("offset_expiry", "A committed offset expired too early or too late."),
     ("one_leader", "A leader epoch was used twice, or a broker led an epoch older than its last."),
     ("one_log", "A consumer continued in a log that had diverged from what it had read."),
+    ("one_owner", "Two members owned one partition, or the wrong member was fenced or could commit."),
     ("one_record", "An offset held two different records, or one that no producer sent."),
     ("one_topic", "Clients saw a topic that the metadata quorum had not committed."),
     ("one_vote", "A voter voted for two candidates in one epoch."),
@@ -75,6 +77,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("stale_epochs", "A node changed the metadata log in a stale epoch."),
     ("tombstones", "Compaction removed a tombstone too early, or kept a record that it deletes."),
     ("unique_records", "A topic with transactions has a record twice, or two records at one offset."),
+    ("voter_sets", "A change of the voters could have allowed two disjoint majorities, or was lost."),
     ("watermark", "A broker served uncommitted records, or a high watermark went back."),
 ];
 

@@ -5,7 +5,7 @@
 
 use super::distribution::Range;
 use super::security::RESTRICTED;
-use super::{Action, ClientKind, ClientSpec, Scenario, TopicSpec};
+use super::{Action, ClientKind, ClientSpec, MEMBER_SESSION_MS_MIN, Scenario, TopicSpec};
 use crate::random::Stream;
 use crate::workload::RECREATED;
 use serde::{Deserialize, Serialize};
@@ -51,6 +51,10 @@ pub enum Audit {
     RestrictedUser,
     /// Registers, reads and deletes schemas, and produces over HTTP to a topic that validates its keys.
     Registry,
+    /// Adds and removes voters. A cluster with this auditor has a dynamic quorum.
+    VoterChanges,
+    /// Is a member of a consumer group of KIP-848.
+    ConsumerMember,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -74,6 +78,8 @@ pub(super) struct Audits {
     security_admins: Option<Range>,
     restricted_users: Option<Range>,
     registry_clients: Option<Range>,
+    voter_changes: Option<Range>,
+    consumer_members: Option<Range>,
 }
 
 impl Audits {
@@ -99,6 +105,8 @@ impl Audits {
             ("security", Audit::SecurityAdmin, self.security_admins, Range(50, 500)),
             (RESTRICTED, Audit::RestrictedUser, self.restricted_users, Range(20, 200)),
             ("registry", Audit::Registry, self.registry_clients, Range(50, 500)),
+            ("voters", Audit::VoterChanges, self.voter_changes, Range(100, 1_500)),
+            ("consumer-member", Audit::ConsumerMember, self.consumer_members, Range(40, 200)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -147,6 +155,14 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         Audit::Registry => {
             &[("log.roll.ms", Range(1_000, 10_000)), ("log.cleaner.backoff.ms", Range(100, 1_000))]
         }
+        Audit::ConsumerMember => &[
+            ("group.consumer.min.heartbeat.interval.ms", Range(200, 200)),
+            ("group.consumer.heartbeat.interval.ms", Range(200, 200)),
+            ("group.consumer.min.session.timeout.ms", Range(MEMBER_SESSION_MS_MIN, MEMBER_SESSION_MS_MIN)),
+            ("group.consumer.session.timeout.ms", Range(MEMBER_SESSION_MS_MIN, 4_000)),
+            ("group.consumer.assignment.interval.ms", Range(1, 1_000)),
+            ("offsets.topic.num.partitions", Range(1, 3)),
+        ],
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
         }
@@ -178,7 +194,8 @@ impl Scenario {
         self.clients.iter().any(|client| is_wanted(&client.kind))
     }
 
-    /// The topics that belong to auditors. Each has its auditor's name, and no other client writes to it.
+    /// The topics that belong to auditors. Most have their auditor's name, and no other client writes to
+    /// them.
     pub(crate) fn auditor_topics(&self) -> Vec<TopicSpec> {
         let replicas = self.topology.brokers.len().min(3) as i16;
         let topic = |client: &ClientSpec| {
@@ -209,6 +226,7 @@ impl Scenario {
                 configs.iter().chain(own).map(|(key, value)| (key.to_string(), value.to_string())).collect();
             Some(TopicSpec { replicas, configs, ..TopicSpec::plain(&client.name, 1, true) })
         };
-        self.clients.iter().filter_map(topic).collect()
+        let shared = self.heartbeat_groups().flat_map(|group| group.topic_specs(self.topology.brokers.len()));
+        self.clients.iter().filter_map(topic).chain(shared).collect()
     }
 }

@@ -10,10 +10,12 @@
 
 mod audits;
 pub mod distribution;
+pub(crate) mod dynamic_quorum;
 mod environment;
 mod extremes;
 pub mod fault;
 mod fault_distribution;
+mod heartbeat_groups;
 pub mod liveness;
 pub(crate) mod load;
 pub mod partition;
@@ -29,6 +31,7 @@ pub mod workload;
 pub use audits::Audit;
 pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+pub(crate) use heartbeat_groups::{Group, MEMBER_SESSION_MS_MIN};
 pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
@@ -118,6 +121,7 @@ impl Scenario {
             // only on the sole voter.
             Action::Disk { fault: disk, .. } => {
                 self.topology.voters() == [fault.broker]
+                    && !self.has_dynamic_quorum()
                     && matches!(disk, DiskFault::HungSync | DiskFault::HungWrite)
             }
             Action::Pause { .. } | Action::Clock { .. } | Action::Fail { .. } | Action::Partition { .. } => {
@@ -307,6 +311,7 @@ impl Scenario {
         }
         self.validate_transactions()?;
         self.validate_security()?;
+        self.validate_dynamic_quorum()?;
         for fault in &self.faults {
             if !self.topology.brokers.contains(&fault.broker) {
                 return Err(format!("{}: there is no broker {}", fault.name, fault.broker));

@@ -32,8 +32,8 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use auditors::{
-    Facts, RECREATED, cluster_state, elect_preferred, group_with_members, misplaced_leader, read_registry,
-    security,
+    Facts, RECREATED, cluster_state, elect_preferred, group_with_members, membership, misplaced_leader,
+    read_registry, security, settle_voters,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;

@@ -187,6 +187,11 @@ impl Session {
         self.versions.get(&(Q::KEY as i16)).copied().unwrap_or(Q::SCHEMA.versions.min)
     }
 
+    /// Makes the session use at least this version of an API.
+    pub(super) fn raise_version<Q: Request>(&mut self, version_min: i16) {
+        self.versions.insert(Q::KEY as i16, self.version::<Q>().max(version_min));
+    }
+
     /// The highest version of an API that both sides support.
     pub fn highest<Q: Request>(&self) -> i16 {
         self.offered.get(&(Q::KEY as i16)).map_or(Q::SCHEMA.versions.min, |(_, max)| *max)

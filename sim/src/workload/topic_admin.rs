@@ -93,7 +93,7 @@ async fn operate(
 
 /// Increases a topic's partition count and records the operation. Returns whether the connection is still
 /// usable.
-async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i32) -> bool {
+pub(super) async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i32) -> bool {
     let op = client.invoke(Call::GrowTopic { topic: name.to_string(), partitions });
     let topic = CreatePartitionsTopic {
         name: name.to_string(),

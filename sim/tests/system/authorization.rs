@@ -10,6 +10,7 @@ macro_rules! new {
 mod fixture;
 mod no_rights;
 mod requests;
+mod share_requests;
 
 use ::client::single;
 use fixture::{CONTROLLER, FOLLOWER, LEADER, errors, run};

@@ -134,7 +134,7 @@ fn rejected_startup_names_every_reason_and_changes_no_file() {
         let last = BatchHeader::parse(batches.last().unwrap()).unwrap();
         let features = ["group.version", "share.version", "streams.version"];
         let feature = |name: &str| {
-            MetadataRecord::FeatureLevel(FeatureLevelRecord { name: name.to_owned(), feature_level: 1 })
+            MetadataRecord::FeatureLevel(FeatureLevelRecord { name: name.to_owned(), feature_level: 9 })
         };
         // Its resource type is 0, which is not valid.
         let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord::default());

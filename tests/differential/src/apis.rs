@@ -11,7 +11,7 @@ use tidemark_wire_tests::schema::{self, Schema};
 pub enum Effect {
     /// Nothing that a later request can observe.
     None,
-    /// A partition's log.
+    /// A partition's log, or the state of a share-partition.
     Log,
     /// Cluster metadata, which a Kafka broker applies after the controller has responded.
     Metadata,
@@ -32,8 +32,11 @@ pub const APIS: &[(&str, Effect)] = &[
     ("AlterConfigs", Effect::Metadata),
     ("AlterPartitionReassignments", Effect::Metadata),
     ("AlterReplicaLogDirs", Effect::None),
+    ("AlterShareGroupOffsets", Effect::Group),
     ("AlterUserScramCredentials", Effect::Metadata),
     ("ApiVersions", Effect::None),
+    ("ConsumerGroupDescribe", Effect::None),
+    ("ConsumerGroupHeartbeat", Effect::Group),
     ("CreateAcls", Effect::Metadata),
     ("CreateDelegationToken", Effect::Metadata),
     ("CreatePartitions", Effect::Metadata),
@@ -41,6 +44,8 @@ pub const APIS: &[(&str, Effect)] = &[
     ("DeleteAcls", Effect::Metadata),
     ("DeleteGroups", Effect::Group),
     ("DeleteRecords", Effect::Log),
+    ("DeleteShareGroupOffsets", Effect::Group),
+    ("DeleteShareGroupState", Effect::Log),
     ("DeleteTopics", Effect::Metadata),
     ("DescribeAcls", Effect::None),
     ("DescribeClientQuotas", Effect::None),
@@ -51,6 +56,7 @@ pub const APIS: &[(&str, Effect)] = &[
     ("DescribeLogDirs", Effect::None),
     ("DescribeProducers", Effect::None),
     ("DescribeQuorum", Effect::None),
+    ("DescribeShareGroupOffsets", Effect::None),
     ("DescribeTopicPartitions", Effect::None),
     ("DescribeTransactions", Effect::None),
     ("DescribeUserScramCredentials", Effect::None),
@@ -62,6 +68,7 @@ pub const APIS: &[(&str, Effect)] = &[
     ("Heartbeat", Effect::None),
     ("IncrementalAlterConfigs", Effect::Metadata),
     ("InitProducerId", Effect::Transaction),
+    ("InitializeShareGroupState", Effect::Log),
     ("JoinGroup", Effect::Rebalance),
     ("LeaveGroup", Effect::Group),
     ("ListConfigResources", Effect::None),
@@ -75,14 +82,21 @@ pub const APIS: &[(&str, Effect)] = &[
     ("OffsetFetch", Effect::None),
     ("OffsetForLeaderEpoch", Effect::None),
     ("Produce", Effect::Log),
+    ("ReadShareGroupState", Effect::Log),
+    ("ReadShareGroupStateSummary", Effect::None),
     ("RemoveRaftVoter", Effect::None),
     ("RenewDelegationToken", Effect::Metadata),
     ("SaslAuthenticate", Effect::None),
     ("SaslHandshake", Effect::None),
+    ("ShareAcknowledge", Effect::Log),
+    ("ShareFetch", Effect::Log),
+    ("ShareGroupDescribe", Effect::None),
+    ("ShareGroupHeartbeat", Effect::Group),
     ("SyncGroup", Effect::Rebalance),
     ("TxnOffsetCommit", Effect::Group),
     ("UnregisterBroker", Effect::None),
     ("UpdateFeatures", Effect::None),
+    ("WriteShareGroupState", Effect::Log),
     ("WriteTxnMarkers", Effect::Log),
 ];
 

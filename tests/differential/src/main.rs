@@ -38,6 +38,11 @@ const SETTINGS: &[&str] = &[
     "transaction.state.log.min.isr=1",
     "transaction.state.log.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",
+    "group.consumer.assignment.interval.ms=0",
+    "group.share.assignment.interval.ms=0",
+    "share.coordinator.state.topic.replication.factor=1",
+    "share.coordinator.state.topic.min.isr=1",
+    "share.coordinator.state.topic.num.partitions=1",
     "controller.quorum.append.linger.ms=0",
 ];
 

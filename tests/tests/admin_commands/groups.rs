@@ -2,9 +2,9 @@
 
 use super::{Cli, column};
 use serde_json::json;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Instant;
-use tidemark_tests::{Broker, wait_until};
+use tidemark_tests::{Broker, python, wait_until};
 
 const SETTINGS: [&str; 2] = ["offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0"];
 
@@ -114,4 +114,38 @@ fn group_with_members_is_described_and_cannot_be_changed() {
     cli.fails(&format!("groups reset {group} --topic tide --to-earliest --execute"), "stop its consumers");
     cli.fails(&format!("groups delete {group}"), "NonEmptyGroup");
     cli.fails(&format!("groups delete-offsets {group} --topic tide"), "GroupSubscribedToTopic");
+}
+
+/// A member of the consumer protocol that subscribes to a regular expression, until it is killed.
+const CONSUMER_MEMBER: &str = "
+import sys, confluent_kafka
+config = {'bootstrap.servers': sys.argv[1], 'group.id': 'billing', 'group.protocol': 'consumer'}
+consumer = confluent_kafka.Consumer(config)
+consumer.subscribe(['^ti.*'])
+while True:
+    consumer.poll(0.1)
+";
+
+#[test]
+fn consumer_group_is_described_with_epochs_and_target_assignment() {
+    let Some(python) = python() else { return };
+    let broker = Broker::start(&SETTINGS);
+    let cli = Cli(broker.address());
+    cli.text("topics create tide -p 2");
+    let consumer = Command::new(python).args(["-c", CONSUMER_MEMBER, &broker.address()]).spawn();
+    let _consumer = Consumer(consumer.expect("Python"));
+    let stable = "groups list --state stable --type consumer";
+    wait_until("a stable group", || column(&cli.json(stable), "members") == json!([1]));
+
+    let described = cli.json("groups describe billing");
+    let (epoch, member) = (&described["group_epoch"], &described["members"][0]);
+    assert!(epoch.as_i64() > Some(0), "{described}");
+    assert_eq!((&described["assignment_epoch"], &member["member_epoch"]), (epoch, epoch));
+    assert_eq!(column(&member["target_assignment"], "partition"), json!([0, 1]));
+    assert_eq!(member["assignment"], member["target_assignment"]);
+    assert!(member["subscribed_regex"].as_str().is_some_and(|regex| regex.contains("ti.*")), "{member}");
+    let text = cli.text("groups describe billing");
+    assert!(text.contains(&format!("group epoch {epoch}")) && text.contains("TARGET"), "{text}");
+    cli.fails("groups reset billing --topic tide --to-earliest --execute", "stop its consumers");
+    cli.fails("groups delete billing", "NonEmptyGroup");
 }

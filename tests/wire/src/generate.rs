@@ -100,7 +100,8 @@ impl Generator<'_> {
         let no_null = self.schema.name == "FetchResponse" && field.ty == "records";
         let nullable = field.nullable.contains(self.version);
         if nullable && !no_null && self.style == Style::Random && self.rng.once_in(4) {
-            return self.null(&field.ty, out);
+            let is_tagged_structure = is_structure(&field.ty) && field.tagged.contains(self.version);
+            return if is_tagged_structure { out.push(0) } else { self.null(&field.ty, out) };
         }
         if let Some(element) = field.ty.strip_prefix("[]") {
             let count = match self.style {

@@ -15,13 +15,19 @@ use protocol::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, sync_group, txn_offset_commit, unregister_broker, update_features, update_raft_voter,
-    vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
+    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
+};
+use protocol::messages::{
+    alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
+    describe_share_group_offsets, initialize_share_group_state, read_share_group_state,
+    read_share_group_state_summary, share_acknowledge, share_fetch, share_group_describe,
+    share_group_heartbeat, write_share_group_state,
 };
 use protocol::{ApiKey, BodyError, Request};
 use records::codec::{DecodeError, EncodeError, Reader, Writer};
 use records::message::{Message, Schema};
-use records::{consumer_protocol, control, group, metadata as log};
+use records::{consumer_group, consumer_protocol, control, group, metadata as log};
 
 /// A declared message.
 #[derive(Clone, Copy)]
@@ -147,6 +153,8 @@ pub fn requests() -> Vec<RequestType> {
         request_type::<alter_client_quotas::AlterClientQuotasRequest>(),
         request_type::<consumer_group_heartbeat::ConsumerGroupHeartbeatRequest>(),
         request_type::<consumer_group_describe::ConsumerGroupDescribeRequest>(),
+        request_type::<streams_group_heartbeat::StreamsGroupHeartbeatRequest>(),
+        request_type::<streams_group_describe::StreamsGroupDescribeRequest>(),
         request_type::<add_partitions_to_txn::AddPartitionsToTxnRequest>(),
         request_type::<add_offsets_to_txn::AddOffsetsToTxnRequest>(),
         request_type::<end_txn::EndTxnRequest>(),
@@ -283,6 +291,10 @@ pub fn messages() -> Vec<Subject> {
         subject::<consumer_group_heartbeat::ConsumerGroupHeartbeatResponse>("clients"),
         subject::<consumer_group_describe::ConsumerGroupDescribeRequest>("clients"),
         subject::<consumer_group_describe::ConsumerGroupDescribeResponse>("clients"),
+        subject::<streams_group_heartbeat::StreamsGroupHeartbeatRequest>("clients"),
+        subject::<streams_group_heartbeat::StreamsGroupHeartbeatResponse>("clients"),
+        subject::<streams_group_describe::StreamsGroupDescribeRequest>("clients"),
+        subject::<streams_group_describe::StreamsGroupDescribeResponse>("clients"),
         subject::<add_partitions_to_txn::AddPartitionsToTxnRequest>("clients"),
         subject::<add_partitions_to_txn::AddPartitionsToTxnResponse>("clients"),
         subject::<add_offsets_to_txn::AddOffsetsToTxnRequest>("clients"),
@@ -313,6 +325,30 @@ pub fn messages() -> Vec<Subject> {
         subject::<expire_delegation_token::ExpireDelegationTokenResponse>("clients"),
         subject::<describe_delegation_token::DescribeDelegationTokenRequest>("clients"),
         subject::<describe_delegation_token::DescribeDelegationTokenResponse>("clients"),
+        subject::<share_group_heartbeat::ShareGroupHeartbeatRequest>("clients"),
+        subject::<share_group_heartbeat::ShareGroupHeartbeatResponse>("clients"),
+        subject::<share_group_describe::ShareGroupDescribeRequest>("clients"),
+        subject::<share_group_describe::ShareGroupDescribeResponse>("clients"),
+        subject::<share_fetch::ShareFetchRequest>("clients"),
+        subject::<share_fetch::ShareFetchResponse>("clients"),
+        subject::<share_acknowledge::ShareAcknowledgeRequest>("clients"),
+        subject::<share_acknowledge::ShareAcknowledgeResponse>("clients"),
+        subject::<initialize_share_group_state::InitializeShareGroupStateRequest>("clients"),
+        subject::<initialize_share_group_state::InitializeShareGroupStateResponse>("clients"),
+        subject::<read_share_group_state::ReadShareGroupStateRequest>("clients"),
+        subject::<read_share_group_state::ReadShareGroupStateResponse>("clients"),
+        subject::<write_share_group_state::WriteShareGroupStateRequest>("clients"),
+        subject::<write_share_group_state::WriteShareGroupStateResponse>("clients"),
+        subject::<delete_share_group_state::DeleteShareGroupStateRequest>("clients"),
+        subject::<delete_share_group_state::DeleteShareGroupStateResponse>("clients"),
+        subject::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>("clients"),
+        subject::<read_share_group_state_summary::ReadShareGroupStateSummaryResponse>("clients"),
+        subject::<describe_share_group_offsets::DescribeShareGroupOffsetsRequest>("clients"),
+        subject::<describe_share_group_offsets::DescribeShareGroupOffsetsResponse>("clients"),
+        subject::<alter_share_group_offsets::AlterShareGroupOffsetsRequest>("clients"),
+        subject::<alter_share_group_offsets::AlterShareGroupOffsetsResponse>("clients"),
+        subject::<delete_share_group_offsets::DeleteShareGroupOffsetsRequest>("clients"),
+        subject::<delete_share_group_offsets::DeleteShareGroupOffsetsResponse>("clients"),
         subject::<produce::ProduceRequest>("clients"),
         subject::<produce::ProduceResponse>("clients"),
         subject::<consumer_protocol::ConsumerProtocolSubscription>("clients"),
@@ -374,10 +410,47 @@ pub fn group_records() -> Vec<Subject> {
         subject::<group::OffsetCommitValue>("groups"),
         subject::<group::GroupMetadataKey>("groups"),
         subject::<group::GroupMetadataValue>("groups"),
+        subject::<consumer_group::ConsumerGroupCurrentMemberAssignmentKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupCurrentMemberAssignmentValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMemberMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMemberMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupPartitionMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupPartitionMetadataValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupRegularExpressionKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupRegularExpressionValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMemberKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMemberValue>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataKey>("consumer-groups"),
+        subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataValue>("consumer-groups"),
+    ]
+}
+
+/// Keys and values of share groups in `__consumer_offsets` and `__share_group_state`.
+pub fn share_records() -> Vec<Subject> {
+    use records::{share_group, share_state};
+    vec![
+        subject::<share_group::ShareGroupMemberMetadataKey>("share"),
+        subject::<share_group::ShareGroupMemberMetadataValue>("share"),
+        subject::<share_group::ShareGroupMetadataKey>("share"),
+        subject::<share_group::ShareGroupMetadataValue>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMetadataKey>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMetadataValue>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMemberKey>("share"),
+        subject::<share_group::ShareGroupTargetAssignmentMemberValue>("share"),
+        subject::<share_group::ShareGroupCurrentMemberAssignmentKey>("share"),
+        subject::<share_group::ShareGroupCurrentMemberAssignmentValue>("share"),
+        subject::<share_group::ShareGroupStatePartitionMetadataKey>("share"),
+        subject::<share_group::ShareGroupStatePartitionMetadataValue>("share"),
+        subject::<share_state::ShareSnapshotKey>("share"),
+        subject::<share_state::ShareSnapshotValue>("share"),
+        subject::<share_state::ShareUpdateKey>("share"),
+        subject::<share_state::ShareUpdateValue>("share"),
     ]
 }
 
 /// All declared messages.
 pub fn all() -> Vec<Subject> {
-    [messages(), control_records(), metadata_records(), group_records()].concat()
+    [messages(), control_records(), metadata_records(), group_records(), share_records()].concat()
 }

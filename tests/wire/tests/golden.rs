@@ -20,6 +20,7 @@ use std::path::Path;
 use bytes::Bytes;
 use model::{LeaderEpoch, Timestamp};
 use records::batch::{BatchHeader, check_crc, records, split};
+use records::consumer_group::ConsumerRecord;
 use records::control::ControlRecord;
 use records::group::GroupRecord;
 use records::metadata::MetadataRecord;
@@ -121,6 +122,8 @@ fn kafka_offsets_log_round_trips() {
             let record = record.unwrap();
             let decoded = GroupRecord::decode(record.key.clone().unwrap(), record.value.clone()).unwrap();
             assert_eq!(decoded.encode(), Ok((record.key.unwrap(), record.value.clone())), "{decoded:?}");
+            let consumer = ConsumerRecord::decode(&decoded).unwrap().map(|record| record.encode().unwrap());
+            assert_eq!(consumer, (decoded.kind() >= 3).then(|| decoded.clone()));
             let version = record.value.map(|value| i16::from_be_bytes([value[0], value[1]]));
             seen.insert((decoded.kind(), version));
             last = Some(decoded);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use protocol::ApiKey;
+use records::consumer_group::ConsumerRecord;
 use records::group::GroupRecord;
 use records::message::{Fallback, Field, Schema, Type};
 use records::metadata::MetadataRecord;
@@ -36,6 +37,16 @@ fn every_kafka_metadata_record_is_declared_with_its_type_id() {
 fn group_record_type_ids_match_schemas() {
     let schemas = load("groups");
     let kinds = GroupRecord::SCHEMAS.iter().flat_map(|(ty, key, value)| [(ty, key), (ty, value)]);
+    for (ty, schema) in kinds.clone() {
+        assert_eq!(schemas[schema.name].api_key, Some(i64::from(*ty)), "{}", schema.name);
+    }
+    assert_eq!(kinds.count(), schemas.len());
+}
+
+#[test]
+fn consumer_group_record_type_ids_match_schemas() {
+    let schemas = load("consumer-groups");
+    let kinds = ConsumerRecord::SCHEMAS.iter().flat_map(|(ty, key, value)| [(ty, key), (ty, value)]);
     for (ty, schema) in kinds.clone() {
         assert_eq!(schemas[schema.name].api_key, Some(i64::from(*ty)), "{}", schema.name);
     }

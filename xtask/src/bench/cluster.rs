@@ -134,6 +134,19 @@ impl Cluster {
         programs: &Programs,
         configure: impl Fn(&mut LaunchSpec),
     ) -> Result<Cluster, String> {
+        let cluster = Cluster::launch(count, implementation, mode, programs, configure)?;
+        cluster.ready(0, 1, programs)?;
+        Ok(cluster)
+    }
+
+    /// Like [`Cluster::start_with`], but waits only until the nodes listen, which needs no load generator.
+    pub(super) fn launch(
+        count: usize,
+        implementation: Implementation,
+        mode: Mode,
+        programs: &Programs,
+        configure: impl Fn(&mut LaunchSpec),
+    ) -> Result<Cluster, String> {
         let controllers: Vec<u16> = (0..count.min(NODES)).map(|_| free_port()).collect::<Result<_, _>>()?;
         let mut nodes = Vec::new();
         for id in 1..=count {
@@ -144,7 +157,6 @@ impl Cluster {
         }
         let mut cluster = Cluster { nodes };
         cluster.nodes.iter_mut().try_for_each(Broker::wait)?;
-        cluster.ready(0, 1, programs)?;
         Ok(cluster)
     }
 
@@ -206,13 +218,18 @@ impl Cluster {
         killed: bool,
         programs: &Programs,
     ) -> Result<(), String> {
+        self.restart_victim(sample, killed)?;
+        self.ready(0, 1, programs)
+    }
+
+    /// Like [`Cluster::recover`], but waits only until the node listens.
+    pub(super) fn restart_victim(&mut self, sample: &Sample, killed: bool) -> Result<(), String> {
         let victim = sample.0["victim"].as_u64().ok_or("the result names no victim")? as usize;
         let node = &mut self.nodes[victim - 1];
         if killed {
             node.respawn()?;
         }
-        node.wait()?;
-        self.ready(0, 1, programs)
+        node.wait()
     }
 
     pub(super) fn generate(

@@ -22,6 +22,10 @@ const SECURITY: &str = "security";
 const REGISTRY: &str = "registry";
 /// The group for the web console. It runs only if it is named.
 const CONSOLE: &str = "console";
+/// The group for consumer groups of KIP-848. It runs only if it is named.
+const CONSUMER_GROUPS: &str = "consumer-groups";
+/// The group for share groups. It runs only if it is named.
+const SHARE_GROUPS: &str = "share-groups";
 /// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -34,8 +38,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but security, registry and console. sync-many and
-    /// inline-write must stand alone
+    /// Rows or groups to measure, by default all but security, registry, console, consumer-groups and
+    /// share-groups. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for every paired row, and of runs for every workload
@@ -82,7 +86,7 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE]
+    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS]
         .into_iter()
         .chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
@@ -186,6 +190,21 @@ impl Options {
 
     pub(super) fn selects_console(&self) -> bool {
         self.has_name(CONSOLE)
+    }
+
+    pub(super) fn selects_consumer_groups(&self) -> bool {
+        self.has_name(CONSUMER_GROUPS)
+    }
+
+    pub(super) fn selects_share_groups(&self) -> bool {
+        self.has_name(SHARE_GROUPS)
+    }
+
+    /// Whether the selection needs `tidemark-bench`.
+    pub(super) fn needs_generator(&self) -> bool {
+        let has_other_clients =
+            |name: &String| [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str());
+        self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
 
     /// Whether the selection needs neither the load generator nor Apache Kafka.

@@ -18,6 +18,7 @@ const LAYERS: &[&str] = &[
     "coordinator_runtime",
     "groups",
     "transactions",
+    "share",
     "security",
     "registry",
     "context",

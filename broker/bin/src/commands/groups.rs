@@ -2,13 +2,16 @@
 
 use super::bootstrap::{self, Bootstrap};
 use super::groups_offsets::{self, DeleteOffsets, Reset};
+use super::groups_share;
 use super::report::{
     Output, Report, Table, count, failure, format_duration, optional, partition_json, waiting_for_brokers,
 };
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, Subcommand};
-use client::admin::{Admin, AdminError, GroupDescription, GroupLag, GroupMember, TopicPartition};
+use client::admin::{
+    Admin, AdminError, ConsumerMember, GroupDescription, GroupLag, GroupMember, TopicPartition,
+};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -105,6 +108,8 @@ async fn list(admin: &mut Admin<TokioRuntime>, filter: &Filter) -> Result<Report
     let active = listed.groups.iter().filter(|group| !group.is_empty());
     let described = admin.describe_groups(&active.map(|group| group.id.clone()).collect::<Vec<_>>()).await?;
     let lags = admin.group_lags(&ids).await?;
+    let share = listed.groups.iter().filter(|group| group.group_type == "share");
+    let share = admin.share_offsets(&share.map(|group| group.id.clone()).collect::<Vec<_>>()).await?;
 
     let mut table = Table::new(["GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "COORDINATOR"]);
     let mut objects = Vec::new();
@@ -114,6 +119,7 @@ async fn list(admin: &mut Admin<TokioRuntime>, filter: &Filter) -> Result<Report
             None => Some(0),
         };
         let lag = lags.get(&group.id).and_then(|lag| total_lag(lag.as_ref().ok()?));
+        let lag = lag.or_else(|| share.get(&group.id)?.as_ref().ok()?.lag());
         table.row([
             &group.id,
             &group.group_type,
@@ -142,6 +148,9 @@ fn total_lag(lag: &GroupLag) -> Option<u64> {
 async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, Exit> {
     let failed = |error: AdminError| Exit::Client(group_failure(id, &error));
     let group = admin.describe_group(id).await.map_err(failed)?;
+    if group.is_share() {
+        return groups_share::describe(admin, &group).await.map_err(failed);
+    }
     let lag = admin.group_lag(&group).await.map_err(failed)?;
     let owners: BTreeMap<&TopicPartition, &GroupMember> = group
         .members
@@ -168,17 +177,22 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, E
         });
         partitions.push(partition_json(&at.partition, fields));
     }
-    let json = json!({
+    let mut json = json!({
         "group": group.id, "type": group.group_type, "protocol_type": group.protocol_type, "state": group.state,
         "assignor": group.assignor, "coordinator": group.coordinator, "lag": total_lag(&lag),
         "lag_ms": lag.max_lag_ms(), "members": group.members.iter().map(member_json).collect::<Value>(),
         "partitions": partitions,
     });
+    if let Some(epochs) = group.epochs {
+        (json["group_epoch"], json["assignment_epoch"]) = (epochs.group.into(), epochs.assignment.into());
+    }
     let mut report = Report::lines([summary(&group, &lag)], json);
     if !lag.partitions.is_empty() {
         report.text += &format!("\n{}", table.render());
     }
-    if !group.members.is_empty() {
+    if group.members.iter().any(|member| member.consumer.is_some()) {
+        report.text += &format!("\n{}", consumer_members_table(&group.members));
+    } else if !group.members.is_empty() {
         report.text += &format!("\n{}", members_table(&group.members));
     }
     Ok(report)
@@ -188,25 +202,61 @@ fn summary(group: &GroupDescription, lag: &GroupLag) -> String {
     let GroupDescription { id, group_type, state, assignor, coordinator, members, .. } = group;
     let mut parts = vec![state.clone(), group_type.clone(), count(members.len(), "member")];
     parts.extend((!assignor.is_empty()).then(|| format!("assignor {assignor}")));
+    parts.extend(
+        group.epochs.map(|it| format!("group epoch {}, assignment epoch {}", it.group, it.assignment)),
+    );
     parts.push(format!("coordinator {coordinator}"));
     parts.extend(total_lag(lag).map(|records| format!("lag {records}")));
     format!("group {id}: {}", parts.join(", "))
 }
 
-fn members_table(members: &[GroupMember]) -> String {
+pub fn members_table(members: &[GroupMember]) -> String {
     let mut table = Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"]);
-    for GroupMember { member_id, instance_id, client_id, host, assignment } in members {
+    for GroupMember { member_id, instance_id, client_id, host, assignment, .. } in members {
         table.row([member_id, &optional(instance_id.as_ref()), client_id, host, &assignment.len()]);
     }
     table.render()
 }
 
-fn member_json(member: &GroupMember) -> Value {
-    json!({
+fn consumer_members_table(members: &[GroupMember]) -> String {
+    let mut table =
+        Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PROTOCOL", "EPOCH", "PARTITIONS", "TARGET"]);
+    for GroupMember { member_id, instance_id, client_id, host, assignment, consumer } in members {
+        let Some(consumer) = consumer else { continue };
+        table.row([
+            member_id,
+            &optional(instance_id.as_ref()),
+            client_id,
+            host,
+            &protocol(consumer),
+            &consumer.epoch,
+            &assignment.len(),
+            &consumer.target.len(),
+        ]);
+    }
+    table.render()
+}
+
+/// The member's `group.protocol`.
+fn protocol(member: &ConsumerMember) -> &'static str {
+    if member.is_classic { "classic" } else { "consumer" }
+}
+
+pub fn member_json(member: &GroupMember) -> Value {
+    let partitions =
+        |all: &[TopicPartition]| all.iter().map(|at| partition_json(at, json!({}))).collect::<Value>();
+    let mut json = json!({
         "member_id": member.member_id, "instance_id": member.instance_id, "client_id": member.client_id,
-        "host": member.host,
-        "assignment": member.assignment.iter().map(|at| partition_json(at, json!({}))).collect::<Value>(),
-    })
+        "host": member.host, "assignment": partitions(&member.assignment),
+    });
+    if let Some(consumer) = &member.consumer {
+        json["protocol"] = protocol(consumer).into();
+        json["member_epoch"] = consumer.epoch.into();
+        json["subscribed_topics"] = json!(consumer.topics);
+        json["subscribed_regex"] = json!(consumer.regex);
+        json["target_assignment"] = partitions(&consumer.target);
+    }
+    json
 }
 
 async fn delete(

@@ -2,6 +2,7 @@
 //! is given.
 
 use super::groups::group_failure;
+use super::groups_share;
 use super::report::{Report, Table, count, optional, partition_json, split_failures};
 use super::selection::{SELECTION, parse_selection};
 use crate::exit::Exit;
@@ -87,20 +88,28 @@ pub struct DeleteOffsets {
 pub async fn reset(admin: &mut Admin<TokioRuntime>, options: &Reset) -> Result<Report, Exit> {
     let Reset { group, position, topic, execute, .. } = options;
     let failed = |error: AdminError| Exit::Client(group_failure(group, &error));
-    let members = match admin.describe_group(group).await {
-        Ok(described) => Some(described.members.len()),
-        Err(error) if error.is_unknown_group() && !topic.is_empty() => None,
+    let (members, is_share) = match admin.describe_group(group).await {
+        Ok(described) => (Some(described.members.len()), described.is_share()),
+        Err(error) if error.is_unknown_group() && !topic.is_empty() => (None, false),
         Err(error) => return Err(failed(error)),
     };
-    let mut changes = admin.plan_offset_reset(group, topic, position.target()).await.map_err(failed)?;
+    let changes = match is_share {
+        true => admin.plan_share_offset_reset(group, topic, position.target()).await,
+        false => admin.plan_offset_reset(group, topic, position.target()).await,
+    };
+    let mut changes = changes.map_err(failed)?;
     if changes.is_empty() {
         return Err(Exit::Client(format!("group {group:?} has no offsets: name a topic with --topic")));
     }
     let mut failures = Vec::new();
     if *execute {
+        let offsets = changes.iter().map(|change| (change.partition.clone(), change.new)).collect();
+        let results = match is_share {
+            true => admin.set_share_offsets(group, &offsets).await,
+            false => admin.commit_offsets(group, &offsets).await,
+        };
         let committed;
-        (committed, failures) =
-            split_failures(admin.apply_offset_reset(group, &changes).await.map_err(failed)?);
+        (committed, failures) = split_failures(results.map_err(failed)?);
         let committed: BTreeSet<_> = committed.into_iter().map(|(partition, ())| partition).collect();
         changes.retain(|change| committed.contains(&change.partition));
     }
@@ -142,6 +151,14 @@ pub async fn reset(admin: &mut Admin<TokioRuntime>, options: &Reset) -> Result<R
 
 pub async fn delete(admin: &mut Admin<TokioRuntime>, options: &DeleteOffsets) -> Result<Report, Exit> {
     let DeleteOffsets { group, topic } = options;
+    if admin.describe_group(group).await.is_ok_and(|described| described.is_share()) {
+        if topic.iter().any(|selection| selection.partitions.is_some()) {
+            return Err(Exit::Client(format!("group {group:?} is a share group: name whole topics")));
+        }
+        let topics: Vec<String> = topic.iter().map(|selection| selection.topic.clone()).collect();
+        let report = groups_share::delete_offsets(admin, group, &topics).await;
+        return report.map_err(|error| Exit::Client(group_failure(group, &error)));
+    }
     let partitions = admin.selected_partitions(topic).await?;
     let results = admin.delete_offsets(group, &partitions).await;
     let (deleted, failures) =

@@ -14,6 +14,7 @@ pub(crate) mod consume_reader;
 pub(crate) mod format;
 pub(crate) mod groups;
 pub(crate) mod groups_offsets;
+mod groups_share;
 pub(crate) mod local;
 pub(crate) mod local_control;
 pub(crate) mod local_node;

@@ -111,6 +111,16 @@ impl<R: Runtime> Admin<R> {
         target: ResetTarget,
     ) -> Result<Vec<OffsetChange>, AdminError> {
         let committed = only(self.committed_offsets(&[group.to_owned()]).await?)?;
+        self.plan_reset_from(committed, selections, target).await
+    }
+
+    /// Computes the new offsets of a group that has the offsets `committed`.
+    pub(super) async fn plan_reset_from(
+        &mut self,
+        committed: BTreeMap<TopicPartition, i64>,
+        selections: &[TopicSelection],
+        target: ResetTarget,
+    ) -> Result<Vec<OffsetChange>, AdminError> {
         let partitions = match selections {
             [] => committed.keys().cloned().collect(),
             _ => self.selected_partitions(selections).await?,

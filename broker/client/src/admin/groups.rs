@@ -5,7 +5,7 @@ use super::{Admin, AdminError, TopicPartition, check};
 use crate::error::CallError;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
-    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
+    Assignment, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
 };
 use protocol::messages::delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
 use protocol::messages::describe_groups::{
@@ -21,6 +21,8 @@ const CLASSIC: &str = "classic";
 const CONSUMER: &str = "consumer";
 /// The state that DescribeGroups reports, before version 6, for a group that does not exist.
 const DEAD: &str = "Dead";
+/// The member type with which ConsumerGroupDescribe marks a member of the classic protocol.
+const CLASSIC_MEMBER: i8 = 0;
 
 /// One result for each group of a call, by group ID.
 pub type PerGroup<T> = BTreeMap<String, Result<T, AdminError>>;
@@ -56,12 +58,12 @@ impl GroupListing {
     }
 }
 
-/// A classic or consumer group with its members.
+/// A classic, consumer or share group with its members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupDescription {
     /// The group ID.
     pub id: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer` or `share`.
     pub group_type: String,
     /// See [`GroupListing::protocol_type`].
     pub protocol_type: String,
@@ -73,10 +75,21 @@ pub struct GroupDescription {
     pub coordinator: i32,
     /// The members, sorted by member ID.
     pub members: Vec<GroupMember>,
+    /// The epochs of a group whose coordinator computes the assignment. A classic group has none.
+    pub epochs: Option<GroupEpochs>,
+}
+
+/// The epochs of a group. They are equal once the target assignment reflects the latest change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct GroupEpochs {
+    /// Grows when the members, their subscriptions or the subscribed topics change.
+    pub group: i32,
+    /// The group epoch for which the coordinator computed the target assignment.
+    pub assignment: i32,
 }
 
 /// A member of a group.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupMember {
     /// The member ID.
     pub member_id: String,
@@ -88,6 +101,23 @@ pub struct GroupMember {
     pub host: String,
     /// The assigned partitions, sorted.
     pub assignment: Vec<TopicPartition>,
+    /// The state that only a member of a consumer group has.
+    pub consumer: Option<ConsumerMember>,
+}
+
+/// The subscription of a consumer group's member, and its progress towards the target assignment (KIP-848).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsumerMember {
+    /// The assignment epoch that the member has reached, or -2 while a static member is away.
+    pub epoch: i32,
+    /// Whether the member still uses the classic protocol.
+    pub is_classic: bool,
+    /// The topics that the member subscribes to by name.
+    pub topics: Vec<String>,
+    /// The regular expression that the member subscribes to.
+    pub regex: Option<String>,
+    /// The partitions that the member will have when the group is stable, sorted.
+    pub target: Vec<TopicPartition>,
 }
 
 impl<R: Runtime> Admin<R> {
@@ -123,12 +153,12 @@ impl<R: Runtime> Admin<R> {
         Ok(list)
     }
 
-    /// Describes one classic or consumer group.
+    /// Describes one classic, consumer or share group.
     pub async fn describe_group(&mut self, group: &str) -> Result<GroupDescription, AdminError> {
         only(self.describe_groups(&[group.to_owned()]).await?)
     }
 
-    /// Describes classic and consumer groups. The error for any other ID is GROUP_ID_NOT_FOUND.
+    /// Describes classic, consumer and share groups. The error for any other ID is GROUP_ID_NOT_FOUND.
     pub async fn describe_groups(
         &mut self,
         groups: &[String],
@@ -138,23 +168,15 @@ impl<R: Runtime> Admin<R> {
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &classic_groups };
         let mut described = self.call_coordinators(groups, &call).await?;
 
-        let not_classic =
-            described.iter().filter(|(_, group)| group.as_ref().is_err_and(AdminError::is_unknown_group));
-        let not_classic: Vec<String> = not_classic.map(|(id, _)| id.clone()).collect();
         let build = |groups: &[String]| ConsumerGroupDescribeRequest {
             group_ids: groups.to_vec(),
             ..Default::default()
         };
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &consumer_groups };
-        for (id, group) in self.call_coordinators(&not_classic, &call).await? {
-            let is_unsupported = group.as_ref().is_err_and(|error| {
-                *error == AdminError::Failed(CallError::Unspoken)
-                    || error.code() == Some(ErrorCode::UnsupportedVersion)
-            });
-            if !is_unsupported {
-                described.insert(id, group);
-            }
-        }
+        let consumer = self.call_coordinators(&not_found(&described), &call).await?;
+        described.extend(consumer.into_iter().filter(is_supported));
+        let share = self.describe_share_groups(&not_found(&described)).await?;
+        described.extend(share.into_iter().filter(is_supported));
 
         for group in described.values_mut().flatten() {
             group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
@@ -174,6 +196,21 @@ impl<R: Runtime> Admin<R> {
         self.call_coordinators(groups, &Batched { newest_version: i16::MAX, build: &build, parse: &parse })
             .await
     }
+}
+
+/// The groups that may be of another type.
+fn not_found(described: &PerGroup<GroupDescription>) -> Vec<String> {
+    let unknown =
+        described.iter().filter(|(_, group)| group.as_ref().is_err_and(AdminError::is_unknown_group));
+    unknown.map(|(id, _)| id.clone()).collect()
+}
+
+/// Whether the coordinator has the type of group that it was asked to describe.
+fn is_supported((_, group): &(String, Result<GroupDescription, AdminError>)) -> bool {
+    !group.as_ref().is_err_and(|error| {
+        *error == AdminError::Failed(CallError::Unspoken)
+            || error.code() == Some(ErrorCode::UnsupportedVersion)
+    })
 }
 
 /// The result of a call for one group.
@@ -201,6 +238,7 @@ fn classic_groups(response: DescribeGroupsResponse) -> Parsed<String, GroupDescr
                     .into_iter()
                     .map(|member| classic_member(member, is_consumer))
                     .collect(),
+                epochs: None,
             })
         });
         (id, result)
@@ -224,23 +262,25 @@ fn classic_member(member: DescribedGroupMember, is_consumer: bool) -> GroupMembe
         client_id: member.client_id,
         host: member.client_host,
         assignment,
+        consumer: None,
     }
 }
 
 fn consumer_groups(response: ConsumerGroupDescribeResponse) -> Parsed<String, GroupDescription> {
     let described = response.groups.into_iter().map(|group| {
-        let members = group.members.into_iter().map(|member| {
-            let topics = member.assignment.topic_partitions.iter();
-            let assignment = topics.flat_map(|topic| {
-                topic.partitions.iter().map(|index| TopicPartition::new(&topic.topic_name, *index))
-            });
-            GroupMember {
-                assignment: assignment.collect(),
-                member_id: member.member_id,
-                instance_id: member.instance_id,
-                client_id: member.client_id,
-                host: member.client_host,
-            }
+        let members = group.members.into_iter().map(|member| GroupMember {
+            assignment: sorted_partitions(&member.assignment),
+            consumer: Some(ConsumerMember {
+                epoch: member.member_epoch,
+                is_classic: member.member_type == CLASSIC_MEMBER,
+                topics: member.subscribed_topic_names,
+                regex: member.subscribed_topic_regex.filter(|regex| !regex.is_empty()),
+                target: sorted_partitions(&member.target_assignment),
+            }),
+            member_id: member.member_id,
+            instance_id: member.instance_id,
+            client_id: member.client_id,
+            host: member.client_host,
         });
         let description = GroupDescription {
             id: group.group_id.clone(),
@@ -250,8 +290,18 @@ fn consumer_groups(response: ConsumerGroupDescribeResponse) -> Parsed<String, Gr
             assignor: group.assignor_name,
             coordinator: -1,
             members: members.collect(),
+            epochs: Some(GroupEpochs { group: group.group_epoch, assignment: group.assignment_epoch }),
         };
         (group.group_id, check(group.error_code, group.error_message).map(|()| description))
     });
     described.collect()
+}
+
+fn sorted_partitions(assignment: &Assignment) -> Vec<TopicPartition> {
+    let partitions = assignment.topic_partitions.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|index| TopicPartition::new(&topic.topic_name, *index))
+    });
+    let mut partitions: Vec<TopicPartition> = partitions.collect();
+    partitions.sort();
+    partitions
 }

@@ -1,6 +1,6 @@
 //! One group: its lag in each partition, its members, and its deletion.
 
-use super::{DELETE, GroupId, LIST, MEMBERS, RESET, has_offsets, lag, tone};
+use super::{DELETE, GroupId, LIST, MEMBERS, RESET, lag, share, tone};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{GroupDescription, GroupLag, GroupMember, PartitionLag, TopicPartition};
@@ -23,14 +23,18 @@ struct Offsets<'a> {
 #[template(path = "groups/members.html")]
 struct Members<'a> {
     members: Vec<&'a GroupMember>,
+    /// Whether the members have epochs and target assignments.
+    has_targets: bool,
     pager: Pager,
 }
 
 pub(super) async fn offsets(cx: Context, paging: Paging, Query(query): Query<GroupId>) -> Result<Page> {
     let mut admin = partial::admin(&cx).await?;
     let group = describe(&mut admin, &query.id).await?;
-    let total =
-        if has_offsets(&group.group_type) { admin.group_lag(&group).await? } else { GroupLag::default() };
+    if group.is_share() {
+        return share::show(&cx, &mut admin, &group, &paging).await;
+    }
+    let total = admin.group_lag(&group).await?;
     let assigned =
         group.members.iter().flat_map(|member| member.assignment.iter().map(move |at| (at, member)));
     let owners: BTreeMap<&TopicPartition, &GroupMember> = assigned.collect();
@@ -53,22 +57,20 @@ pub(super) async fn members(cx: Context, paging: Paging, Query(query): Query<Gro
         names.into_iter().chain(&member.instance_id).any(|name| paging.matches(name))
     };
     let (members, pager) = paging.cut(group.members.iter().filter(matches).collect());
-    Ok(frame(&group, &Members { members, pager }, true))
+    let has_targets = group.members.iter().any(|member| member.consumer.is_some());
+    Ok(frame(&group, &Members { members, has_targets, pager }, true))
 }
 
 /// The title, the actions and the tabs that the pages of a group share.
-fn frame(group: &GroupDescription, content: &impl Template, shows_members: bool) -> Page {
+pub(super) fn frame(group: &GroupDescription, content: &impl Template, shows_members: bool) -> Page {
     let id = [("id", group.id.as_str())];
     let page = Page::new(&group.id, content)
         .crumb("Groups", LIST)
         .badge(&group.state, tone(&group.state))
         .tab("Offsets", url::group(&group.id), !shows_members)
         .tab("Members", url::with_query(MEMBERS, &id), shows_members)
-        .live();
-    let page = match has_offsets(&group.group_type) {
-        true => page.secondary("Reset offsets", url::with_query(RESET, &id)),
-        false => page,
-    };
+        .live()
+        .secondary("Reset offsets", url::with_query(RESET, &id));
     page.danger("Delete", url::with_query(DELETE, &id))
 }
 
@@ -117,9 +119,9 @@ pub(super) fn warn_of_members(page: Page, group: &GroupDescription) -> Page {
     }
 }
 
-/// The first topics of a member's assignment, each with its first partitions.
-fn assigned_topics(member: &GroupMember) -> Vec<(&str, String)> {
-    let topics = member.assignment.chunk_by(|a, b| a.topic == b.topic).take(ASSIGNED_SHOWN);
+/// The first topics of an assignment, each with its first partitions.
+fn assigned_topics(assignment: &[TopicPartition]) -> Vec<(&str, String)> {
+    let topics = assignment.chunk_by(|a, b| a.topic == b.topic).take(ASSIGNED_SHOWN);
     let described = topics.map(|partitions| {
         let indexes: Vec<i32> = partitions.iter().take(ASSIGNED_SHOWN).map(|at| at.partition).collect();
         let rest = if partitions.len() > indexes.len() { ", …" } else { "" };

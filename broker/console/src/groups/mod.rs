@@ -5,6 +5,7 @@ mod lag;
 mod list;
 mod reset;
 mod reset_form;
+mod share;
 
 use crate::prelude::*;
 

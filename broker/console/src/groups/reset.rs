@@ -6,7 +6,7 @@ use super::reset_form::{self, ResetForm, TARGETS};
 use super::{GroupId, LIST};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::OffsetChange;
+use client::admin::{GroupDescription, OffsetChange};
 
 #[derive(Template)]
 #[template(path = "groups/reset.html")]
@@ -47,16 +47,24 @@ pub(super) async fn preview(
     if form.to.is_empty() {
         return Ok(page(None));
     }
-    Ok(match plan(&mut admin, &id, &form).await {
+    Ok(match plan(&mut admin, &group, &form).await {
         Ok(changes) => page(Some(Preview::new(changes, &paging))),
         Err(error) => page(None).rejected(error),
     })
 }
 
-async fn plan(admin: &mut SessionAdmin, id: &str, form: &ResetForm) -> Result<Vec<OffsetChange>> {
+async fn plan(
+    admin: &mut SessionAdmin,
+    group: &GroupDescription,
+    form: &ResetForm,
+) -> Result<Vec<OffsetChange>> {
     let selections = form.selections().map_err(PageError::bad_request)?;
     let target = form.target().map_err(PageError::bad_request)?;
-    match admin.plan_offset_reset(id, &selections, target).await? {
+    let changes = match group.is_share() {
+        true => admin.plan_share_offset_reset(&group.id, &selections, target).await?,
+        false => admin.plan_offset_reset(&group.id, &selections, target).await?,
+    };
+    match changes {
         changes if changes.is_empty() => {
             Err(PageError::bad_request("The group has no offsets. Enter a topic."))
         }
@@ -71,7 +79,11 @@ pub(super) async fn apply(
 ) -> Result<Redirect> {
     let offsets = reset_form::decode(&form.offsets);
     let offsets = offsets.ok_or_else(|| PageError::bad_request("The form has no valid offsets."))?;
-    let results = cx.admin().await?.commit_offsets(&id, &offsets).await?;
+    let mut admin = cx.admin().await?;
+    let results = match admin.describe_group(&id).await.is_ok_and(|group| group.is_share()) {
+        true => admin.set_share_offsets(&id, &offsets).await?,
+        false => admin.commit_offsets(&id, &offsets).await?,
+    };
     partial::check_all(results, "Reset")?;
     let partitions = format::counted(offsets.len(), "partition");
     Ok(Redirect::to(url::group(&id)).flash(format!("Reset the offsets of {partitions}.")))

@@ -6,11 +6,13 @@
 mod connections;
 mod history;
 mod replicas;
+mod share_groups;
 mod timeline;
 
 pub use connections::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
 pub use history::{History, HistoryPoint};
 pub use replicas::{EpochStart, PartitionReplicas, Replica, ReplicaLog, ReplicaState};
+pub use share_groups::{PartitionInFlight, ShareGroupInFlight};
 pub use timeline::{
     Change, EventKind, FenceCause, GroupMember, PartitionCause, RebalanceCause, Timeline, TimelineEvent,
     TimelineQuery,
@@ -41,6 +43,11 @@ pub trait Inspection: Send + Sync {
         identity: &'a Identity,
         query: ConnectionQuery,
     ) -> Inspected<'a, Connections>;
+
+    /// The records that a share group has in flight. Needs Describe on the group, and leaves out the topics
+    /// without Describe.
+    fn share_group<'a>(&'a self, identity: &'a Identity, group: &'a str)
+    -> Inspected<'a, ShareGroupInFlight>;
 
     /// Recent changes and their causes. An event needs Describe on its topic or group, or else on the
     /// cluster. Other events are left out.

@@ -6,14 +6,16 @@ use super::http::HttpSettings;
 use super::layers::{Layers, Overrides};
 use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
+use super::notice::has_default_if_invalid;
 use super::security_checks::Features;
 use super::security_names::{broker_entry, check_class, is_security_setting, shown};
+use super::share::ShareSettings;
 use super::static_configs::StaticConfigs;
 use super::subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };
 use super::topic::TopicConfig;
-use super::transactions::{DEFAULT_IF_INVALID, TransactionSettings};
+use super::transactions::TransactionSettings;
 use super::value::{ConfigError, Value, trim};
 use crate::{BrokerId, ClusterId};
 use std::collections::BTreeMap;
@@ -112,6 +114,8 @@ pub struct BrokerSettings {
     pub groups: GroupSettings,
     /// Transactions.
     pub transactions: TransactionSettings,
+    /// The share coordinator and share sessions.
+    pub share: ShareSettings,
     /// `log.retention.check.interval.ms`: interval between checks for expired segments.
     pub retention_check_ms: u64,
     /// `tidemark.shards`: number of tasks that own partitions. 0 means one per core.
@@ -191,7 +195,7 @@ impl BrokerSettings {
                         }
                         keep();
                     }
-                    Err(_) if DEFAULT_IF_INVALID.contains(&name.as_str()) => {
+                    Err(_) if has_default_if_invalid(name) => {
                         notices.push(Notice::KafkaOnly(name.clone()));
                     }
                     Err(error) => errors.push(error),
@@ -304,6 +308,7 @@ impl BrokerSettings {
             },
             groups: given.groups(),
             transactions: TransactionSettings::read(given),
+            share: ShareSettings::read(given),
             retention_check_ms: given.number("log.retention.check.interval.ms") as u64,
             shards: given.number("tidemark.shards") as u32,
             tail_cache_bytes: given.number("tidemark.tail.cache.bytes") as u64,

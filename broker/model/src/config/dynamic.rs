@@ -16,7 +16,7 @@ pub fn check_own(scope: Scope, overrides: &Overrides) -> Result<(), ConfigError>
     assert_ne!(scope, Scope::Broker, "broker configs are validated by check_dynamic");
     let entry = |name: &str| match lookup(scope, name) {
         Lookup::Known(entry) => Ok(entry),
-        Lookup::KafkaOnly | Lookup::Unknown => Err(ConfigError::Unknown { scope, name: name.to_owned() }),
+        Lookup::KafkaOnly | Lookup::Unknown => Err(ConfigError::unknown(scope, name)),
     };
     // As in Kafka, validate all names before any value.
     let entries = overrides.iter().map(|(name, text)| Ok((entry(name)?, text)));

@@ -30,7 +30,7 @@ impl Layers<'_> {
     pub fn check_group(&self) -> Result<(), ConfigError> {
         let entry = |name: &str| match lookup(Scope::Group, name) {
             Lookup::Known(entry) => Ok(self.bounded(entry)),
-            _ => Err(ConfigError::Unknown { scope: Scope::Group, name: name.to_owned() }),
+            _ => Err(ConfigError::unknown(Scope::Group, name)),
         };
         // As in Kafka, validate all names before any value.
         let entries = self.own.iter().map(|(name, text)| Ok((entry(name)?, text)));

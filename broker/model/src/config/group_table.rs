@@ -18,21 +18,21 @@ const SESSION: Check = Check::Between(45_000, 60_000);
 #[rustfmt::skip]
 pub(super) static GROUP: &[Entry] = &[
     Entry::group("consumer.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT)
-        .from(&[same("group.consumer.assignment.interval.ms")]),
+        .from(&[same("group.consumer.assignment.interval.ms")]).obeyed(),
     Entry::group("consumer.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT)
-        .from(&[same("group.consumer.heartbeat.interval.ms")]),
-    Entry::group("consumer.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.consumer.session.timeout.ms")]),
+        .from(&[same("group.consumer.heartbeat.interval.ms")]).obeyed(),
+    Entry::group("consumer.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.consumer.session.timeout.ms")]).obeyed(),
     Entry::group("share.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT).from(&[same("group.share.assignment.interval.ms")]),
-    Entry::group("share.auto.offset.reset", Kind::Text, "latest").check(Check::OffsetReset),
-    Entry::group("share.delivery.count.limit", Kind::Int, "5").check(Check::Between(2, 10)).from(&[same("group.share.delivery.count.limit")]),
-    Entry::group("share.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT).from(&[same("group.share.heartbeat.interval.ms")]),
-    Entry::group("share.isolation.level", Kind::Text, "read_uncommitted").check(Check::OneOf(&["read_committed", "read_uncommitted"])),
+    Entry::group("share.auto.offset.reset", Kind::Text, "latest").check(Check::OffsetReset).obeyed(),
+    Entry::group("share.delivery.count.limit", Kind::Int, "5").check(Check::Between(2, 10)).from(&[same("group.share.delivery.count.limit")]).obeyed(),
+    Entry::group("share.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT).from(&[same("group.share.heartbeat.interval.ms")]).obeyed(),
+    Entry::group("share.isolation.level", Kind::Text, "read_uncommitted").check(Check::OneOf(&["read_committed", "read_uncommitted"])).obeyed(),
     Entry::group("share.partition.max.record.locks", Kind::Int, "2000").check(Check::Between(100, 4000))
-        .from(&[same("group.share.partition.max.record.locks")]),
+        .from(&[same("group.share.partition.max.record.locks")]).obeyed(),
     Entry::group("share.record.lock.duration.ms", Kind::Int, "30000").check(Check::Between(15_000, 60_000))
-        .from(&[same("group.share.record.lock.duration.ms")]),
-    Entry::group("share.renew.acknowledge.enable", Kind::Bool, "true"),
-    Entry::group("share.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.share.session.timeout.ms")]),
+        .from(&[same("group.share.record.lock.duration.ms")]).obeyed(),
+    Entry::group("share.renew.acknowledge.enable", Kind::Bool, "true").obeyed(),
+    Entry::group("share.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.share.session.timeout.ms")]).obeyed(),
     Entry::group("streams.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT)
         .from(&[same("group.streams.assignment.interval.ms")]),
     Entry::group("streams.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT)

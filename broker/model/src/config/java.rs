@@ -76,7 +76,7 @@ pub(super) fn is_non_negative_duration(text: &str) -> bool {
     duration_nanos(&text.to_ascii_uppercase()).is_some_and(|nanos| nanos >= 0)
 }
 
-fn duration_nanos(text: &str) -> Option<i128> {
+pub(super) fn duration_nanos(text: &str) -> Option<i128> {
     const SECOND: i128 = 1_000_000_000;
     let (sign, text) = split_sign(text);
     let text = text.strip_prefix('P').filter(|rest| !rest.is_empty() && !rest.ends_with('T'))?;

@@ -5,6 +5,16 @@ use super::kafka_names;
 use super::transactions::DEFAULT_IF_INVALID;
 use std::fmt;
 
+/// Whether a node starts with an invalid value of this setting. Earlier releases ignored it.
+pub(super) fn has_default_if_invalid(name: &str) -> bool {
+    let is_of_groups = ["group.consumer.", "group.share.", "group.streams.", "share.coordinator."]
+        .iter()
+        .any(|it| name.starts_with(it));
+    let was_checked = name.ends_with(".replication.factor") || name.ends_with(".min.isr");
+    DEFAULT_IF_INVALID.contains(&name)
+        || (is_of_groups && !was_checked && matches!(lookup(Scope::Broker, name), Lookup::Known(_)))
+}
+
 /// A setting that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
@@ -48,7 +58,7 @@ impl Notice {
             Notice::OfTopics { .. } => {
                 "ignoring topic-level settings (set the broker config in parentheses instead)"
             }
-            Notice::KafkaOnly(name) if DEFAULT_IF_INVALID.contains(&name.as_str()) => {
+            Notice::KafkaOnly(name) if has_default_if_invalid(name) => {
                 "using the default for settings whose value is invalid"
             }
             Notice::KafkaOnly(_) => "ignoring unsupported Kafka settings",

@@ -54,6 +54,16 @@ pub enum ConfigError {
 }
 
 impl ConfigError {
+    /// The error for a name that is not in the table of `scope`.
+    pub(super) fn unknown(scope: Scope, name: &str) -> ConfigError {
+        if scope == Scope::Group && name.starts_with("errors.deadletterqueue.") {
+            return ConfigError::Conflict(format!(
+                "Cannot set {name}: dead-letter topics are not supported."
+            ));
+        }
+        ConfigError::Unknown { scope, name: name.to_owned() }
+    }
+
     pub(super) fn invalid(name: &str, value: impl fmt::Display, reason: impl Into<String>) -> ConfigError {
         ConfigError::Invalid { name: name.to_owned(), value: value.to_string(), reason: reason.into() }
     }

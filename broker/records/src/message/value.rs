@@ -332,10 +332,11 @@ impl<T: Message> Value for T {
     }
 }
 
-/// A structure that may be null is written with a byte before it: -1 for null, 1 otherwise.
+/// A structure that may be null is written with a byte before it: -1 for null, 1 otherwise. In a tagged
+/// field, null is 0.
 impl<T: Message> Value for Option<T> {
     fn decode_value(&mut self, reader: &mut Reader, context: FieldContext) -> Result<(), DecodeError> {
-        if context.nullable && reader.i8()? < 0 {
+        if context.nullable && reader.i8()? <= null_marker(context) {
             *self = None;
             return Ok(());
         }
@@ -345,7 +346,7 @@ impl<T: Message> Value for Option<T> {
     fn encode_value(&self, writer: &mut Writer, context: FieldContext) -> Result<(), EncodeError> {
         let Some(structure) = self else {
             context.check_null()?;
-            writer.i8(-1);
+            writer.i8(null_marker(context));
             return Ok(());
         };
         if context.nullable {
@@ -457,6 +458,11 @@ impl<T: Typed> Typed for Option<Vec<T>> {
     fn initial(default: Fallback) -> Option<Vec<T>> {
         initial_option(default)
     }
+}
+
+/// The byte that stands for a null structure.
+fn null_marker(context: FieldContext) -> i8 {
+    if context.field.tagged.contains(context.version) { 0 } else { -1 }
 }
 
 /// The default of a nullable field: null if declared so, and otherwise the empty value, as in Kafka.

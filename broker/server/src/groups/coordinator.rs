@@ -9,6 +9,7 @@ use crate::coordinator_runtime::{
     Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
 use crate::diagnostics::timeline::TimelineRecorder;
+use ::coordinator::consumer_group::ConsumerRequest;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
 use bytes::Bytes;
 use controller::ClusterImage;
@@ -113,8 +114,10 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             request,
             GroupRequest::Heartbeat(_)
                 | GroupRequest::Describe(_)
+                | GroupRequest::Consumer(ConsumerRequest::Describe(_))
                 | GroupRequest::List(_)
                 | GroupRequest::Survey
+                | GroupRequest::Share(_, ::coordinator::share_group::ShareRequest::Describe)
                 | GroupRequest::Fetch(_)
         );
         RequestClass {

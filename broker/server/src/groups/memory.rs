@@ -4,7 +4,8 @@
 //! hold.
 
 use crate::support::incidents::Incident;
-use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError};
+use ::coordinator::consumer_group::{ConsumerRequest, ConsumerResponse};
+use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError, Rejection};
 use model::{Instant, ProducerId};
 use std::sync::Arc;
 use sync::Budget;
@@ -61,6 +62,12 @@ impl Share {
                 completed.answer,
                 GroupResponse::Joined(Err(JoinGroupError { refusal: GroupError::MetadataLimitReached, .. }))
                     | GroupResponse::Synced(Err(GroupError::MetadataLimitReached))
+                    | GroupResponse::Consumer(
+                        ConsumerResponse::Heartbeat(Err(Rejection {
+                            error: GroupError::MetadataLimitReached,
+                            ..
+                        })) | ConsumerResponse::Matched(Err(_))
+                    )
             )
         });
         if rejected {
@@ -86,8 +93,8 @@ impl Drop for Share {
 /// The sender of a request that can add metadata, for the log.
 pub(super) struct Sender {
     group: String,
-    /// The client id and host of a JoinGroup, the member id of a SyncGroup, or the producer id of a
-    /// TxnOffsetCommit.
+    /// The client id and host of a JoinGroup or ConsumerGroupHeartbeat, the member id of a SyncGroup, or the
+    /// producer id of a TxnOffsetCommit.
     client: String,
 }
 
@@ -100,6 +107,10 @@ impl Sender {
         let (group, client) = match group_request {
             GroupRequest::Join(join) => (&join.group, format!("{}{}", join.client.id, join.client.host)),
             GroupRequest::Sync(sync) => (&sync.who.group, sync.who.member.clone()),
+            GroupRequest::Consumer(ConsumerRequest::Heartbeat(heartbeat)) => {
+                (&heartbeat.group, format!("{}{}", heartbeat.client.id, heartbeat.client.host))
+            }
+            GroupRequest::Consumer(ConsumerRequest::Matched { group, member, .. }) => (group, member.clone()),
             _ => return None,
         };
         Some(Sender { group: group.clone(), client })

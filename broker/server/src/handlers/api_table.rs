@@ -8,7 +8,7 @@ use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
-use super::{admin, bind_session, controller, data, envelope, group, inspect, security, transaction};
+use super::{admin, bind_session, controller, data, envelope, group, inspect, security, share, transaction};
 use model::security::AclOperation::*;
 use protocol::ApiKey;
 use protocol::messages::*;
@@ -74,10 +74,33 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::DescribeGroups, Resources("Describe on each group"))
         .on_broker(Local(handler!(group::describe_groups::apply)))
         .holding(RequestAndResponse),
+    api(ApiKey::ConsumerGroupHeartbeat, Resources("Read on the group, and Describe on each subscribed topic"))
+        .on_broker(Local(handler!(group::consumer_group_heartbeat::apply))),
+    api(ApiKey::ConsumerGroupDescribe, Resources("Describe on each group and on its assigned topics"))
+        .on_broker(Local(handler!(group::consumer_group_describe::apply)))
+        .holding(RequestAndResponse),
     api(ApiKey::ListGroups, Resources("Describe on each listed group, or on the cluster"))
         .on_broker(Local(handler!(group::list_groups::apply)))
         .holding(RequestAndResponse),
     api(ApiKey::DeleteGroups, Resources("Delete on each group")).on_broker(Local(handler!(group::delete_groups::apply))),
+    // Share groups.
+    api(ApiKey::ShareGroupHeartbeat, Resources("Read on the group, and Describe on each topic")).on_broker(Local(handler!(share::heartbeat::apply))),
+    api(ApiKey::ShareGroupDescribe, Resources("Describe on each group, and on its assigned topics")).on_broker(Local(handler!(share::describe::apply))),
+    api(ApiKey::ShareFetch, Resources("Read on the group and on each topic")).on_broker(Stateful(stateful!(share::fetch::handle))),
+    api(ApiKey::ShareAcknowledge, Resources("Read on the group and on each topic")).on_broker(Stateful(stateful!(share::acknowledge::handle))),
+    api(ApiKey::DescribeShareGroupOffsets, Resources("Describe on each group and topic")).on_broker(Local(handler!(share::describe_offsets::apply))),
+    api(ApiKey::AlterShareGroupOffsets, Resources("Read on the group and on each topic")).on_broker(Local(handler!(sync share::change_offsets::alter))),
+    api(ApiKey::DeleteShareGroupOffsets, Resources("Delete on the group, and Read on each topic")).on_broker(Local(handler!(sync share::change_offsets::delete))),
+    api(ApiKey::InitializeShareGroupState, cluster::<initialize_share_group_state::InitializeShareGroupStateRequest>(ClusterAction))
+        .on_broker(Local(handler!(share::state::apply::<initialize_share_group_state::InitializeShareGroupStateRequest>))),
+    api(ApiKey::ReadShareGroupState, cluster::<read_share_group_state::ReadShareGroupStateRequest>(ClusterAction))
+        .on_broker(Local(handler!(share::state::apply::<read_share_group_state::ReadShareGroupStateRequest>))),
+    api(ApiKey::WriteShareGroupState, cluster::<write_share_group_state::WriteShareGroupStateRequest>(ClusterAction))
+        .on_broker(Local(handler!(share::state::apply::<write_share_group_state::WriteShareGroupStateRequest>))),
+    api(ApiKey::DeleteShareGroupState, cluster::<delete_share_group_state::DeleteShareGroupStateRequest>(ClusterAction))
+        .on_broker(Stateful(stateful!(share::state::delete))),
+    api(ApiKey::ReadShareGroupStateSummary, cluster::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>(ClusterAction))
+        .on_broker(Local(handler!(share::state::apply::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>))),
     // Transactions.
     api(ApiKey::AddPartitionsToTxn, Resources("Write on the transactional id and on each topic; ClusterAction on the cluster from version 4 on"))
         .on_broker(Local(handler!(transaction::add_partitions_to_txn::apply))),

@@ -6,6 +6,7 @@ use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::common::client_quota::RequestMeter;
 use crate::handlers::data::{fetch, produce};
 use crate::quotas::THROTTLE_MAX;
+use crate::share::ConnectionSessions;
 use crate::support::principal::Principal;
 use crate::support::request_memory::Reservation;
 use model::time::Duration;
@@ -19,6 +20,10 @@ pub struct ConnectionState {
     pub fetches: fetch::FetchState,
     /// The produce state.
     pub(super) produces: produce::ProduceState,
+    /// The share sessions, which end with the connection.
+    pub(super) share_sessions: ConnectionSessions,
+    /// The time of the last DeleteShareGroupState.
+    pub(super) share_state_deleted: Option<Instant>,
     /// The client and the listener that accepted it.
     pub(super) origin: Origin,
     /// Whether another broker has replaced `origin` with one of its HTTP clients.
@@ -46,6 +51,8 @@ impl ConnectionState {
         ConnectionState {
             fetches,
             produces: produce::ProduceState::default(),
+            share_sessions: ConnectionSessions::default(),
+            share_state_deleted: None,
             origin: Origin { principal: Principal::Anonymous, peer, listener_type, listener },
             is_bound: false,
             heartbeat_sender: None,

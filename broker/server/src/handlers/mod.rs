@@ -26,6 +26,7 @@ pub(crate) mod registry;
 mod rejections;
 mod request_quota;
 mod security;
+mod share;
 mod transaction;
 
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};

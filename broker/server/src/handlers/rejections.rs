@@ -27,6 +27,29 @@ pub trait Rejectable: Request {
     }
 }
 
+/// Implements [`Rejectable`] for the APIs of the share coordinator, which have an error for each partition.
+macro_rules! for_each_share_partition {
+    ($($request:ty,)+) => {$(
+        impl Rejectable for $request {
+            fn rejected(self, _: i16, code: ErrorCode) -> Self::Response {
+                super::share::state::rejected(self, code)
+            }
+
+            fn result_count(&self) -> usize {
+                self.topics.iter().map(|topic| topic.partitions.len()).sum()
+            }
+        }
+    )+};
+}
+
+for_each_share_partition! {
+    protocol::messages::delete_share_group_state::DeleteShareGroupStateRequest,
+    protocol::messages::initialize_share_group_state::InitializeShareGroupStateRequest,
+    protocol::messages::read_share_group_state::ReadShareGroupStateRequest,
+    protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest,
+    protocol::messages::write_share_group_state::WriteShareGroupStateRequest,
+}
+
 /// Implements [`Rejectable`] with the top-level error code, and with the error message if a field follows.
 macro_rules! at_top_level {
     ($($request:ty $(: $message:ident)?,)+) => {$(

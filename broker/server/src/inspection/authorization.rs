@@ -12,6 +12,8 @@ pub(super) enum Subject<'a> {
     Connections,
     /// The replicas of a partition of this topic.
     Replicas(&'a str),
+    /// The records in flight of this share group.
+    ShareGroup(&'a str),
     Timeline(&'a TimelineQuery),
 }
 
@@ -24,6 +26,7 @@ pub(super) fn authorize(access: &Access, subject: Subject<'_>) -> Result<(), Ins
     match subject {
         Subject::History | Subject::Connections => require(access.authorize_cluster(Describe), "cluster"),
         Subject::Replicas(name) => topic(name),
+        Subject::ShareGroup(id) => group(id),
         Subject::Timeline(query) => {
             query.topic.as_deref().map_or(Ok(()), topic)?;
             query.group.as_deref().map_or(Ok(()), group)

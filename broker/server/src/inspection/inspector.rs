@@ -12,7 +12,7 @@ use crate::support::principal::Principal;
 use http::Identity;
 use http::inspection::{
     ConnectionQuery, Connections, History, Inspected, Inspection, InspectionError, PartitionReplicas,
-    Timeline, TimelineQuery,
+    ShareGroupInFlight, Timeline, TimelineQuery,
 };
 use model::{BrokerId, PartitionIndex};
 use protocol::ApiKey;
@@ -134,6 +134,20 @@ impl<R: Runtime> Inspection for Inspector<R> {
             let Parts { replies, silent } =
                 self.gather(&client, nodes, Query::Connections(query.clone()), part).await;
             Ok(Connections { brokers, silent, ..connections::merge(replies.into_values(), &query) })
+        })
+    }
+
+    fn share_group<'a>(
+        &'a self,
+        identity: &'a Identity,
+        group: &'a str,
+    ) -> Inspected<'a, ShareGroupInFlight> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::ShareGroup(group))?;
+            let part = |reply| if let Reply::ShareGroup(part) = reply { Some(part) } else { None };
+            let Parts { replies, silent } =
+                self.gather(&client, self.brokers(), Query::ShareGroup(group.to_owned()), part).await;
+            Ok(ShareGroupInFlight { partitions: replies.into_values().flatten().collect(), silent })
         })
     }
 

@@ -8,7 +8,7 @@ use super::timeline::NodeTimeline;
 use crate::cluster::forwarding::envelope;
 use crate::diagnostics::samples::Sample;
 use crate::registry::Caller;
-use http::inspection::{ConnectionQuery, ReplicaLog, TimelineQuery};
+use http::inspection::{ConnectionQuery, PartitionInFlight, ReplicaLog, TimelineQuery};
 use model::Uuid;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,7 @@ pub(crate) enum Query {
     Replica { topic_id: [u8; 16], partition: i32 },
     Connections(ConnectionQuery),
     Timeline(TimelineQuery),
+    ShareGroup(String),
 }
 
 /// A node's response to the [`Query`] of the same name.
@@ -33,6 +34,7 @@ pub(crate) enum Reply {
     Replica(Option<ReplicaLog>),
     Connections(NodeConnections),
     Timeline(NodeTimeline),
+    ShareGroup(Vec<PartitionInFlight>),
 }
 
 impl Query {

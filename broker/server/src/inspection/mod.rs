@@ -13,6 +13,7 @@ mod messages;
 mod peers;
 mod replicas;
 pub(crate) mod sampler;
+mod share_groups;
 mod timeline;
 
 pub(crate) use inspector::Inspector;
@@ -35,6 +36,7 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
                 connections::Node { id: context.settings.node_id, listeners: &listeners, now: context.now() };
             Reply::Connections(connections::select(&diagnostics.connections, &node, query))
         }
+        Query::ShareGroup(group) => Reply::ShareGroup(share_groups::local(context, access, group).await),
         Query::Timeline(query) => {
             Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))
         }

@@ -24,12 +24,17 @@ use records::batch::records;
 use records::metadata::{MetadataRecord, UserScramCredentialRecord};
 use records::snapshot::Part;
 use runtime::{Disk, DiskErrorKind, Runtime};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use tracing::warn;
 
 /// How long one controller may take to report the finalized features.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The group config of Kafka 4.4 that names a dead-letter topic. Ignoring it would lose rejected records.
+const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+/// The `ConfigResource.Type` of a group.
+const GROUP_RESOURCE: i8 = 32;
 
 /// The result of [`inspect`].
 #[derive(Debug, Default)]
@@ -161,12 +166,15 @@ struct Findings {
     unsupported: BTreeMap<&'static str, u64>,
     /// The error of the first record that cannot be decoded or has an unknown value.
     unknown: Option<String>,
+    /// The share groups that have a dead-letter topic.
+    dead_letter_groups: BTreeSet<String>,
 }
 
 impl Findings {
     fn new() -> Findings {
         let image = ClusterImage::new(ClusterId("".into()));
-        Findings { image, formats: BTreeMap::new(), unsupported: BTreeMap::new(), unknown: None }
+        let (formats, unsupported, dead_letter_groups) = Default::default();
+        Findings { image, formats, unsupported, unknown: None, dead_letter_groups }
     }
 
     fn batch(&mut self, batch: &Bytes) {
@@ -184,6 +192,14 @@ impl Findings {
 
     fn record(&mut self, record: &MetadataRecord) {
         use MetadataRecord as M;
+        if let M::Config(config) = record
+            && (config.resource_type, &*config.name) == (GROUP_RESOURCE, DEAD_LETTER_TOPIC)
+        {
+            match config.value.as_ref().is_some_and(|topic| !topic.trim().is_empty()) {
+                true => self.dead_letter_groups.insert(config.resource_name.clone()),
+                false => self.dead_letter_groups.remove(&config.resource_name),
+            };
+        }
         let unsupported = match record {
             M::AccessControlEntry(_)
             | M::RemoveAccessControlEntry(_)
@@ -227,7 +243,13 @@ impl Findings {
         });
         let unknown =
             self.unknown.iter().map(|error| format!("a metadata record is not understood: {error}"));
-        formats.chain(unsupported).chain(unknown).collect()
+        let dead_letters = self.dead_letter_groups.iter().map(|group| {
+            format!(
+                "share group {group:?} has a dead-letter topic, which is not supported: delete its config \
+                 {DEAD_LETTER_TOPIC} with Apache Kafka"
+            )
+        });
+        formats.chain(unsupported).chain(dead_letters).chain(unknown).collect()
     }
 }
 

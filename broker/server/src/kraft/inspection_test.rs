@@ -2,8 +2,8 @@
 
 use super::*;
 use records::metadata::{
-    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord, EntityData,
-    FeatureLevelRecord, RemoveUserScramCredentialRecord,
+    AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord,
+    ConfigRecord, EntityData, FeatureLevelRecord, RemoveUserScramCredentialRecord,
 };
 
 fn feature(name: &str, feature_level: i16) -> MetadataRecord {
@@ -29,10 +29,28 @@ fn every_kind_of_unsupported_record_is_named() {
 }
 
 #[test]
+fn dead_letter_topic_prevents_a_start_until_its_config_is_deleted() {
+    let config = |topic: Option<&str>| {
+        MetadataRecord::Config(ConfigRecord {
+            resource_type: GROUP_RESOURCE,
+            resource_name: "jobs".to_owned(),
+            name: DEAD_LETTER_TOPIC.to_owned(),
+            value: topic.map(str::to_owned),
+        })
+    };
+    let refusals = findings(&[config(Some("dlq"))]).errors();
+    assert!(
+        matches!(&refusals[..], [only] if only.contains("\"jobs\" has a dead-letter topic")),
+        "{refusals:?}"
+    );
+    assert_eq!(findings(&[config(Some("dlq")), config(None)]).errors(), [""; 0]);
+}
+
+#[test]
 fn features_count_at_their_last_committed_level() {
     let found = findings(&[
         feature("metadata.version", features::METADATA_VERSION_4_3),
-        feature("group.version", 1),
+        feature("group.version", 2),
         feature("share.version", 1),
         feature("transaction.version", 3),
         feature("share.version", 0),
@@ -42,7 +60,7 @@ fn features_count_at_their_last_committed_level() {
     ]);
     assert_eq!(found.errors(), [""; 0]);
     let refusal = feature_error(&unsupported_features(found.image.finalized_features())).unwrap();
-    assert!(refusal.contains("(group.version=1, transaction.version=3)"), "{refusal}");
+    assert!(refusal.contains("(group.version=2, transaction.version=3)"), "{refusal}");
     assert!(refusal.contains("downgrade --feature group.version=0 --feature transaction.version=0`"));
     assert_eq!(feature_error(&[]), None);
 }

@@ -1,11 +1,12 @@
-//! Metrics for the groups that this broker coordinates, with kafka_exporter's names: members, committed
-//! offsets and lag.
+//! Metrics for the groups that this broker coordinates: their number by type and state and, with
+//! kafka_exporter's names, their members, committed offsets and lag.
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
+use crate::context::Context;
 use crate::shard::messages::LogStats;
 use controller::ClusterImage;
-use coordinator::GroupSummary;
+use coordinator::{GroupRequest, GroupResponse, GroupSummary, List};
 use model::{Offset, PartitionIndex, PartitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +23,21 @@ pub(super) fn remote_partitions(
     let offsets = groups.iter().flat_map(|group| &group.offsets).take(OFFSETS_MAX);
     let read = offsets.filter_map(|(topic, index, _)| Some(image.topic_named(topic)?.key(*index)));
     read.filter(|partition| !logs.contains_key(partition)).collect()
+}
+
+/// Writes the number of groups of each type in each state.
+pub(super) async fn write_states(text: &mut MetricsWriter, context: &Context) {
+    let mut counts: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+    for pending in context.coordinators.broadcast(&GroupRequest::List(List::default())).await {
+        // Skip coordinators that have stopped or are still loading.
+        if let Ok(GroupResponse::Listed(groups)) = pending.response().await.map(|response| response.body) {
+            groups.iter().for_each(|group| *counts.entry((group.group_type, group.state)).or_default() += 1);
+        }
+    }
+    text.family("tidemark_groups", MetricType::Gauge, "Groups that this broker coordinates.");
+    for ((group_type, state), count) in counts {
+        text.sample("tidemark_groups", &[("type", group_type), ("state", state)], count);
+    }
 }
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {

@@ -13,6 +13,7 @@ mod node;
 mod partitions;
 mod prometheus;
 mod registry;
+mod share;
 mod topics;
 mod transactions;
 
@@ -69,7 +70,9 @@ pub async fn page(
     memory::write(&mut memory, context, &http_stats.pools());
     http::write(&mut memory, http_stats);
     certificates::write(&mut memory, context);
+    groups::write_states(&mut memory, context).await;
     transactions::write(&mut memory, context).await;
+    share::write(&mut memory, context).await;
     registry::write(&mut memory, context).await;
     write(&MetricsInputs {
         me,

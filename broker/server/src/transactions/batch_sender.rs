@@ -35,7 +35,7 @@ const CONNECTIONS_MAX: usize = 32;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One entry of a batched request.
-pub(super) trait BatchEntry: Sized + Send + 'static {
+pub trait BatchEntry: Sized + Send + 'static {
     /// Identifies the entry's result. A request has at most one entry for each key.
     type Key: Ord + Clone + Send;
     type Result: Send;
@@ -49,12 +49,16 @@ pub(super) trait BatchEntry: Sized + Send + 'static {
 
     fn key(&self) -> Self::Key;
     fn partition_count(&self) -> usize;
+    /// Whether one request can carry both entries.
+    fn may_share_request(&self, _other: &Self) -> bool {
+        true
+    }
     fn request(entries: Vec<Self>) -> Self::Request;
     fn results(response: <Self::Request as Request>::Response) -> BTreeMap<Self::Key, Self::Result>;
 }
 
 /// The handle to the task that sends entries of one type.
-pub(super) struct BatchSender<E: BatchEntry> {
+pub struct BatchSender<E: BatchEntry> {
     entries: mpsc::Sender<(BrokerId, Queued<E>)>,
 }
 
@@ -62,7 +66,7 @@ type Queued<E> = (E, oneshot::Sender<<E as BatchEntry>::Result>);
 
 impl<E: BatchEntry> BatchSender<E> {
     /// Starts the task. It ends when the handle is dropped.
-    pub(super) fn start<R: Runtime>(
+    pub fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
         security: NodeSecurity,
@@ -83,7 +87,7 @@ impl<E: BatchEntry> BatchSender<E> {
 
     /// Queues an entry. The receiver fails if there is no result, in which case the broker may still apply
     /// the entry. Dropping the receiver withdraws an entry that has not been sent yet.
-    pub(super) fn send(&self, to: BrokerId, entry: E) -> oneshot::Receiver<E::Result> {
+    pub fn send(&self, to: BrokerId, entry: E) -> oneshot::Receiver<E::Result> {
         let (reply, result) = oneshot::channel();
         let _ = self.entries.try_send((to, (entry, reply)));
         result
@@ -121,14 +125,14 @@ impl<E: BatchEntry> Queue<E> {
     /// Takes the entries of the next request, if it may start now.
     fn next_request(&mut self, now: Instant) -> Option<BTreeMap<E::Key, Queued<E>>> {
         self.ready_at().filter(|at| *at <= now)?;
-        let (mut batch, mut partitions) = (BTreeMap::new(), 0);
+        let (mut batch, mut partitions) = (BTreeMap::<E::Key, Queued<E>>::new(), 0);
         for (entry, reply) in std::mem::take(&mut self.waiting) {
             if reply.is_closed() {
                 continue;
             }
             let (key, count) = (entry.key(), entry.partition_count().max(1));
-            if batch.is_empty() || (partitions + count <= REQUEST_PARTITIONS_MAX && !batch.contains_key(&key))
-            {
+            let fits = partitions + count <= REQUEST_PARTITIONS_MAX && !batch.contains_key(&key);
+            if batch.first_key_value().is_none_or(|(_, (first, _))| fits && entry.may_share_request(first)) {
                 partitions += count;
                 batch.insert(key, (entry, reply));
             } else {

@@ -12,7 +12,7 @@
 //! Requests to other brokers go through a `batch_sender`. Those for this broker are function calls.
 
 mod add_partitions;
-mod batch_sender;
+pub mod batch_sender;
 mod coordinator;
 mod handle;
 mod loader;

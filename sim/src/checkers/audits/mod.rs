@@ -67,4 +67,8 @@ pub(crate) enum Observation {
     Security(super::security::observed::Observed),
     /// The schema registry has responded.
     Registry(super::registry::Observed),
+    /// The harness or an operator has observed the voters of a dynamic quorum.
+    Voters(super::quorum::voter_sets::Observed),
+    /// This member of a consumer group of KIP-848 has sent or received something.
+    Membership(String, super::membership::Observed),
 }

@@ -10,7 +10,12 @@
 //! Committed batches leave a log only when its start offset advances. No leader makes a follower truncate
 //! them, and no crash loses those that were durable. (Kafka's simulation assumes this too: truncation below
 //! the high watermark is not permitted.)
+//!
+//! In a dynamic quorum, the majority is one of a voter set in the leader's log.
 
+use super::voter_files::{VoterFiles, list};
+use super::voter_sets::Observed;
+use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
 use crate::history::Note;
@@ -45,6 +50,8 @@ struct Log {
     matched: usize,
     /// The batches on disk, from which the next process starts.
     disk: Vec<Batch>,
+    /// The broker's directory ID and voter sets, if the quorum is dynamic.
+    voters: Option<VoterFiles>,
 }
 
 /// The state of the `committed` checker.
@@ -146,6 +153,10 @@ impl Checker for Committed {
             Seen::Event { broker, event } => (broker, event),
             Seen::Replayed { broker, metadata, .. } => {
                 self.logs.entry(*broker).or_default().disk = metadata.batches.clone();
+                return;
+            }
+            Seen::Audited(Audited { what: Observation::Voters(Observed::Files(broker, files)), .. }) => {
+                self.logs.entry(*broker).or_default().voters = Some(files.clone());
                 return;
             }
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
@@ -271,15 +282,25 @@ impl Committed {
         }
         let newly_committed = own[self.committed.len()..].to_vec();
         self.committed.extend(newly_committed);
-        let mut durable_on = BTreeSet::new();
+        let (mut durable_on, mut replicas) = (BTreeSet::new(), BTreeSet::new());
         let replaced = self.replaced.iter_mut().map(|(broker, log)| (*broker, log));
         for (broker, log) in self.logs.iter_mut().map(|(broker, log)| (*broker, log)).chain(replaced) {
             let same = log.first_mismatch(&self.committed).is_none() && log.matched >= self.committed.len();
             if same && log.durable >= to {
                 durable_on.insert(broker);
+                replicas.extend(log.voters.as_ref().and_then(|files| Some((broker, files.directory?))));
             }
         }
-        if durable_on.len() < self.majority {
+        if let Some(files) = &self.logs[&broker].voters {
+            if !files.may_commit(to, &replicas) {
+                report.violation(format!(
+                    "broker {broker} has high watermark {to}, but it is durable only on {} and the voters \
+                     are {}",
+                    list(&replicas),
+                    files.below(to).map(list).unwrap_or_default()
+                ));
+            }
+        } else if durable_on.len() < self.majority {
             let (majority, durable) = (self.majority, durable_on.len());
             report.violation(format!(
                 "broker {broker} has high watermark {to}, but it is durable on only {durable} brokers \

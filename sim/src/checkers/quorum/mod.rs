@@ -12,3 +12,5 @@ pub(crate) mod quorum_epochs;
 pub(crate) mod snapshot_below;
 pub(crate) mod stable_leadership;
 pub(crate) mod stale_epochs;
+pub(crate) mod voter_files;
+pub(crate) mod voter_sets;

@@ -23,6 +23,8 @@ pub(crate) struct Conditions {
     pub(crate) crowded: bool,
     /// Whether clients change or test ACLs and credentials, so that the checkers follow their records.
     pub(crate) tracks_security: bool,
+    /// The nodes that can become voters; none if the quorum is static.
+    pub(crate) dynamic_controllers: Vec<i32>,
     /// The brokers' static configs.
     pub(crate) configs: BTreeMap<String, String>,
     /// Whether a fault has been injected whose effects may still last.
@@ -41,6 +43,7 @@ impl Conditions {
             unsteady_clocks: !scenario.has_steady_clocks(),
             crowded: scenario.clients.iter().any(|client| crowds(&client.kind)),
             tracks_security: scenario.audits_security(),
+            dynamic_controllers: scenario.dynamic_controllers(),
             configs: scenario.knobs.configs.clone(),
             ..Conditions::default()
         }

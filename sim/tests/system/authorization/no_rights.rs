@@ -97,6 +97,7 @@ async fn check(fixture: &Fixture, listener: Listener, key: ApiKey, version: i16,
 fn cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) -> Vec<Case> {
     let cases = partition_cases(key, version, on_controller, names)
         .or_else(|| coordinator_cases(key, version, names))
+        .or_else(|| share_case(key, names).map(|case| vec![case]))
         .or_else(|| admin_cases(key, version, on_controller, names))
         .or_else(|| security_case(key).or_else(|| node_case(key, names)).map(|case| vec![case]));
     cases.unwrap_or_else(|| panic!("{key:?} is advertised, but has no case for a client without rights"))
@@ -141,9 +142,11 @@ fn partition_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names
 fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Case>> {
     let one = match key {
         ApiKey::FindCoordinator => {
-            let key_types = [(0, GROUP), (1, TRANSACTION)].into_iter().filter(|it| version > 0 || it.0 == 0);
+            let key_types = [(0, GROUP, 0), (1, TRANSACTION, 1), (2, CLUSTER, 6)]
+                .into_iter()
+                .filter(|it| version >= it.2);
             return Some(
-                key_types.map(|(it, code)| case(code, names.find_coordinator(version, it))).collect(),
+                key_types.map(|(it, code, _)| case(code, names.find_coordinator(version, it))).collect(),
             );
         }
         ApiKey::InitProducerId => {
@@ -161,6 +164,20 @@ fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Cas
         ApiKey::OffsetFetch => case(GROUP, names.offset_fetch(version, version > 1)),
         ApiKey::OffsetDelete => case(GROUP, names.offset_delete()),
         ApiKey::DescribeGroups => case(GROUP, names.describe_groups()),
+        ApiKey::ConsumerGroupHeartbeat => case(
+            GROUP,
+            new!(consumer_group_heartbeat::ConsumerGroupHeartbeatRequest {
+                group_id: names.group.into(),
+                member_id: names.member.clone(),
+                member_epoch: 1
+            }),
+        ),
+        ApiKey::ConsumerGroupDescribe => case(
+            GROUP,
+            new!(consumer_group_describe::ConsumerGroupDescribeRequest {
+                group_ids: vec![names.group.into()]
+            }),
+        ),
         ApiKey::ListGroups => case(FILTERED, list_groups::ListGroupsRequest::default()),
         ApiKey::DeleteGroups => {
             case(GROUP, delete_groups::DeleteGroupsRequest { groups_names: vec![names.group.into()] })
@@ -183,6 +200,41 @@ fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Cas
         _ => return None,
     };
     Some(vec![one])
+}
+
+fn share_case(key: ApiKey, names: &Names) -> Option<Case> {
+    /// A request to the share coordinator for one partition.
+    macro_rules! state {
+        ($api:ident::$request:ident, $topic:ident) => {{
+            let topic = $api::$topic { topic_id: names.topic_id, partitions: vec![Default::default()] };
+            case(CLUSTER, $api::$request { group_id: names.group.into(), topics: vec![topic] })
+        }};
+    }
+    Some(match key {
+        ApiKey::ShareGroupHeartbeat => case(GROUP, names.share_heartbeat()),
+        ApiKey::ShareGroupDescribe => case(GROUP, names.share_describe()),
+        ApiKey::ShareFetch => case(GROUP, names.share_fetch()),
+        ApiKey::ShareAcknowledge => case(GROUP, names.share_acknowledge()),
+        ApiKey::DescribeShareGroupOffsets => case(GROUP, names.describe_share_offsets()),
+        ApiKey::AlterShareGroupOffsets => case(GROUP, names.alter_share_offsets()),
+        ApiKey::DeleteShareGroupOffsets => case(GROUP, names.delete_share_offsets()),
+        ApiKey::InitializeShareGroupState => {
+            state!(initialize_share_group_state::InitializeShareGroupStateRequest, InitializeStateData)
+        }
+        ApiKey::ReadShareGroupState => {
+            state!(read_share_group_state::ReadShareGroupStateRequest, ReadStateData)
+        }
+        ApiKey::WriteShareGroupState => {
+            state!(write_share_group_state::WriteShareGroupStateRequest, WriteStateData)
+        }
+        ApiKey::DeleteShareGroupState => {
+            state!(delete_share_group_state::DeleteShareGroupStateRequest, DeleteStateData)
+        }
+        ApiKey::ReadShareGroupStateSummary => {
+            state!(read_share_group_state_summary::ReadShareGroupStateSummaryRequest, ReadStateSummaryData)
+        }
+        _ => return None,
+    })
 }
 
 fn admin_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) -> Option<Vec<Case>> {

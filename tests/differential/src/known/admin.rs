@@ -8,7 +8,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The features that Tidemark does not have.
-const FEATURES: &[&str] = &["group.version", "share.version", "streams.version"];
+const FEATURES: &[&str] = &["streams.version"];
 
 pub const KNOWN: &[Known] = &[
     response("missing-apis", |d| {

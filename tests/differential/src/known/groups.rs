@@ -48,6 +48,23 @@ pub const KNOWN: &[Known] = &[
             && was_pending
             && has_instance_id
     }),
+    state("repeated-static-join", |d| {
+        let body = &d.step().body;
+        let has_joined = |step: &Step| {
+            step.api == d.step().api
+                && step.body["MemberId"] == body["MemberId"]
+                && step.body["InstanceId"] == body["InstanceId"]
+        };
+        d.errors("UNRELEASED_INSTANCE_ID", "NONE") && d.steps[..d.earlier.len()].iter().any(has_joined)
+    }),
+    response("invalid-regex-first", |d| {
+        let rejected =
+            ["GROUP_ID_NOT_FOUND", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH", "FENCED_INSTANCE_ID"];
+        rejected.iter().any(|error| d.errors(error, "INVALID_REGULAR_EXPRESSION"))
+    }),
+    response("assignment-with-epoch", |d| {
+        d.api("ConsumerGroupHeartbeat") && d.path == ["Assignment"] && d.kafka.is_null()
+    }),
     state("leader-choice", |d| {
         let (kafka, tidemark) =
             (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));

@@ -1,6 +1,6 @@
 //! The deliberate differences from Apache Kafka that the test can observe.
 //!
-//! Each id has a row in docs/compatibility*.md, which gives the reason. A rule matches as little as possible:
+//! Each id has a row in docs/compatibility.md, which gives the reason. A rule matches as little as possible:
 //! the API, the field, the values, and the input that causes the difference.
 
 mod admin;
@@ -9,6 +9,7 @@ mod fetch;
 mod groups;
 mod produce;
 mod security;
+mod share_groups;
 mod transactions;
 
 use crate::case::{elements, find_all};
@@ -17,7 +18,7 @@ use serde_json::Value;
 
 /// A rule that recognises a listed difference. Several rules may share an id.
 pub struct Known {
-    /// The id in docs/compatibility*.md.
+    /// The id in docs/compatibility.md.
     pub id: &'static str,
     /// Whether the brokers may be in different states afterwards, which ends the comparison of the case.
     pub changes_state: bool,
@@ -42,6 +43,7 @@ fn all() -> impl Iterator<Item = &'static Known> {
         groups::KNOWN,
         produce::KNOWN,
         security::KNOWN,
+        share_groups::KNOWN,
         transactions::KNOWN,
     ]
     .into_iter()

@@ -57,6 +57,12 @@ impl Node {
             node.call("FindCoordinator", 3, &json!({"Key": node.marker, "KeyType": 1}))?;
             Ok(node.call("InitProducerId", 4, &json!({"TransactionalId": node.marker}))?["ErrorCode"] == 0)
         })?;
+        node.until("the share coordinator", |node| {
+            let topics = json!([{"TopicName": node.marker, "Partitions": [{}]}]);
+            let alter = json!({"GroupId": format!("{}-share", node.marker), "Topics": topics});
+            let altered = node.call("AlterShareGroupOffsets", 0, &alter)?;
+            Ok(find_all(&altered, "ErrorCode").iter().all(|code| **code == 0))
+        })?;
         node.until("producer ids", |node| Ok(node.call("InitProducerId", 4, &json!({}))?["ErrorCode"] == 0))?;
         let dirs = node.call("DescribeLogDirs", 2, &json!({"Topics": []}))?;
         node.log_dir = dirs["Results"][0]["LogDir"].as_str().unwrap_or_default().to_owned();
@@ -147,6 +153,16 @@ impl Node {
             let ids = find_all(&described, "MemberId").into_iter().cloned().chain(known);
             let members: Value = ids.map(|id| json!({"MemberId": id})).collect();
             self.call("LeaveGroup", 4, &json!({"GroupId": group, "Members": members}))?;
+            let described = self.call("ConsumerGroupDescribe", 0, &json!({"GroupIds": [group]}))?;
+            for id in find_all(&described, "MemberId") {
+                let leave = json!({"GroupId": group, "MemberId": id, "MemberEpoch": -1});
+                self.call("ConsumerGroupHeartbeat", 0, &leave)?;
+            }
+            let described = self.call("ShareGroupDescribe", 1, &json!({"GroupIds": [group]}))?;
+            for id in find_all(&described, "MemberId") {
+                let leave = json!({"GroupId": group, "MemberId": id, "MemberEpoch": -1});
+                self.call("ShareGroupHeartbeat", 1, &leave)?;
+            }
             self.call("DeleteGroups", 2, &json!({"GroupsNames": [group]}))?;
         }
         let topics = self.topics()?;

@@ -112,12 +112,19 @@ impl Normalizer<'_> {
     }
 
     fn list(&self, name: &str, items: &[Value]) -> Value {
+        // Assignors may choose different partitions.
+        if self.api.starts_with("ConsumerGroup") && name == "Partitions" {
+            return json!(format!("{} partitions", items.len()));
+        }
         let items = items.iter().map(|item| self.value(name, item));
         let keyed: Vec<(String, Value)> = items.map(|item| (key(&item), item)).collect();
         // Topics, groups and quotas of the test itself and of earlier cases.
         let mut keyed: Vec<_> = keyed.into_iter().filter(|(key, _)| !key.contains(RESERVED)).collect();
         if (self.api, name) == ("DescribeTransactions", "Partitions") {
             keyed.sort_by_key(|(_, partition)| partition.as_i64());
+        }
+        if name == "SubscribedTopicNames" {
+            keyed.sort_by_key(|(_, topic)| topic.to_string());
         }
         if ORDERED.contains(&(self.api, name)) || keyed.iter().all(|(key, _)| key.is_empty()) {
             return keyed.into_iter().map(|(_, item)| item).collect();

@@ -7,6 +7,7 @@
 //! | a topic name in `TopicId` | the topic's id; by default the id of the topic in `Name` or `Topic` |
 //! | `$member` and a suffix | the member id that the coordinator last gave to this client; empty without one |
 //! | `$generation` | the last generation in a JoinGroup response |
+//! | `$consumer_epoch0`, `$owned0` | the epoch and the assignment that the member `consumer0` last received |
 //! | `$producer0`, `$epoch0`, `$sequence0` | the state of a transactional producer (`producers.rs`) |
 //! | `$session` | the last fetch session id |
 //! | `$hmac` | the HMAC of the last delegation token that was created |
@@ -43,6 +44,8 @@ pub struct Symbols {
     /// The transactional producers.
     pub producers: Producers,
     current_members: BTreeMap<String, String>,
+    /// The values of `$consumer_epoch0`, `$owned0` and so on.
+    consumers: BTreeMap<String, Value>,
     generation: i64,
     session: i64,
     hmac: String,
@@ -103,6 +106,8 @@ impl Symbols {
             (_, "$generation") => json!(self.generation),
             (_, "$session") => json!(self.session),
             (_, "$log_dir") => json!(self.log_dir),
+            _ if text.starts_with("$consumer_epoch") => self.consumers.get(text).cloned().unwrap_or(json!(1)),
+            _ if text.starts_with("$owned") => self.consumers.get(text).cloned().unwrap_or(json!([])),
             _ if text.starts_with("$member") => {
                 json!(self.current_members.get(text).map_or("", String::as_str))
             }
@@ -153,6 +158,9 @@ impl Symbols {
         if let Some(hmac) = response["Hmac"].as_str().filter(|hmac| !hmac.is_empty()) {
             self.hmac = hmac.to_owned();
         }
+        if step.api == "ConsumerGroupHeartbeat" {
+            self.learn_heartbeat(response);
+        }
         if step.api != "JoinGroup" {
             return;
         }
@@ -173,6 +181,18 @@ impl Symbols {
                 self.member_ids.push((id.to_owned(), client.clone()));
             }
             self.current_members.insert(client, id.to_owned());
+        }
+    }
+
+    fn learn_heartbeat(&mut self, response: &Value) {
+        let Some(client) = response["MemberId"].as_str().and_then(|id| id.strip_prefix("consumer")) else {
+            return;
+        };
+        if response["MemberEpoch"].as_i64() > Some(0) {
+            self.consumers.insert(format!("$consumer_epoch{client}"), response["MemberEpoch"].clone());
+        }
+        if let owned @ Value::Array(_) = &response["Assignment"]["TopicPartitions"] {
+            self.consumers.insert(format!("$owned{client}"), owned.clone());
         }
     }
 

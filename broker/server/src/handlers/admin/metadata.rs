@@ -34,6 +34,7 @@ use model::security::{AclOperation, ResourceType};
 use crate::handlers::forward;
 use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
+use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::{Broker, ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
 use model::config::BrokerSettings;
@@ -93,7 +94,7 @@ pub(crate) async fn apply(
             auto_create(context, &request_ctx, missing).await;
         }
         // Monitoring tools request these topics before any client has created them.
-        for internal in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] {
+        for internal in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC, SHARE_STATE_TOPIC] {
             let is_it =
                 |topic: &RequestedTopic| matches!(topic, RequestedTopic::Named(name) if name == internal);
             let is_wanted = has_controller && requested.iter().flatten().any(is_it);

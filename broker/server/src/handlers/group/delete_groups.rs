@@ -1,13 +1,15 @@
 //! DeleteGroups (key 42): deletes empty groups and their committed offsets (KIP-229).
 //!
 //! Versions 0 to 2. Errors are per group: NON_EMPTY_GROUP if it has members, and GROUP_ID_NOT_FOUND if it
-//! does not exist.
+//! does not exist. A share group's state is deleted at the share coordinators first.
 
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::share::routing::delete_all_state;
+use crate::share::SHARE_STATE_TOPIC;
 use coordinator::{GroupRequest, GroupResponse};
-use model::security::AclOperation;
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
 use std::sync::Arc;
@@ -22,7 +24,15 @@ pub(crate) async fn apply(
     // Otherwise a duplicate would be reported first as deleted and then as not found.
     routing::deduplicate(&mut request.groups_names);
     let mut pending = Vec::with_capacity(request.groups_names.len());
+    let may_have_share_state = context.image().topic_named(SHARE_STATE_TOPIC).is_some();
     for group in request.groups_names {
+        if may_have_share_state
+            && access.allows(AclOperation::Delete, ResourceType::Group, &group)
+            && let Err(code) = delete_all_state(context, &group).await
+        {
+            pending.push((group, Err(code)));
+            continue;
+        }
         let response = routing::send_if_allowed(
             context,
             (&access, AclOperation::Delete),

@@ -12,8 +12,8 @@
 //! * The same holds for transactional ids, `__transaction_state` and `transaction.state.log.*`. While a
 //!   broker is suspected to have failed, the response waits briefly for the controller to fence it, so that
 //!   the producer does not back off after trying a dead coordinator.
-//! * There are no share groups yet. Their key type gets the non-retriable UNSUPPORTED_VERSION, and unknown
-//!   key types get INVALID_REQUEST.
+//! * From version 6 on, brokers find the share coordinator of `group:topicId:partition` in
+//!   `__share_group_state`, with ClusterAction. Unknown key types get INVALID_REQUEST.
 
 use crate::context::Context;
 use crate::groups::{OFFSETS_TOPIC, partition_of};
@@ -22,8 +22,10 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode, metadata_view,
 };
 use crate::handlers::forward;
+use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::ClusterImage;
+use coordinator::share_state::SharePartitionKey;
 use model::PartitionIndex;
 use model::config::BrokerSettings;
 use model::security::AclOperation;
@@ -36,6 +38,8 @@ use tracing::{debug, info};
 
 /// The first version with several keys in one request.
 const BATCHED_FROM: i16 = 4;
+/// The first version that finds share coordinators.
+const SHARE_FROM: i16 = 6;
 /// How long the first client waits for the creation of an internal topic.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long after its start this broker waits for other brokers to register.
@@ -54,20 +58,25 @@ pub(crate) async fn apply(
     let topic = match request.key_type {
         0 => Ok(OFFSETS_TOPIC),
         1 => Ok(TRANSACTION_STATE_TOPIC),
-        2 => Err(ErrorCode::UnsupportedVersion),
+        2 if request_ctx.version >= SHARE_FROM => Ok(SHARE_STATE_TOPIC),
         _ => Err(ErrorCode::InvalidRequest),
     };
     let keys = if request_ctx.version >= BATCHED_FROM { request.coordinator_keys } else { vec![request.key] };
     let topic_of = |key: &str| {
         let denied = match topic? {
             OFFSETS_TOPIC => denial::of_group(&access, AclOperation::Describe, key),
+            SHARE_STATE_TOPIC if !access.authorize_cluster(AclOperation::ClusterAction) => {
+                Some(ErrorCode::ClusterAuthorizationFailed)
+            }
+            SHARE_STATE_TOPIC => SharePartitionKey::parse(key).is_none().then_some(ErrorCode::InvalidRequest),
             _ => denial::of_transactional_id(&access, AclOperation::Describe, key),
         };
         denied.map_or(topic, Err)
     };
     let keys: Vec<_> = keys.into_iter().map(|key| (topic_of(&key), key)).collect();
     if let Ok(topic) = topic
-        && (!access.is_enforced() || keys.iter().any(|(topic, _)| topic.is_ok()))
+        && ((!access.is_enforced() && topic != SHARE_STATE_TOPIC)
+            || keys.iter().any(|(topic, _)| topic.is_ok()))
         && context.image().topic_named(topic).is_none()
     {
         create(context, topic).await;
@@ -153,8 +162,7 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
         .then_some(brokers.min(DEFAULT_REPLICATION_FACTOR) as u16)
 }
 
-/// The request entry that creates [`OFFSETS_TOPIC`] or [`TRANSACTION_STATE_TOPIC`] with Kafka's configs, or
-/// the schema registry's topic.
+/// The request entry that creates a coordinator's topic with Kafka's configs, or the schema registry's topic.
 ///
 /// Fails with the name of the replication factor's setting if that is unset and there is no
 /// `default_replicas`.
@@ -170,6 +178,20 @@ fn internal_topic(
         configs.push(("compression.type", "producer".to_owned()));
         configs.push(("segment.bytes", groups.topic_segment_bytes.to_string()));
         (groups.topic_partitions, replicas.ok_or("offsets.topic.replication.factor")?)
+    } else if name == SHARE_STATE_TOPIC {
+        let share = &settings.share;
+        let replicas =
+            share.topic_replication_factor.or(groups.topic_replication_factor).or(default_replicas);
+        let replicas = replicas.ok_or("share.coordinator.state.topic.replication.factor")?;
+        let min_isr = share.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 });
+        // The share coordinator deletes old records itself.
+        configs = vec![("cleanup.policy", "delete".to_owned()), ("retention.ms", "-1".to_owned())];
+        configs.push(("retention.bytes", "-1".to_owned()));
+        configs.push(("compression.type", "producer".to_owned()));
+        configs.push(("min.insync.replicas", min_isr.to_string()));
+        configs.push(("segment.bytes", share.topic_segment_bytes.to_string()));
+        configs.push(("unclean.leader.election.enable", "false".to_owned()));
+        (share.topic_partitions, replicas)
     } else if name == registry::TOPIC {
         // An unclean election could lose a schema, and the registry would then give its id to another.
         configs.push(("unclean.leader.election.enable", "false".to_owned()));

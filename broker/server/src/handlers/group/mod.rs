@@ -1,6 +1,8 @@
 //! Handlers of the group membership and committed offset APIs.
 
 mod commit_offsets;
+pub(crate) mod consumer_group_describe;
+pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod delete_groups;
 pub(crate) mod describe_groups;
 pub(crate) mod error_codes;
@@ -14,4 +16,5 @@ pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 pub(crate) mod routing;
 pub(crate) mod sync_group;
+mod topic_regex;
 pub(crate) mod txn_offset_commit;

@@ -22,6 +22,8 @@ use std::sync::Arc;
 
 /// The first version that supports GROUP_ID_NOT_FOUND.
 const NOT_FOUND_FROM: i16 = 9;
+/// The first version that a member of the consumer protocol may use.
+const MEMBER_EPOCH_FROM: i16 = 9;
 /// From this version on topics are named by id.
 const IDS_FROM: i16 = 10;
 
@@ -75,7 +77,12 @@ pub(crate) async fn apply(
         retention_ms: u64::try_from(request.retention_time_ms).ok().map(|ms| ms as i64),
         offsets,
     };
-    Ok(routing::submit(context, request_ctx, &group, GroupRequest::Commit(commit), move |result| {
+    let commit = if version >= MEMBER_EPOCH_FROM {
+        GroupRequest::Commit(commit)
+    } else {
+        GroupRequest::ClassicCommit(commit)
+    };
+    Ok(routing::submit(context, request_ctx, &group, commit, move |result| {
         let codes: Vec<ErrorCode> = match result {
             Ok(GroupResponse::Committed(committed)) => {
                 let error_code = |why| match error_codes::group(why) {

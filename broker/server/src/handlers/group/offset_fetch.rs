@@ -169,7 +169,10 @@ impl RequestedGroup {
         };
         RequestedGroup {
             group: group.group_id,
-            member: group.member_id.map(|member| (member, group.member_epoch)),
+            member: match (group.member_id, group.member_epoch) {
+                (None, ..0) => None,
+                (member, epoch) => Some((member.unwrap_or_default(), epoch)),
+            },
             topics: group.topics.map(|topics| topics.into_iter().map(topic).collect()),
         }
     }

@@ -58,6 +58,8 @@ pub enum ServingReplicas {
     Nearest,
     /// Only the leader, up to its log end. For this broker's own coordinators.
     LocalCoordinator,
+    /// Only the leader, and never as a range of a file. For this broker's share-partitions.
+    LocalSharePartition,
 }
 
 /// The follower's state in a fetch request.

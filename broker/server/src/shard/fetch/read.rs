@@ -93,7 +93,7 @@ impl<D: Disk> Partition<D> {
         limits: ReadLimits<'_>,
     ) -> Result<(PartitionRead, usize), ErrorCode> {
         self.check_epoch(part.epoch)?;
-        if part.served_by == ServingReplicas::Leader {
+        if matches!(part.served_by, ServingReplicas::Leader | ServingReplicas::LocalSharePartition) {
             // Check leadership before the range. A consumer resets its offset on a range error, and this log
             // may be shorter than the leader's.
             self.leader()?;
@@ -240,7 +240,11 @@ impl<D: Disk> Partition<D> {
         let validator = self.validator();
         // With other replicas, the validator must read the bytes to check them, and a truncation could change
         // them while they are sent.
-        let may_send_file = !validator.has_others && part.served_by != ServingReplicas::LocalCoordinator;
+        let is_local = matches!(
+            part.served_by,
+            ServingReplicas::LocalCoordinator | ServingReplicas::LocalSharePartition
+        );
+        let may_send_file = !validator.has_others && !is_local;
         let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
         let read = Box::pin(async move {
             let permit = file_ranges.and_then(|limit| limit.try_acquire());

@@ -1,0 +1,58 @@
+//! The page of a share group: its start offset, lag and records in flight in each partition.
+
+use super::detail::frame;
+use crate::partial::SessionAdmin;
+use crate::prelude::*;
+use client::admin::{GroupDescription, ShareOffset, TopicPartition};
+use http::inspection::PartitionInFlight;
+use std::collections::BTreeMap;
+
+#[derive(Template)]
+#[template(path = "groups/share.html")]
+struct Share<'a> {
+    group: &'a GroupDescription,
+    lag: String,
+    acquired: i64,
+    released: i64,
+    has_partitions: bool,
+    rows: Vec<(&'a TopicPartition, &'a ShareOffset, Option<&'a PartitionInFlight>)>,
+    pager: Pager,
+}
+
+pub(super) async fn show(
+    cx: &Context,
+    admin: &mut SessionAdmin,
+    group: &GroupDescription,
+    paging: &Paging,
+) -> Result<Page> {
+    let offsets = admin.share_group_offsets(&group.id).await?;
+    let in_flight = cx.session.node().inspection().share_group(cx.session.identity(), &group.id).await?;
+    let by_partition: BTreeMap<TopicPartition, &PartitionInFlight> =
+        in_flight.partitions.iter().map(|at| (TopicPartition::new(&at.topic, at.partition), at)).collect();
+    let partitions = offsets.0.iter().filter(|(at, _)| paging.matches(&at.topic));
+    let (rows, pager) =
+        paging.cut(partitions.map(|(at, offset)| (at, offset, by_partition.get(at).copied())).collect());
+    let content = Share {
+        group,
+        lag: offsets.lag().map_or("–".to_owned(), format::count),
+        acquired: by_partition.values().map(|at| at.acquired).sum(),
+        released: by_partition.values().map(|at| at.released).sum(),
+        has_partitions: !offsets.0.is_empty(),
+        rows,
+        pager,
+    };
+    let page = frame(group, &content, false);
+    Ok(match &in_flight.silent[..] {
+        [] => page,
+        silent => page.warning(format!(
+            "The records in flight leave out the brokers that did not respond: {}.",
+            format::list(silent)
+        )),
+    })
+}
+
+/// Such as "1×: 480, 3×: 2".
+fn deliveries(partition: &PartitionInFlight) -> String {
+    let counts = partition.by_deliveries.iter();
+    Vec::from_iter(counts.map(|(times, records)| format!("{times}×: {}", format::count(*records)))).join(", ")
+}

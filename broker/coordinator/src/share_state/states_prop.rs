@@ -1,0 +1,148 @@
+//! Tests of the share coordinator: merging, fencing, late requests, reloads and pruning.
+
+use super::*;
+use proptest::collection::vec;
+use proptest::prelude::*;
+
+const WALL: Timestamp = Timestamp(1_000);
+
+fn key() -> SharePartitionKey {
+    key_of("a:b", Uuid([7; 16]), 3)
+}
+
+fn batch() -> impl Strategy<Value = StateBatch> {
+    (0..40i64, 0..10i64, 0..5i8, 0..4i16).prop_map(|(first, more, state, deliveries)| StateBatch {
+        first,
+        last: first + more,
+        state: DeliveryState::from_id(state),
+        deliveries,
+    })
+}
+
+fn write(state_epoch: i32, leader_epoch: i32, start_offset: i64, batches: Vec<StateBatch>) -> StateOperation {
+    let changes = StateChanges { start_offset, complete_count: 0, batches };
+    StateOperation::Write { state_epoch, leader_epoch, changes }
+}
+
+fn operation() -> impl Strategy<Value = StateOperation> {
+    prop_oneof![
+        2 => (0..3, -1..9i64).prop_map(|(state_epoch, start_offset)| StateOperation::Initialize { state_epoch, start_offset }),
+        2 => (0..3).prop_map(|leader_epoch| StateOperation::Read { leader_epoch }),
+        9 => (-1..3, -1..3, -1..30i64, vec(batch(), 0..4)).prop_map(|(a, b, c, d)| write(a, b, c, d)),
+        1 => Just(StateOperation::Delete),
+    ]
+}
+
+/// A coordinator whose share-partition has state epoch 1 and leader epoch 1.
+fn in_use() -> ShareStates {
+    let mut states = ShareStates::new(3);
+    for it in [
+        StateOperation::Initialize { state_epoch: 1, start_offset: -1 },
+        StateOperation::Read { leader_epoch: 1 },
+    ] {
+        states.handle(&key(), it, WALL).0.unwrap();
+    }
+    states
+}
+
+fn state(states: &ShareStates) -> Option<StoredState> {
+    states.entries.get(&key()).map(|entry| entry.state.clone())
+}
+
+proptest! {
+    #[test]
+    fn combine_keeps_the_latest_state_of_each_offset(batches in vec(batch(), 0..12), start in -1..20i64) {
+        let combined = combine(batches.clone(), start);
+        for offset in 0..55 {
+            let at = |all: &[StateBatch]| -> Vec<_> {
+                let containing = all.iter().filter(|it| (it.first..=it.last).contains(&offset));
+                containing.map(|it| (it.state.is_complete(), it.deliveries, it.state)).collect()
+            };
+            let expected = at(&batches).into_iter().max().filter(|_| offset >= start);
+            prop_assert_eq!(at(&combined), Vec::from_iter(expected));
+        }
+        let is_apart = |two: &[StateBatch]| {
+            two[0].last + 1 < two[1].first || (two[0].state, two[0].deliveries) != (two[1].state, two[1].deliveries)
+        };
+        prop_assert!(combined.windows(2).all(is_apart));
+    }
+
+    #[test]
+    fn writes_commute_and_are_idempotent(writes in vec((0..30i64, vec(batch(), 0..4)), 1..8)) {
+        let (mut forward, mut backward) = (in_use(), in_use());
+        for (start, batches) in &writes {
+            forward.handle(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
+        }
+        for (start, batches) in writes.iter().rev().chain(&writes[..1]) {
+            backward.handle(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
+        }
+        prop_assert_eq!(state(&forward), state(&backward));
+    }
+
+    #[test]
+    fn a_pruned_log_loads_to_the_same_state(
+        steps in vec((operation(), proptest::option::weighted(0.1, any::<prop::sample::Index>())), 0..40),
+    ) {
+        let (mut states, mut log) = (ShareStates::new(3), Vec::new());
+        for (operation, prune) in steps {
+            log.extend(states.handle(&key(), operation, WALL).1);
+            if let Some(prune) = prune {
+                log.drain(..prune.index(log.len() + 1));
+                log.extend(states.snapshot_all(|_| true, WALL));
+            }
+            let mut loaded = ShareStates::new(3);
+            for record in &log {
+                let (key, value) = record.encode().unwrap();
+                loaded.replay(&ShareStateRecord::decode(key, value).unwrap().unwrap());
+            }
+            prop_assert_eq!(state(&loaded), state(&states));
+        }
+    }
+}
+
+#[test]
+fn stale_epochs_are_fenced() {
+    let mut states = in_use();
+    let mut error = |operation| states.handle(&key(), operation, WALL).0.err();
+    assert_eq!(error(write(1, 0, 5, Vec::new())), Some(StateError::FencedLeaderEpoch));
+    assert_eq!(error(StateOperation::Read { leader_epoch: 0 }), Some(StateError::FencedLeaderEpoch));
+    assert_eq!(error(write(0, 1, 5, Vec::new())), Some(StateError::FencedStateEpoch));
+    let initialize = StateOperation::Initialize { state_epoch: 0, start_offset: 0 };
+    assert_eq!(error(initialize), Some(StateError::FencedStateEpoch));
+    assert_eq!(error(StateOperation::Delete), None);
+    assert_eq!(error(write(1, 1, 5, Vec::new())), Some(StateError::Uninitialized));
+}
+
+#[test]
+fn a_late_copy_of_the_initialization_keeps_the_progress() {
+    let mut states = in_use();
+    states.handle(&key(), write(1, 1, 20, Vec::new()), WALL).0.unwrap();
+    states.handle(&key(), StateOperation::Initialize { state_epoch: 1, start_offset: -1 }, WALL).0.unwrap();
+    assert_eq!(state(&states).unwrap().start_offset, 20);
+    states.handle(&key(), StateOperation::Initialize { state_epoch: 2, start_offset: 4 }, WALL).0.unwrap();
+    assert_eq!(state(&states).unwrap().start_offset, 4);
+}
+
+#[test]
+fn a_write_beyond_the_batch_limit_is_rejected() {
+    let apart =
+        |at| StateBatch { first: 2 * at, last: 2 * at, state: DeliveryState::Archived, deliveries: 1 };
+    let operation = write(1, 1, 0, (0..=BATCHES_MAX as i64).map(apart).collect());
+    assert_eq!(in_use().handle(&key(), operation, WALL), (Err(StateError::TooManyBatches), None));
+}
+
+#[test]
+fn the_state_of_a_deleted_topic_is_removed() {
+    let mut states = in_use();
+    assert_eq!(
+        states.snapshot_all(|_| false, WALL),
+        [ShareStateRecord::Snapshot(snapshot_key(&key()), None)]
+    );
+    assert_eq!(states.count(), 0);
+}
+
+#[test]
+fn a_key_with_a_colon_in_its_group_is_parsed() {
+    assert_eq!(SharePartitionKey::parse(&key().to_string()), Some(key()));
+    assert_eq!(SharePartitionKey::parse("group:0"), None);
+}

@@ -1,0 +1,112 @@
+//! A share-partition's reads from the shard that owns its partition.
+
+use super::ShareService;
+use crate::shard::fetch::messages::{Fetch, FetchPart, Records, ServingReplicas};
+use crate::shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
+use crate::shard::messages::Message;
+use crate::support::topic_stats::TopicStats;
+use ::coordinator::share_partition::LogBatch;
+use bytes::Bytes;
+use model::{LeaderEpoch, Offset, PartitionKey};
+use protocol::ErrorCode;
+use records::RecordBytes;
+use records::batch::{BatchHeader, split};
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+/// The result of a read.
+pub(super) struct LogRead {
+    pub(super) batches: Vec<LogBatch>,
+    /// The bytes of each batch.
+    pub(super) bytes: Vec<Bytes>,
+    /// The high watermark or the last stable offset.
+    pub(super) limit: Offset,
+    pub(super) traffic: Option<Arc<TopicStats>>,
+}
+
+impl ShareService {
+    /// Reads at least one whole batch from `from` on, if there is one.
+    pub(super) async fn read(
+        &self,
+        (partition, epoch): (PartitionKey, LeaderEpoch),
+        from: Offset,
+        bytes_max: usize,
+        read_committed: bool,
+    ) -> Result<LogRead, ErrorCode> {
+        let (last, served_by) = (LeaderEpoch::UNKNOWN, ServingReplicas::LocalSharePartition);
+        let part = FetchPart {
+            slot: 0,
+            partition,
+            epoch,
+            from,
+            last,
+            bytes_max,
+            replica: None,
+            served_by,
+            read_committed,
+        };
+        let (reply, response) = oneshot::channel();
+        let fetch = Fetch { parts: vec![part], bytes_max, watchers: Vec::new(), reply };
+        self.shards.send(self.shards.shard_of(partition), Message::Fetch(fetch)).await;
+        let found =
+            response.await.ok().and_then(|mut all| all.pop()).ok_or(ErrorCode::KafkaStorageError)?.result?;
+        if found.is_isolated {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        let records = match found.records {
+            Records::Disk { read, .. } => {
+                let _open = self.cold_reads.acquire().await;
+                read.await?
+            }
+            records => records,
+        };
+        let mut read = LogRead {
+            batches: Vec::new(),
+            bytes: Vec::new(),
+            limit: found.read_limit,
+            traffic: found.traffic,
+        };
+        let Records::Memory { pieces, .. } = records else { return Ok(read) };
+        for bytes in split(RecordBytes::from(pieces).into_bytes()) {
+            let bytes = bytes.map_err(|_| ErrorCode::CorruptMessage)?;
+            let header = BatchHeader::parse(&bytes).map_err(|_| ErrorCode::CorruptMessage)?;
+            let is_aborted = header.is_transactional()
+                && found.aborted.overlapping(header.base_offset, header.next_offset()).any(|aborted| {
+                    aborted.producer == header.producer_id
+                        && (aborted.first..aborted.marker).contains(&header.base_offset)
+                });
+            let is_deliverable = !header.is_control() && header.record_count > 0 && !is_aborted;
+            read.batches.push(LogBatch {
+                first: header.base_offset.0,
+                last: header.last_offset().0,
+                is_deliverable,
+            });
+            read.bytes.push(bytes);
+        }
+        Ok(read)
+    }
+
+    /// Looks up an offset below the high watermark of a partition that this broker leads.
+    pub(super) async fn list_offset(
+        &self,
+        partition: PartitionKey,
+        epoch: LeaderEpoch,
+        target: Target,
+    ) -> Result<Option<Offset>, ErrorCode> {
+        let (reply, response) = oneshot::channel();
+        let parts =
+            vec![OffsetQuery { slot: 0, partition, epoch, target, requester: OffsetRequester::Consumer }];
+        self.shards
+            .send(self.shards.shard_of(partition), Message::ListOffsets(ListOffsets { parts, reply }))
+            .await;
+        let listed = response.await.ok().and_then(|mut all| all.pop()).ok_or(ErrorCode::KafkaStorageError)?;
+        let found = match listed.result? {
+            Listing::Known(found) => found,
+            Listing::Search(search) => {
+                let _open = self.cold_reads.acquire().await;
+                search(None).await.expect("a search without limits has a result")?
+            }
+        };
+        Ok(found.map(|found| found.offset))
+    }
+}

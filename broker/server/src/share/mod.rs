@@ -1,0 +1,33 @@
+//! Share groups outside the group coordinator (KIP-932): share sessions, the share-partitions of the
+//! partitions that this broker leads, and the share coordinators.
+//!
+//! ```text
+//! ShareFetch, ShareAcknowledge ──▶ sessions ──▶ partition task (1 per share-partition) ──reads──▶ shard
+//!                                                    │ reads and writes state
+//! ShareGroupHeartbeat, offset APIs ──────────▶ state client ──▶ share coordinator, on any broker
+//! ```
+//!
+//! `coordinator::share_partition` and `coordinator::share_state` make the decisions. Nothing is started or
+//! allocated before the first request.
+
+mod coordinator;
+mod leadership;
+mod log_reader;
+mod partition;
+mod partition_task;
+mod service;
+mod sessions;
+mod state_client;
+mod state_rpc;
+
+pub use partition::{Acquire, Delivery, Pending, ShareError};
+pub use service::{ShareService, Shares};
+pub use sessions::{ConnectionSessions, Resolved, SessionRequest};
+pub use state_rpc::StateRpc;
+
+use std::pin::Pin;
+
+/// The topic that stores the state of share-partitions.
+pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
+type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;

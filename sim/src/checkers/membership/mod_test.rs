@@ -1,0 +1,82 @@
+//! Tests of the checkers of consumer groups of KIP-848.
+
+use super::CommitResult::{Acknowledged, Rejected, Unknown};
+use super::*;
+use crate::checkers::support::history_builder::HistoryBuilder;
+
+type Steps = Vec<(&'static str, Observed)>;
+
+const TWO_OWNERS: [&str; 1] = ["one_owner"];
+
+fn partitions(indexes: &[i32]) -> Partitions {
+    indexes.iter().map(|index| ("t".to_owned(), *index)).collect()
+}
+
+fn heartbeat(member: &'static str, owned: &[i32], epoch: i32, assigned: &[i32]) -> Steps {
+    let accepted = Observed::Accepted { instance: None, epoch, assigned: Some(partitions(assigned)) };
+    vec![(member, Observed::Sending { owned: partitions(owned) }), (member, accepted)]
+}
+
+/// Member `a` commits for partition 0.
+fn commit(epoch: i32, offset: i64, result: CommitResult) -> Steps {
+    vec![("a", Observed::Commit { epoch, partition: ("t".into(), 0), offset, result })]
+}
+
+/// Checks steps that follow the assignment of the partitions 0 and 1 to member `a` in epoch 1.
+#[track_caller]
+fn check(steps: &[Steps], violations: &[&str]) {
+    let add = |history: HistoryBuilder, (member, observed): (&str, Observed)| {
+        history.later(1).audited(1, Observation::Membership(member.into(), observed))
+    };
+    let steps = heartbeat("a", &[], 1, &[0, 1]).into_iter().chain(steps.concat());
+    steps.fold(HistoryBuilder::topic(true), add).assert_violations(violations);
+}
+
+#[test]
+fn partition_has_one_owner_in_an_epoch() {
+    check(&[heartbeat("b", &[], 1, &[2])], &[]);
+    check(&[heartbeat("b", &[], 1, &[1])], &TWO_OWNERS);
+}
+
+#[test]
+fn partition_moves_only_after_its_owner_has_released_it_or_was_removed() {
+    let moved = || heartbeat("b", &[], 2, &[1]);
+    check(&[heartbeat("a", &[0], 2, &[0]), moved(), commit(2, 7, Acknowledged)], &[]);
+    check(&[moved(), commit(1, 7, Rejected)], &[]);
+    check(&[moved(), commit(1, 7, Acknowledged)], &TWO_OWNERS);
+}
+
+#[test]
+fn lost_heartbeat_excuses_only_the_partitions_that_it_may_have_released() {
+    for (owned, violations) in [(&[0][..], &[][..]), (&[0, 1], &TWO_OWNERS)] {
+        let lost = vec![("a", Observed::Sending { owned: partitions(owned) }), ("a", Observed::Lost)];
+        check(&[lost, heartbeat("b", &[], 2, &[1]), commit(1, 7, Acknowledged)], violations);
+    }
+}
+
+#[test]
+fn stale_member_cannot_commit() {
+    check(&[heartbeat("a", &[0, 1], 2, &[0, 1]), commit(1, 7, Acknowledged)], &[]);
+    check(&[heartbeat("a", &[1], 2, &[1]), commit(1, 7, Acknowledged)], &TWO_OWNERS);
+    check(&[heartbeat("a", &[], -1, &[]), commit(1, 7, Acknowledged)], &TWO_OWNERS);
+}
+
+#[test]
+fn healthy_member_stays_and_its_epoch_grows() {
+    check(&[vec![("a", Observed::Fenced)]], &TWO_OWNERS);
+    check(&[heartbeat("a", &[0], 3, &[0]), heartbeat("a", &[0], 2, &[0])], &TWO_OWNERS);
+}
+
+#[test]
+fn group_has_its_latest_acknowledged_commit_or_an_unknown_one() {
+    let commits = [
+        commit(1, 1, Acknowledged),
+        commit(1, 2, Unknown),
+        commit(1, 3, Acknowledged),
+        commit(1, 4, Rejected),
+    ];
+    for (offset, is_valid) in [(-1, false), (1, false), (2, true), (3, true), (4, false)] {
+        let fetched = vec![("b", Observed::Fetched { partition: ("t".into(), 0), offset })];
+        check(&[commits.concat(), fetched], if is_valid { &[] } else { &["member_commits"] });
+    }
+}

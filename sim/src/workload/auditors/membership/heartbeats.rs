@@ -1,0 +1,81 @@
+//! ConsumerGroupHeartbeat, with topic names in place of topic IDs.
+
+use super::super::{Client, Session, call};
+use super::{Group, Subscription};
+use crate::checkers::membership::Partitions;
+use protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
+use std::collections::BTreeMap;
+
+/// The first ConsumerGroupHeartbeat version with regular expressions.
+const REGEX_FROM: i16 = 1;
+/// The time that a member has to release partitions. It is at least the session timeout of a scenario.
+pub(super) const REBALANCE_TIMEOUT_MS: u64 = 4_000;
+
+/// A request. Fields that are `None` have not changed.
+pub(super) struct Heartbeat<'a> {
+    pub(super) member: &'a str,
+    pub(super) instance: Option<&'a str>,
+    pub(super) epoch: i32,
+    pub(super) subscription: Option<&'a Subscription>,
+    pub(super) owned: Option<&'a Partitions>,
+}
+
+/// A response.
+pub(super) struct Response {
+    pub(super) error_code: i16,
+    pub(super) epoch: i32,
+    pub(super) assigned: Option<Partitions>,
+}
+
+impl Heartbeat<'_> {
+    /// Returns `None` without a response, or if the broker's metadata lacks an assigned topic.
+    pub(super) async fn send(
+        &self,
+        group: Group,
+        client: &Client,
+        session: &mut Session,
+    ) -> Option<Response> {
+        match group {
+            Group::Consumer => self.send_consumer(client, session).await,
+        }
+    }
+
+    async fn send_consumer(&self, client: &Client, session: &mut Session) -> Option<Response> {
+        let mut owned = Vec::new();
+        for (name, partitions) in self.owned.into_iter().flat_map(by_topic) {
+            owned.push(TopicPartitions { topic_id: session.topic(name)?.id.0, partitions });
+        }
+        let request = ConsumerGroupHeartbeatRequest {
+            group_id: Group::Consumer.id().into(),
+            member_id: self.member.into(),
+            member_epoch: self.epoch,
+            instance_id: self.instance.map(str::to_owned),
+            rack_id: None,
+            rebalance_timeout_ms: self.subscription.map_or(-1, |_| REBALANCE_TIMEOUT_MS as i32),
+            subscribed_topic_names: self.subscription.map(|it| it.names.clone()),
+            subscribed_topic_regex: self.subscription.map(Subscription::regex),
+            server_assignor: self.subscription.and_then(|it| it.assignor).map(str::to_owned),
+            topic_partitions: self.owned.map(|_| owned),
+        };
+        let response = call(client, session, REGEX_FROM, &request).await?;
+        let mut assigned = response.assignment.as_ref().map(|_| Partitions::new());
+        for topic in response.assignment.into_iter().flat_map(|it| it.topic_partitions) {
+            let name = |session: &Session| {
+                let has_id = |name: &String| session.topic(name).is_some_and(|it| it.id.0 == topic.topic_id);
+                Group::Consumer.topics().into_iter().find(has_id)
+            };
+            if name(session).is_none() {
+                session.refresh(client).await.ok()?;
+            }
+            let name = name(session)?;
+            assigned.as_mut()?.extend(topic.partitions.iter().map(|index| (name.clone(), *index)));
+        }
+        Some(Response { error_code: response.error_code, epoch: response.member_epoch, assigned })
+    }
+}
+
+fn by_topic(partitions: &Partitions) -> BTreeMap<&str, Vec<i32>> {
+    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    partitions.iter().for_each(|(topic, index)| topics.entry(topic).or_default().push(*index));
+    topics
+}
