@@ -80,10 +80,6 @@ impl MixedCluster {
     pub fn format(&self, id: usize, software: Software, options: &[&str]) {
         let mut format = command(software, "kafka.tools.StorageTool");
         format.args(["format", "-t", CLUSTER_ID, "-c"]).arg(self.settings_file(id)).args(options);
-        // Tidemark has no streams groups. Kafka 4.0 does not know the feature.
-        if matches!(software, Software::Kafka(version) if !version.starts_with("4.0")) {
-            format.args(["--feature", "streams.version=0"]);
-        }
         run(&mut format, b"").expect("formatting");
     }
 

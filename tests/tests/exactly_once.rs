@@ -19,7 +19,7 @@ const UP: Duration = Duration::from_secs(4);
 const DOWN: Duration = Duration::from_secs(2);
 
 /// Compiles and runs the class `program` of a Maven project against three nodes.
-fn check(name: &str, project: &str, program: &str) {
+fn check(name: &str, project: &str, program: &str, arguments: &[&str]) {
     let sources = root().join("tests").join("conformance").join("exactly-once");
     let cache_dir = root().join("target").join("conformance").join(format!("exactly-once-{project}"));
     assert!(fetch_jars(&sources.join(project), &cache_dir), "Maven is missing");
@@ -35,7 +35,8 @@ fn check(name: &str, project: &str, program: &str) {
     let mut java = Command::new("java");
     java.arg("-cp").arg(std::env::join_paths([classes, jars]).expect("paths without a colon"));
     java.arg(format!("-Djava.io.tmpdir={}", scratch.display())).current_dir(scratch);
-    java.args(["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", program, &addresses.join(",")]);
+    java.args(["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", program, &addresses.join(",")])
+        .args(arguments);
     java.stderr(File::create(&log).expect("a file below target"));
 
     println!("{name} on 3");
@@ -54,17 +55,23 @@ fn check(name: &str, project: &str, program: &str) {
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn exactly_once_kafka_streams() {
-    check("Kafka Streams, exactly_once_v2", "kafka", "StreamsSmoke");
+    check("Kafka Streams, exactly_once_v2", "kafka", "StreamsSmoke", &["classic"]);
+}
+
+#[test]
+#[ignore = "cargo xtask conformance"]
+fn exactly_once_streams_group() {
+    check("Kafka Streams, exactly_once_v2, group.protocol=streams", "kafka", "StreamsSmoke", &["streams"]);
 }
 
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn exactly_once_kafka_connect() {
-    check("Kafka Connect, exactly-once source", "kafka", "ConnectSource");
+    check("Kafka Connect, exactly-once source", "kafka", "ConnectSource", &[]);
 }
 
 #[test]
 #[ignore = "cargo xtask conformance"]
 fn exactly_once_flink() {
-    check("Flink, exactly-once sink", "flink", "FlinkSink");
+    check("Flink, exactly-once sink", "flink", "FlinkSink", &[]);
 }

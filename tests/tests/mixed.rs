@@ -11,7 +11,6 @@ use tidemark_tests::{
     Broker, Peer, TOPICS, batches, dump, files, java_transactions, kafka_tools, kcat, python, run, script,
 };
 
-const DOWNGRADED: &[&str] = &["streams.version=0"];
 const METADATA: &str = "__cluster_metadata-0";
 
 /// Sets a quota for each of `clients` client ids in one AlterClientQuotas request, version 0.
@@ -52,7 +51,7 @@ fn read_committed(address: &str, topic: &str) -> Option<Vec<String>> {
 }
 
 fn join_kafka() -> Option<()> {
-    let peer = Peer::start_with(DOWNGRADED)?;
+    let peer = Peer::start_with(&[])?;
     let mut broker = peer.add_tidemark_broker();
     let mut create = kafka_tools()?;
     create.args([TOPICS, "--bootstrap-server", &broker.address(), "--create", "--topic", "t"]);
@@ -84,7 +83,7 @@ fn broker_under_a_kafka_controller_forwards_follows_and_registers_again_after_a_
 /// Kafka is the controller, and each broker has some of the partitions and coordinators.
 fn share_transactions_with_kafka() -> Option<()> {
     let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
-    let peer = Peer::start_configured(DOWNGRADED, &one_replica)?;
+    let peer = Peer::start_configured(&[], &one_replica)?;
     let _broker = peer.add_tidemark_broker();
     run(&mut java_transactions(&peer.address(), &["checks", "2"])?, b"").expect("Transactions.java");
     script(&python()?, "transaction_checks.py", &[&peer.address()]).expect("transaction_checks.py");
@@ -114,7 +113,7 @@ for value in ['commit-1', 'abort-1', 'commit-2', 'abort-2', 'open']:
 
 fn take_over_transactions() -> Option<()> {
     let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
-    let peer = Peer::start_configured(&[DOWNGRADED, &["transaction.version=0"]].concat(), &one_replica)?;
+    let peer = Peer::start_configured(&["transaction.version=0"], &one_replica)?;
     run(Command::new(python()?).args(["-c", TRANSACTIONS, &peer.address()]), b"").expect("the producer");
     let mut broker = peer.replace_with_tidemark(true);
     assert_eq!(read_committed(&broker.address(), "t")?, ["commit-1", "commit-2"]);

@@ -82,8 +82,7 @@ fn accepted_records_are_not_delivered_again_after_kills() {
 fn take_over_in_both_directions() -> Option<()> {
     let one_replica =
         ["share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"];
-    let features = ["streams.version=0"];
-    let mut kafka = Some(Peer::start_configured(&features, &[&SETTINGS[..], &one_replica].concat())?);
+    let mut kafka = Some(Peer::start_configured(&[], &[&SETTINGS[..], &one_replica].concat())?);
     let mut tidemark = None;
     let mut java = java(&kafka.as_ref()?.address(), &["restarts", "2"])?;
     let passed = run_interactive(&mut java, "restart", || match (kafka.take(), tidemark.take()) {

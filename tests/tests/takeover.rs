@@ -6,9 +6,6 @@
 
 use tidemark_tests::{Peer, directory, kafka_tools, kcat, run};
 
-/// Client-facing features that Tidemark does not support. On a cluster where they are finalized,
-/// `kafka-features downgrade` disables them.
-const DOWNGRADED: &[&str] = &["streams.version=0"];
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 /// A kcat format that prints every field of a record.
 const RECORD_FORMAT: &str = "%p %o %T %k %h %s\n";
@@ -32,7 +29,7 @@ fn read_as_group(address: &str, topic: &str) -> Option<Vec<String>> {
 }
 
 fn take_over(clean_shutdown: bool) -> Option<()> {
-    let peer = Peer::start_with(DOWNGRADED)?;
+    let peer = Peer::start_with(&[])?;
     let address = peer.address();
     let lines = |what: &str, range: std::ops::Range<usize>| -> String {
         range.map(|n| format!("key-{}:{what}-{n}\n", n % 50)).collect()
@@ -99,7 +96,7 @@ fn run_tool(address: &str, (mechanism, login): (&str, &str), command: &str) -> O
 
 fn take_over_secured() -> Option<()> {
     const TOOLS: &str = "org.apache.kafka.tools";
-    let peer = Peer::start_configured(DOWNGRADED, SECURED)?;
+    let peer = Peer::start_configured(&[], SECURED)?;
     let address = peer.address();
     let admin =
         |command: &str| run_tool(&address, ("PLAIN", r#"username="admin" password="secret""#), command);

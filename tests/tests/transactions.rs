@@ -91,8 +91,7 @@ fn kafka_transactions_lists_describes_and_aborts() {
 
 fn take_over_in_both_directions() -> Option<()> {
     let one_replica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
-    let features = ["streams.version=0"];
-    let mut kafka = Some(Peer::start_configured(&features, &[&SMALL_TOPICS[..], &one_replica].concat())?);
+    let mut kafka = Some(Peer::start_configured(&[], &[&SMALL_TOPICS[..], &one_replica].concat())?);
     let mut tidemark = None;
     let mut java = java_transactions(&kafka.as_ref()?.address(), &["take-over"])?;
     let mut replacements = 0;

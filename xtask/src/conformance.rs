@@ -59,6 +59,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         "voters",
         "--test",
         "share_groups",
+        "--test",
+        "streams_groups",
         "--no-fail-fast",
         "--",
     ]);

@@ -1,126 +1,29 @@
-//! The `tidemark` binary: arguments, logging, signals and exit codes. The server crate does the rest.
+//! The `tidemark` binary: runs a node on the production runtime until a signal or a failure stops it.
 //!
-//! With no arguments it listens on 127.0.0.1:9092 and stores data in ./tidemark-data, which it formats if it
-//! is empty.
+//! The server's generic code is compiled here, optimized for speed. The rest of the program is in
+//! `broker/cli`, which is optimized for size.
 
 // This crate is outside the simulated core, so it may use real files, threads and clocks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod arguments;
-mod commands;
-mod encoding;
-mod exit;
-mod format_string;
-mod logging;
-mod output;
-mod registry;
-mod separator;
-mod settings;
-mod signals;
-mod times;
-
-use arguments::{Arguments, Command};
-use commands::{acls, consume, format, local, local_node, produce, schemas, status, topics, users};
-use exit::Exit;
-use logging::Logging;
+use cli::{Exit, Node, READY, Signals};
 use model::config::BrokerSettings;
-use output::eprintln_escaped;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, Stopped};
-use signals::Signals;
 use std::process::ExitCode;
-use std::sync::Arc;
-use tracing::{Level, enabled, error, info, warn};
+use tracing::{info, warn};
 
 /// With thousands of partitions, glibc's allocator takes an eighth of a busy broker's time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    abort_on_panic();
-    let arguments = match Arguments::read() {
-        Ok(arguments) => arguments,
-        Err(code) => return code,
-    };
-    let log_filter = std::env::var("TIDEMARK_LOG").unwrap_or_default();
-    let logging = Logging::start(&log_filter);
-    let ineffective = logging::ineffective_directives(&log_filter).join(", ");
-    // Under `tidemark local`, the parent process has already warned.
-    if !ineffective.is_empty() && !arguments.supervised {
-        warn!(
-            "ignoring unknown targets or levels in TIDEMARK_LOG: {ineffective}; the levels are off, \
-             error, warn, info, debug and trace"
-        );
-    }
-    match run(&arguments, logging) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(exit) => {
-            match &exit {
-                // The command has already printed the problem.
-                Exit::Unhealthy | Exit::Incompatible => {}
-                // A client command prints a plain message instead of a log line.
-                Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
-                exit if enabled!(Level::ERROR) => error!("{exit}"),
-                // Print the reason for the exit even if error logging is off.
-                exit => eprintln_escaped!("tidemark: {exit}"),
-            }
-            exit.code()
-        }
-    }
+    cli::main(run_node)
 }
 
-/// Aborts the process after a panic is reported, in every build profile, because the panic may have left
-/// shared state inconsistent.
-fn abort_on_panic() {
-    let report = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        report(panic);
-        std::process::abort();
-    }));
-}
-
-fn run(arguments: &Arguments, logging: Logging) -> Result<(), Exit> {
-    if arguments.settings_from_env && !matches!(arguments.command, None | Some(Command::Format(_))) {
-        return Err(Exit::Usage(
-            "--settings-from-env applies only to a node and to `tidemark format`".to_owned(),
-        ));
-    }
-    match &arguments.command {
-        None => broker(settings::read(arguments)?, arguments.supervised, logging),
-        Some(Command::Format(options)) => format::format(arguments, options),
-        Some(Command::Local(options)) => local::run(arguments, options),
-        Some(Command::Produce(options)) => produce::run(arguments, options),
-        Some(Command::Consume(options)) => consume::run(arguments, options),
-        Some(Command::Perf(options)) => commands::perf::run(arguments, options),
-        Some(Command::Status(options)) => status::run(arguments, options),
-        Some(Command::Topics(options)) => topics::run(arguments, options),
-        Some(Command::Groups(options)) => commands::groups::run(arguments, options),
-        Some(Command::Configs(options)) => commands::configs::run(arguments, options),
-        Some(Command::Reassign(options)) => commands::reassign::run(arguments, options),
-        Some(Command::Quotas(options)) => commands::quotas::run(arguments, options),
-        Some(Command::Transactions(options)) => commands::transactions::run(arguments, options),
-        Some(Command::Cluster(options)) => commands::cluster::run(arguments, options),
-        Some(Command::Schemas(options)) => schemas::run(arguments, options),
-        Some(Command::Users(options)) => users::run(arguments, options),
-        Some(Command::Acls(options)) => acls::run(arguments, options),
-        Some(Command::RandomUuid) => {
-            println!("{}", format::random_uuid());
-            Ok(())
-        }
-        Some(Command::Completions(options)) => commands::manual::completions(options),
-        Some(Command::Man(options)) => commands::manual::man(options),
-    }
-}
-
-fn broker(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<(), Exit> {
-    // Skip this under `tidemark local`, where the parent process supplies the settings of all nodes.
-    if !supervised {
-        info!("{}", loaded.startup_message());
-    }
-    let settings = loaded.settings;
+fn run_node(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
-    local::reject_cluster_dir(&data_dir)?;
-    let serve = |rt: TokioRuntime| serve(rt.with_loggers(Arc::new(logging)), settings, supervised);
+    let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
 }
@@ -138,7 +41,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
     let absolute_dir = std::path::absolute(&data_dir).unwrap_or(data_dir);
     info!("listening on {}, storing in {}", broker.addr(), absolute_dir.display());
     if supervised {
-        println!("{}", local_node::READY);
+        println!("{}", READY);
     }
     let stopped = tokio::select! { biased;
         stopped = broker.stopped() => stopped,

@@ -22,6 +22,7 @@ mod quotas;
 mod reassignments;
 mod routing;
 mod share_groups;
+mod streams_groups;
 mod transactions;
 mod users;
 
@@ -41,6 +42,7 @@ pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
 pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
 pub use share_groups::{ShareOffset, ShareOffsets};
+pub use streams_groups::{StreamsMember, StreamsTasks, Subtopology};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };

@@ -56,6 +56,7 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             level("transaction.version", 2),
             level("group.version", 1),
             level("share.version", 1),
+            level("streams.version", 1),
             MetadataRecord::Config(config),
             MetadataRecord::EndTransaction(EndTransactionRecord {}),
         ]
@@ -69,10 +70,11 @@ fn first_leader_writes_bootstrap_records_in_transaction() {
             ("group.version", 1),
             ("metadata.version", 30),
             ("share.version", 1),
+            ("streams.version", 1),
             ("transaction.version", 2)
         ]
     );
-    assert_eq!(image.finalized_features_epoch(), 8);
+    assert_eq!(image.finalized_features_epoch(), 9);
     for (name, level) in image.finalized_features() {
         assert!(features::supported()[name].contains(level));
     }

@@ -44,6 +44,9 @@ pub const GROUP_VERSION: &str = "group.version";
 /// configs.
 pub const SHARE_VERSION: &str = "share.version";
 
+/// The feature that enables streams groups (KIP-1071) at level 1.
+pub const STREAMS_VERSION: &str = "streams.version";
+
 /// The quorum's feature. Its level is stored in control records, and a FeatureLevelRecord for it is ignored.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -62,6 +65,7 @@ pub fn supported() -> BTreeMap<String, FeatureRange> {
         (ELIGIBLE_LEADER_REPLICAS.to_owned(), eligible),
         (GROUP_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (SHARE_VERSION.to_owned(), FeatureRange { min: 0, max: 2 }),
+        (STREAMS_VERSION.to_owned(), FeatureRange { min: 0, max: 1 }),
         (TRANSACTION_VERSION.to_owned(), FeatureRange { min: 0, max: TRANSACTION_VERSION_MAX }),
     ])
 }
@@ -74,5 +78,6 @@ pub fn bootstrap() -> &'static [(&'static str, i16)] {
         (TRANSACTION_VERSION, TRANSACTION_VERSION_MAX),
         (GROUP_VERSION, 1),
         (SHARE_VERSION, 1),
+        (STREAMS_VERSION, 1),
     ]
 }

@@ -22,8 +22,8 @@
 //! **Finalized features** ([`features`]). `metadata.version` is 4.3-IV0, because records are written in Kafka
 //! 4.3's format. `eligible.leader.replicas.version` is 1, because elections use the ELR (KIP-966). A log that
 //! started without that feature keeps it off until an operator enables it. The same holds for
-//! `transaction.version`, which is 2 in a new cluster (KIP-890), and for `group.version` (KIP-848) and
-//! `share.version` (KIP-932), which are 1.
+//! `transaction.version`, which is 2 in a new cluster (KIP-890), and for `group.version` (KIP-848),
+//! `share.version` (KIP-932) and `streams.version` (KIP-1071), which are 1.
 //!
 //! No other feature is finalized, because clients would rely on it. `kraft.version` is stored by the
 //! quorum, not in metadata records.

@@ -82,12 +82,15 @@ impl ClusterView for EmptyCluster {
 /// The `MetadataHash` of a group that subscribes to `topics`: FNV-1a over their IDs and partition counts, or
 /// 0 without topics. Kafka computes another hash. A coordinator that finds one only bumps the group epoch.
 pub fn metadata_hash<'a>(topics: impl IntoIterator<Item = &'a TopicMetadata>) -> i64 {
-    const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
-    const PRIME: u64 = 0x0100_0000_01b3;
-    let of_topic = |topic: &TopicMetadata| {
-        let bytes = topic.id.0.0.into_iter().chain(topic.partitions.to_be_bytes());
-        bytes.fold(BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME))
-    };
+    let of_topic =
+        |topic: &TopicMetadata| fnv(topic.id.0.0.into_iter().chain(topic.partitions.to_be_bytes()));
     // A sum does not depend on the order of the topics.
     topics.into_iter().map(of_topic).fold(0, u64::wrapping_add) as i64
+}
+
+/// The 64-bit FNV-1a hash.
+pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u64 {
+    const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const PRIME: u64 = 0x0100_0000_01b3;
+    bytes.fold(BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME))
 }

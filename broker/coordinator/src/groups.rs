@@ -308,6 +308,7 @@ fn dispatch(
             context.respond(token, GroupResponse::Listed(listed));
         }
         GroupRequest::Share(id, request) => crate::share_group::handle(by_id, token, &id, request, context),
+        GroupRequest::Streams(request) => crate::streams_group::handle(by_id, token, request, context),
         GroupRequest::Survey => {
             let surveyed = by_id.values().map(Group::survey).collect();
             context.respond(token, GroupResponse::Surveyed(surveyed));

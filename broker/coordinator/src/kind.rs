@@ -9,10 +9,12 @@ use crate::consumer_group::{self, ConsumerGroup};
 use crate::offsets::Subscribed;
 use crate::share_group::{self, ShareGroup};
 use crate::step_context::StepContext;
+use crate::streams_group::{self, StreamsGroup};
 use crate::timers::TimerKey;
 use crate::{Commit, FetchOffsets, GroupError};
 use records::consumer_group::ConsumerRecord;
 use records::group::{GroupRecord, GroupRecordError};
+use records::streams_group::StreamsRecord;
 
 /// The protocol that a group's members use, with its state.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +26,8 @@ pub(crate) enum GroupKind {
     Consumer(Box<ConsumerGroup>),
     /// ShareGroupHeartbeat (KIP-932).
     Share(Box<ShareGroup>),
+    /// StreamsGroupHeartbeat (KIP-1071).
+    Streams(Box<StreamsGroup>),
 }
 
 /// The request that carries a [`Commit`].
@@ -88,6 +92,7 @@ impl GroupKind {
             GroupKind::Classic => None,
             GroupKind::Consumer(group) => Some(&**group),
             GroupKind::Share(group) => Some(&**group),
+            GroupKind::Streams(group) => Some(&**group),
         }
     }
 
@@ -97,6 +102,7 @@ impl GroupKind {
             GroupKind::Classic => None,
             GroupKind::Consumer(group) => Some(&mut **group),
             GroupKind::Share(group) => Some(&mut **group),
+            GroupKind::Streams(group) => Some(&mut **group),
         }
     }
 
@@ -108,6 +114,9 @@ impl GroupKind {
         }
         if let (Some(id), Some(record)) = (record.other_group(), ConsumerRecord::decode(record)?) {
             consumer_group::replay(self, id, record);
+        }
+        if let (Some(id), Some(record)) = (record.other_group(), StreamsRecord::decode(record)?) {
+            streams_group::replay(self, id, record);
         }
         share_group::replay(self, record)?;
         Ok(())

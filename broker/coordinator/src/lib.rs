@@ -22,11 +22,13 @@
 mod classic;
 mod cluster;
 pub mod consumer_group;
+mod counts;
 mod deprecated;
 mod describe;
 mod expiry;
 mod groups;
 mod kind;
+mod membership;
 mod memory;
 mod messages;
 mod offsets;
@@ -38,6 +40,7 @@ pub mod share_group;
 pub mod share_partition;
 pub mod share_state;
 mod step_context;
+pub mod streams_group;
 mod timers;
 pub mod transaction;
 mod txn_offsets;
@@ -67,3 +70,7 @@ mod fixture;
 #[cfg(test)]
 #[path = "arbitrary_requests_prop.rs"]
 mod arbitrary_requests;
+
+#[cfg(test)]
+#[path = "log_fixture_test.rs"]
+mod log_fixture;

@@ -4,6 +4,7 @@
 //! protocol messages and error codes.
 
 use crate::consumer_group::{ConsumerRequest, ConsumerResponse};
+use crate::streams_group::{StreamsRequest, StreamsResponse};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use records::group::GroupRecord;
@@ -76,6 +77,8 @@ pub enum GroupRequest {
     TopicsDeleted(Topics),
     /// A request of the consumer protocol (KIP-848).
     Consumer(ConsumerRequest),
+    /// A request of the streams protocol (KIP-1071).
+    Streams(StreamsRequest),
 }
 
 /// A set of topics, by name and ID. The zero ID matches offsets that were committed under that name without
@@ -112,6 +115,8 @@ pub enum GroupResponse {
     Deleted(Result<(), GroupError>),
     /// Response to `Consumer`.
     Consumer(ConsumerResponse),
+    /// Response to `Streams`.
+    Streams(StreamsResponse),
 }
 
 /// The reason why a request is rejected. The server maps each variant to a Kafka error code.
@@ -170,6 +175,8 @@ pub enum GroupError {
     InvalidRequest,
     /// UNSUPPORTED_VERSION.
     UnsupportedVersion,
+    /// STREAMS_INVALID_TOPOLOGY.
+    InvalidTopology,
 }
 
 /// An error with a message for the client.

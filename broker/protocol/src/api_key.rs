@@ -416,6 +416,14 @@ pub fn supported() -> &'static [Supported] {
             read_share_group_state_summary::ReadShareGroupStateSummaryRequest::SCHEMA.versions,
         ),
         Supported::of(
+            ApiKey::StreamsGroupHeartbeat,
+            streams_group_heartbeat::StreamsGroupHeartbeatRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::StreamsGroupDescribe,
+            streams_group_describe::StreamsGroupDescribeRequest::SCHEMA.versions,
+        ),
+        Supported::of(
             ApiKey::DescribeShareGroupOffsets,
             describe_share_group_offsets::DescribeShareGroupOffsetsRequest::SCHEMA.versions,
         ),

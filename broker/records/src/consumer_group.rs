@@ -7,6 +7,7 @@ use model::Uuid;
 
 use crate::codec::EncodeError;
 use crate::group::{GroupRecord, GroupRecordError};
+use crate::group_records::group_records;
 use crate::message::{Message, Schema};
 
 crate::message! {
@@ -176,49 +177,9 @@ crate::message! {
     }
 }
 
-macro_rules! consumer_records {
-    ($($(#[$doc:meta])* $kind:literal => $name:ident($key:ident, $value:ident),)*) => {
-        /// A record of a consumer group; without a value it is a tombstone.
-        #[derive(Clone, Debug, PartialEq)]
-        pub enum ConsumerRecord {
-            $( $(#[$doc])* $name($key, Option<$value>), )*
-        }
-
-        impl ConsumerRecord {
-            /// The type ID, key schema and value schema of each type.
-            pub const SCHEMAS: &'static [(i16, &'static Schema, &'static Schema)] =
-                &[$(($kind, $key::SCHEMA, $value::SCHEMA)),*];
-
-            /// Decodes a record of `__consumer_offsets`. Returns `None` if it has another type.
-            pub fn decode(record: &GroupRecord) -> Result<Option<ConsumerRecord>, GroupRecordError> {
-                let GroupRecord::Other { kind, key, value } = record else { return Ok(None) };
-                Ok(match kind {
-                    $( $kind => {
-                        let (key, value) = GroupRecord::decode_other(key, value.as_ref())?;
-                        Some(ConsumerRecord::$name(key, value))
-                    } )*
-                    _ => None,
-                })
-            }
-
-            /// Encodes the record. Fails only if a string exceeds 32767 bytes.
-            pub fn encode(&self) -> Result<GroupRecord, EncodeError> {
-                match self {
-                    $( ConsumerRecord::$name(key, value) => GroupRecord::other($kind, key, value.as_ref()), )*
-                }
-            }
-
-            /// Whether the record has no value.
-            pub fn is_tombstone(&self) -> bool {
-                match self {
-                    $( ConsumerRecord::$name(_, value) => value.is_none(), )*
-                }
-            }
-        }
-    };
-}
-
-consumer_records! {
+group_records! {
+    /// A record of a consumer group; without a value it is a tombstone.
+    ConsumerRecord;
     /// Type 3: the group epoch. Its tombstone deletes the group.
     3 => Group(ConsumerGroupMetadataKey, ConsumerGroupMetadataValue),
     /// Type 4: the subscribed topics' metadata.

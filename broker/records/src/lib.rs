@@ -11,6 +11,7 @@
 //! - [`group`]: the records of `__consumer_offsets`. [`consumer_group`] has those of KIP-848.
 //! - [`transaction`]: the records of `__transaction_state`.
 //! - [`share_group`], [`share_state`]: the records of share groups, and of `__share_group_state`.
+//! - [`streams_group`]: the records of streams groups.
 //! - [`consumer_protocol`]: the subscriptions and assignments of group members.
 //! - [`snapshot`]: the content of metadata snapshots.
 
@@ -22,11 +23,13 @@ pub mod consumer_protocol;
 pub mod control;
 mod deprecated;
 pub mod group;
+mod group_records;
 pub mod message;
 pub mod metadata;
 pub mod share_group;
 pub mod share_state;
 pub mod snapshot;
+pub mod streams_group;
 pub mod transaction;
 pub mod varint;
 

@@ -92,6 +92,8 @@ pub const APIS: &[(&str, Effect)] = &[
     ("ShareFetch", Effect::Log),
     ("ShareGroupDescribe", Effect::None),
     ("ShareGroupHeartbeat", Effect::Group),
+    ("StreamsGroupDescribe", Effect::None),
+    ("StreamsGroupHeartbeat", Effect::Group),
     ("SyncGroup", Effect::Rebalance),
     ("TxnOffsetCommit", Effect::Group),
     ("UnregisterBroker", Effect::None),

@@ -62,7 +62,10 @@ pub fn load(folder: &str) -> BTreeMap<String, Schema> {
 
 /// The schemas of all declared messages. Names are unique across folders.
 pub fn load_all() -> BTreeMap<String, Schema> {
-    ["clients", "metadata", "groups", "consumer-groups", "share"].into_iter().flat_map(load).collect()
+    ["clients", "metadata", "groups", "consumer-groups", "streams-groups", "share"]
+        .into_iter()
+        .flat_map(load)
+        .collect()
 }
 
 fn schema(json: &Value) -> Schema {

@@ -27,7 +27,7 @@ use protocol::messages::{
 use protocol::{ApiKey, BodyError, Request};
 use records::codec::{DecodeError, EncodeError, Reader, Writer};
 use records::message::{Message, Schema};
-use records::{consumer_group, consumer_protocol, control, group, metadata as log};
+use records::{consumer_group, consumer_protocol, control, group, metadata as log, streams_group};
 
 /// A declared message.
 #[derive(Clone, Copy)]
@@ -424,6 +424,18 @@ pub fn group_records() -> Vec<Subject> {
         subject::<consumer_group::ConsumerGroupTargetAssignmentMemberValue>("consumer-groups"),
         subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataKey>("consumer-groups"),
         subject::<consumer_group::ConsumerGroupTargetAssignmentMetadataValue>("consumer-groups"),
+        subject::<streams_group::StreamsGroupCurrentMemberAssignmentKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupCurrentMemberAssignmentValue>("streams-groups"),
+        subject::<streams_group::StreamsGroupMemberMetadataKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupMemberMetadataValue>("streams-groups"),
+        subject::<streams_group::StreamsGroupMetadataKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupMetadataValue>("streams-groups"),
+        subject::<streams_group::StreamsGroupTargetAssignmentMemberKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupTargetAssignmentMemberValue>("streams-groups"),
+        subject::<streams_group::StreamsGroupTargetAssignmentMetadataKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupTargetAssignmentMetadataValue>("streams-groups"),
+        subject::<streams_group::StreamsGroupTopologyKey>("streams-groups"),
+        subject::<streams_group::StreamsGroupTopologyValue>("streams-groups"),
     ]
 }
 

@@ -7,6 +7,7 @@ use records::consumer_group::ConsumerRecord;
 use records::group::GroupRecord;
 use records::message::{Fallback, Field, Schema, Type};
 use records::metadata::MetadataRecord;
+use records::streams_group::StreamsRecord;
 use tidemark_wire_tests::schema::{self, load};
 use tidemark_wire_tests::subject;
 
@@ -44,13 +45,17 @@ fn group_record_type_ids_match_schemas() {
 }
 
 #[test]
-fn consumer_group_record_type_ids_match_schemas() {
-    let schemas = load("consumer-groups");
-    let kinds = ConsumerRecord::SCHEMAS.iter().flat_map(|(ty, key, value)| [(ty, key), (ty, value)]);
-    for (ty, schema) in kinds.clone() {
-        assert_eq!(schemas[schema.name].api_key, Some(i64::from(*ty)), "{}", schema.name);
+fn consumer_and_streams_group_record_type_ids_match_schemas() {
+    for (folder, kinds) in
+        [("consumer-groups", ConsumerRecord::SCHEMAS), ("streams-groups", StreamsRecord::SCHEMAS)]
+    {
+        let schemas = load(folder);
+        let kinds = kinds.iter().flat_map(|(ty, key, value)| [(ty, key), (ty, value)]);
+        for (ty, schema) in kinds.clone() {
+            assert_eq!(schemas[schema.name].api_key, Some(i64::from(*ty)), "{}", schema.name);
+        }
+        assert_eq!(kinds.count(), schemas.len());
     }
-    assert_eq!(kinds.count(), schemas.len());
 }
 
 /// APIs whose latest version was added after Kafka 4.3.

@@ -114,7 +114,7 @@ const LAYERS: &[Layer] = &[
     ),
     Layer::adapter("tidemark-runtime-tokio", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
     Layer::adapter(
-        "tidemark",
+        "tidemark-cli",
         &[
             "tidemark-client",
             "tidemark-formats",
@@ -126,6 +126,10 @@ const LAYERS: &[Layer] = &[
             "tidemark-server",
             "tidemark-tls",
         ],
+    ),
+    Layer::adapter(
+        "tidemark",
+        &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
     Layer::adapter(
         "tidemark-sim",

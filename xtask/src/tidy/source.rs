@@ -10,8 +10,16 @@ const LINES_MAX: usize = 600;
 const HEADER_CHARS_MIN: usize = 20;
 
 /// The crates that do real I/O, and may lift clippy's bans at their root.
-const ADAPTERS: &[&str] =
-    &["broker/bin/", "broker/runtime-tokio/", "broker/sync/", "sim/", "tests/", "scenarios/", "xtask/"];
+const ADAPTERS: &[&str] = &[
+    "broker/bin/",
+    "broker/cli/",
+    "broker/runtime-tokio/",
+    "broker/sync/",
+    "sim/",
+    "tests/",
+    "scenarios/",
+    "xtask/",
+];
 
 /// Module paths that access the operating system. clippy.toml bans their items individually and may miss one,
 /// so this list bans them entirely.

@@ -1,7 +1,7 @@
 //! Lists, describes and deletes groups.
 
 use super::routing::{Batched, Parsed};
-use super::{Admin, AdminError, TopicPartition, check};
+use super::{Admin, AdminError, StreamsMember, Subtopology, TopicPartition, check};
 use crate::error::CallError;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
@@ -58,12 +58,12 @@ impl GroupListing {
     }
 }
 
-/// A classic, consumer or share group with its members.
+/// A group with its members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupDescription {
     /// The group ID.
     pub id: String,
-    /// `classic`, `consumer` or `share`.
+    /// `classic`, `consumer`, `share` or `streams`.
     pub group_type: String,
     /// See [`GroupListing::protocol_type`].
     pub protocol_type: String,
@@ -77,6 +77,8 @@ pub struct GroupDescription {
     pub members: Vec<GroupMember>,
     /// The epochs of a group whose coordinator computes the assignment. A classic group has none.
     pub epochs: Option<GroupEpochs>,
+    /// The topology of a streams group. Empty for other groups.
+    pub topology: Vec<Subtopology>,
 }
 
 /// The epochs of a group. They are equal once the target assignment reflects the latest change.
@@ -103,6 +105,8 @@ pub struct GroupMember {
     pub assignment: Vec<TopicPartition>,
     /// The state that only a member of a consumer group has.
     pub consumer: Option<ConsumerMember>,
+    /// The state that only a member of a streams group has.
+    pub streams: Option<StreamsMember>,
 }
 
 /// The subscription of a consumer group's member, and its progress towards the target assignment (KIP-848).
@@ -153,12 +157,12 @@ impl<R: Runtime> Admin<R> {
         Ok(list)
     }
 
-    /// Describes one classic, consumer or share group.
+    /// Describes one group.
     pub async fn describe_group(&mut self, group: &str) -> Result<GroupDescription, AdminError> {
         only(self.describe_groups(&[group.to_owned()]).await?)
     }
 
-    /// Describes classic, consumer and share groups. The error for any other ID is GROUP_ID_NOT_FOUND.
+    /// Describes groups of any type. The error for an unknown ID is GROUP_ID_NOT_FOUND.
     pub async fn describe_groups(
         &mut self,
         groups: &[String],
@@ -177,6 +181,8 @@ impl<R: Runtime> Admin<R> {
         described.extend(consumer.into_iter().filter(is_supported));
         let share = self.describe_share_groups(&not_found(&described)).await?;
         described.extend(share.into_iter().filter(is_supported));
+        let streams = self.describe_streams_groups(&not_found(&described)).await?;
+        described.extend(streams.into_iter().filter(is_supported));
 
         for group in described.values_mut().flatten() {
             group.coordinator = self.coordinators.get(&group.id).copied().unwrap_or(-1);
@@ -238,6 +244,7 @@ fn classic_groups(response: DescribeGroupsResponse) -> Parsed<String, GroupDescr
                     .into_iter()
                     .map(|member| classic_member(member, is_consumer))
                     .collect(),
+                topology: Vec::new(),
                 epochs: None,
             })
         });
@@ -262,6 +269,7 @@ fn classic_member(member: DescribedGroupMember, is_consumer: bool) -> GroupMembe
         client_id: member.client_id,
         host: member.client_host,
         assignment,
+        streams: None,
         consumer: None,
     }
 }
@@ -270,6 +278,7 @@ fn consumer_groups(response: ConsumerGroupDescribeResponse) -> Parsed<String, Gr
     let described = response.groups.into_iter().map(|group| {
         let members = group.members.into_iter().map(|member| GroupMember {
             assignment: sorted_partitions(&member.assignment),
+            streams: None,
             consumer: Some(ConsumerMember {
                 epoch: member.member_epoch,
                 is_classic: member.member_type == CLASSIC_MEMBER,
@@ -290,6 +299,7 @@ fn consumer_groups(response: ConsumerGroupDescribeResponse) -> Parsed<String, Gr
             assignor: group.assignor_name,
             coordinator: -1,
             members: members.collect(),
+            topology: Vec::new(),
             epochs: Some(GroupEpochs { group: group.group_epoch, assignment: group.assignment_epoch }),
         };
         (group.group_id, check(group.error_code, group.error_message).map(|()| description))

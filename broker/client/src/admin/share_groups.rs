@@ -162,6 +162,7 @@ fn descriptions(response: ShareGroupDescribeResponse) -> Parsed<String, GroupDes
             state: group.group_state,
             assignor: group.assignor_name,
             members: members.collect(),
+            topology: Vec::new(),
             epochs: Some(GroupEpochs { group: group.group_epoch, assignment: group.assignment_epoch }),
             ..GroupDescription::default()
         };

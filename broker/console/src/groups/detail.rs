@@ -25,6 +25,8 @@ struct Members<'a> {
     members: Vec<&'a GroupMember>,
     /// Whether the members have epochs and target assignments.
     has_targets: bool,
+    /// Whether the members have the tasks of a streams group.
+    has_tasks: bool,
     pager: Pager,
 }
 
@@ -57,8 +59,9 @@ pub(super) async fn members(cx: Context, paging: Paging, Query(query): Query<Gro
         names.into_iter().chain(&member.instance_id).any(|name| paging.matches(name))
     };
     let (members, pager) = paging.cut(group.members.iter().filter(matches).collect());
+    let has_tasks = group.members.iter().any(|member| member.streams.is_some());
     let has_targets = group.members.iter().any(|member| member.consumer.is_some());
-    Ok(frame(&group, &Members { members, has_targets, pager }, true))
+    Ok(frame(&group, &Members { members, has_targets, has_tasks, pager }, true))
 }
 
 /// The title, the actions and the tabs that the pages of a group share.
@@ -128,4 +131,10 @@ fn assigned_topics(assignment: &[TopicPartition]) -> Vec<(&str, String)> {
         (partitions[0].topic.as_str(), format!("{}{rest}", format::list(&indexes)))
     });
     described.collect()
+}
+
+/// The first of a member's tasks.
+fn first_tasks(tasks: &[String]) -> String {
+    let rest = if tasks.len() > ASSIGNED_SHOWN { ", …" } else { "" };
+    format!("{}{rest}", tasks[..tasks.len().min(ASSIGNED_SHOWN)].join(", "))
 }

@@ -49,7 +49,7 @@ fn snapshot_has_kafka_order_and_reproduces_image() {
     let fixture = populated();
     let image = fixture.controller.committed();
     let types: Vec<_> = image.records().map(|record| record.record_type()).collect();
-    assert_eq!(types, [12, 12, 12, 12, 12, 0, 0, 27, 2, 3, 3, 4, 4, 15]);
+    assert_eq!(types, [12, 12, 12, 12, 12, 12, 0, 0, 27, 2, 3, 3, 4, 4, 15]);
     let Some(MetadataRecord::FeatureLevel(version)) = image.records().next() else {
         panic!("a snapshot begins with a feature");
     };

@@ -8,10 +8,11 @@ use super::conversion::MigrationPolicy;
 use super::group::ConsumerGroup;
 use super::heartbeat::Update;
 use super::log::keys;
-use super::member::{Member, MemberState, Metadata, classic_protocols};
+use super::member::{Member, Metadata, classic_protocols};
 use super::messages::{Partitions, indexes_by_topic};
 use crate::classic::members::JoinParameters;
 use crate::cluster::ClusterView;
+use crate::membership::MemberState;
 use crate::step_context::StepContext;
 use crate::{Client, GroupError, Join, JoinGroupError, Joined, Leave, RebalanceCause, Sync, Synced};
 use bytes::Bytes;
@@ -159,7 +160,7 @@ impl ConsumerGroup {
         let mut leaving = BTreeSet::new();
         let results = leave.members.iter().map(|(id, instance)| {
             let holder =
-                instance.as_ref().filter(|_| id.is_empty()).and_then(|it| self.members.by_instance(it));
+                instance.as_ref().filter(|_| id.is_empty()).and_then(|it| self.members.instances.holder(it));
             let id = holder.unwrap_or(id);
             self.find_member(id, instance.as_deref()).map_err(|rejection| rejection.error)?;
             leaving.insert(id.clone());

@@ -4,11 +4,12 @@
 //! downgraded. `group.consumer.migration.policy` can forbid either.
 
 use super::classic_members::{classic_metadata, encode_assignment, partitions_by_name};
-use super::group::{ConsumerGroup, FIRST_EPOCH};
+use super::group::ConsumerGroup;
 use super::member::{Current, Member, classic_protocols};
 use crate::classic::group::{Group, State, record_size};
 use crate::cluster::ClusterView;
 use crate::kind::{GroupKind, HeartbeatGroup};
+use crate::membership::FIRST_EPOCH;
 use crate::step_context::StepContext;
 use crate::{GroupError, Rejection};
 use records::consumer_protocol::{self, ConsumerProtocolAssignment, PROTOCOL_TYPE};

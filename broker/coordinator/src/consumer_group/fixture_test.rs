@@ -1,60 +1,15 @@
-//! Test fixture: a coordinator with the group `g`, a cluster with the topic `t`, a clock and a log.
-//!
-//! Every record is committed at once. After each step, the fixture checks that the log restores the group.
+//! Test fixture: requests for the consumer group `g`.
 
 use super::*;
 use crate::cluster_fixture::TestCluster;
-use crate::{
-    Client, ClusterView, Commit, CommitOffset, Effects, GroupError, GroupRequest, GroupResponse, Groups,
-    Join, Settings, Token,
-};
-use model::time::Duration;
-use model::{Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp, Uuid};
+pub(super) use crate::log_fixture::Fixture;
+use crate::{Client, GroupError, GroupRequest, GroupResponse, Groups, Join};
 use records::consumer_protocol::{self, ConsumerProtocolSubscription, OwnedTopicPartition};
-use records::group::GroupRecord;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-
-pub(super) struct Fixture {
-    pub(super) groups: Groups,
-    pub(super) cluster: TestCluster,
-    pub(super) log: Vec<GroupRecord>,
-    pub(super) responses: BTreeMap<Token, GroupResponse>,
-    now: Instant,
-    requests: u64,
-}
+use std::collections::BTreeSet;
 
 impl Fixture {
-    /// The topic `t` has 4 partitions, and there is no assignment interval.
     pub(super) fn new() -> Fixture {
-        let mut cluster = TestCluster::default();
-        cluster.set_topic("t", 4);
-        cluster.set_config("g", "consumer.assignment.interval.ms", "0");
-        let groups = Groups::new(Settings::default());
-        let mut fixture = Fixture {
-            groups,
-            cluster,
-            log: Vec::new(),
-            responses: BTreeMap::new(),
-            now: Instant(0),
-            requests: 0,
-        };
-        fixture.fail_over();
-        fixture
-    }
-
-    pub(super) fn send(&mut self, request: GroupRequest) -> Token {
-        self.requests += 1;
-        let (token, uuid) = (Token(self.requests), Uuid::from_random_bits(self.requests, self.requests));
-        self.groups.set_cluster(Arc::new(self.cluster.clone()));
-        let effects = self.groups.handle(token, request, self.now, self.wall(), uuid);
-        self.apply(effects);
-        token
-    }
-
-    pub(super) fn call(&mut self, request: GroupRequest) -> GroupResponse {
-        let token = self.send(request);
-        self.responses.remove(&token).expect("an immediate response")
+        Fixture::with_state(|groups, cluster| format!("{:?}", describe(groups, cluster)))
     }
 
     pub(super) fn heartbeat(&mut self, request: Heartbeat) -> Result<HeartbeatReply, GroupError> {
@@ -81,93 +36,9 @@ impl Fixture {
         }
     }
 
-    pub(super) fn key(&self, index: i32) -> PartitionKey {
-        PartitionKey { topic: self.cluster.topic("t").unwrap().id, index: PartitionIndex(index) }
-    }
-
-    /// A commit for one partition of `t`.
-    pub(super) fn commit(&self, member: &str, generation: i32, index: i32) -> Commit {
-        let PartitionKey { topic: topic_id, index: partition } = self.key(index);
-        let (offset, epoch) = (Offset(7), LeaderEpoch::UNKNOWN);
-        let offsets = vec![CommitOffset {
-            topic: "t".into(),
-            topic_id,
-            partition,
-            offset,
-            epoch,
-            metadata: String::new(),
-        }];
-        Commit {
-            group: "g".into(),
-            member: member.into(),
-            instance: None,
-            generation,
-            retention_ms: None,
-            offsets,
-        }
-    }
-
-    pub(super) fn committed(&mut self, request: GroupRequest) -> Result<(), GroupError> {
-        let GroupResponse::Committed(results) = self.call(request) else { panic!() };
-        results[0]
-    }
-
     /// The group, if it is a consumer group.
     pub(super) fn describe(&self) -> Option<GroupDescription> {
         describe(&self.groups, &self.cluster)
-    }
-
-    pub(super) fn advance(&mut self, time: Duration) {
-        let until = self.now + time;
-        while let Some(next) = self.groups.next_deadline().filter(|next| *next <= until) {
-            self.now = self.now.max(next);
-            let effects = self.groups.tick(self.now, self.wall());
-            self.apply(effects);
-        }
-        self.now = until;
-    }
-
-    pub(super) fn fail_over(&mut self) {
-        self.groups = self.replayed();
-        let effects = self.groups.loaded(self.now, self.wall());
-        self.apply(effects);
-    }
-
-    /// Keeps the last record of each key, unless it is a tombstone.
-    pub(super) fn compact(&mut self) {
-        let mut seen = BTreeSet::new();
-        self.log.reverse();
-        self.log.retain(|record| {
-            let (key, value) = record.encode().unwrap();
-            seen.insert(key) && value.is_some()
-        });
-        self.log.reverse();
-    }
-
-    fn replayed(&self) -> Groups {
-        let mut groups = Groups::new(Settings::default());
-        groups.set_cluster(Arc::new(self.cluster.clone()));
-        self.log.iter().for_each(|record| groups.replay(record));
-        assert_eq!(groups.unreadable_records(), 0);
-        groups
-    }
-
-    fn apply(&mut self, effects: Effects) {
-        let count = effects.records.len();
-        self.log.extend(effects.records);
-        self.groups.committed(count);
-        self.responses.extend(effects.answers.into_iter().map(|it| (it.token, it.answer)));
-        if count > 0 {
-            assert_eq!(
-                describe(&self.replayed(), &self.cluster),
-                self.describe(),
-                "the log restores the group"
-            );
-        }
-    }
-
-    fn wall(&self) -> Timestamp {
-        Timestamp((self.now - Instant(0)).as_millis() as i64)
     }
 }
 

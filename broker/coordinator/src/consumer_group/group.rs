@@ -1,13 +1,14 @@
 //! The state of one consumer group, its timers, and the checks of offset requests.
 
 use super::assignment::Assignor;
-use super::member::{Member, MemberState};
+use super::member::Member;
 use super::members::Members;
 use super::messages::{GroupDescription, MemberDescription};
 use super::regexes::Regexes;
 use crate::classic::members::millis;
 use crate::cluster::{ClusterView, TopicMetadata, metadata_hash};
 use crate::kind::{CommitKind, HeartbeatGroup};
+use crate::membership::{FIRST_EPOCH, MemberState, fetching_member, needs_member, wrong_epoch};
 use crate::offsets::Subscribed;
 use crate::step_context::StepContext;
 use crate::timers::TimerKey;
@@ -20,9 +21,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Estimated bytes of a subscribed partition: in a target, in a current assignment and in the index of
 /// owners.
 pub(super) const PARTITION_BYTES: usize = 128;
-
-/// The epochs of a new group. A member epoch of 0 means "join", so no assignment has that epoch.
-pub(super) const FIRST_EPOCH: i32 = 1;
 
 /// A consumer group. See the [module](super) documentation.
 #[derive(Clone, Debug)]
@@ -169,9 +167,7 @@ impl ConsumerGroup {
     }
 
     pub(super) fn set_timer(&mut self, id: &str, context: &mut StepContext) {
-        let deadlines = self.members.deadlines(id);
-        let due = deadlines.rebalance.map_or(deadlines.session, |end| end.min(deadlines.session));
-        context.timers.set(&mut deadlines.timer, &self.id, id, due);
+        self.members.deadlines(id).schedule(&self.id, id, context);
     }
 
     pub(super) fn describe(&self, cluster: &dyn ClusterView) -> GroupDescription {
@@ -217,7 +213,7 @@ impl HeartbeatGroup for ConsumerGroup {
             "Empty"
         } else if self.epoch > self.assignment_epoch {
             "Assigning"
-        } else if self.members.iter().all(|(_, member)| member.is_reconciled(self.assignment_epoch)) {
+        } else if self.members.iter().all(|(_, member)| member.current.is_reconciled(self.assignment_epoch)) {
             "Stable"
         } else {
             "Reconciling"
@@ -241,7 +237,7 @@ impl HeartbeatGroup for ConsumerGroup {
         self.topics_checked_at = None;
         for id in self.members.ids() {
             let member = &self.members[&id];
-            let revokes = member.current.state == MemberState::Unrevoked && !member.is_away();
+            let revokes = member.current.state == MemberState::Unrevoked && !member.current.is_away();
             self.set_rebalance_deadline(&id, revokes, context.now);
             self.renew_session(&id, context);
         }
@@ -249,10 +245,7 @@ impl HeartbeatGroup for ConsumerGroup {
 
     fn on_timer(&mut self, key: TimerKey, context: &mut StepContext) {
         let id = key.member.clone();
-        if context.timers.fires(&mut self.members.deadlines(&id).timer, key, context.now) {
-            let has_session = context.now < self.members[&id].deadlines.session;
-            let cause =
-                if has_session { RebalanceCause::RebalanceTimeout } else { RebalanceCause::SessionTimeout };
+        if let Some(cause) = self.members.deadlines(&id).expired(key, context) {
             self.remove_members(&BTreeSet::from([id]), cause, context);
         }
     }
@@ -270,33 +263,25 @@ impl HeartbeatGroup for ConsumerGroup {
         true
     }
 
-    /// An older member epoch may commit a partition that the member has owned since that epoch (KIP-1251).
     fn check_commit(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {
-        let is_transactional = kind == CommitKind::Transactional;
-        let names_member = commit.generation != -1 || !commit.member.is_empty() || commit.instance.is_some();
-        if (commit.generation < 0 && self.members.is_empty()) || (is_transactional && !names_member) {
+        if !needs_member(commit, kind, self.members.len()) {
             return Ok(());
         }
         let member = self.members.get(&commit.member).ok_or(GroupError::UnknownMemberId)?;
         if kind == CommitKind::Classic && !member.is_classic() {
             return Err(GroupError::UnsupportedVersion);
         }
-        let was_owned = |offset: &crate::CommitOffset| {
-            let partition = PartitionKey { topic: offset.topic_id, index: offset.partition };
-            member.current.assignment_epoch(&partition).is_some_and(|since| since <= commit.generation)
-        };
-        let epoch = member.current.epoch;
-        if commit.generation == epoch || (commit.generation < epoch && commit.offsets.iter().all(was_owned)) {
+        if member
+            .current
+            .may_commit(commit, |it| Some(PartitionKey { topic: it.topic_id, index: it.partition }))
+        {
             return Ok(());
         }
-        // Producers do not know STALE_MEMBER_EPOCH.
-        Err(wrong_epoch(member.is_classic() || is_transactional))
+        Err(wrong_epoch(member.is_classic() || kind == CommitKind::Transactional))
     }
 
     fn check_fetch(&self, fetch: &FetchOffsets) -> Result<(), GroupError> {
-        // Some admin clients send an empty member ID instead of null.
-        let Some((id, epoch)) = fetch.member.as_ref().filter(|(id, epoch)| !id.is_empty() || *epoch >= 0)
-        else {
+        let Some((id, epoch)) = fetching_member(fetch) else {
             return Ok(());
         };
         let member = self.members.get(id).ok_or(GroupError::UnknownMemberId)?;
@@ -306,8 +291,4 @@ impl HeartbeatGroup for ConsumerGroup {
     fn subscribed(&self) -> Subscribed {
         Subscribed::To(self.subscribed_names().into_iter().cloned().collect())
     }
-}
-
-fn wrong_epoch(as_generation: bool) -> GroupError {
-    if as_generation { GroupError::IllegalGeneration } else { GroupError::StaleMemberEpoch }
 }

@@ -4,9 +4,10 @@
 
 use super::assignment::Assignor;
 use super::group::ConsumerGroup;
-use super::member::{Current, Member, Metadata, Owned, member_bytes, regex};
+use super::member::{Current, Member, Metadata, member_bytes, regex};
 use super::messages::{Heartbeat, HeartbeatReply, JOIN_EPOCH, LEAVE_EPOCH, RegexMatches, STATIC_LEAVE_EPOCH};
-use super::regexes::{REGEXES_MAX, check_size, matches_bytes};
+use super::regexes::{REGEXES_MAX, matches_bytes};
+use crate::membership::{check_size, fenced_instance, unknown_member, unreleased_instance};
 use crate::memory::GROUP_BYTES;
 use crate::step_context::StepContext;
 use crate::{Client, GroupError, RebalanceCause, Rejection};
@@ -77,17 +78,13 @@ impl ConsumerGroup {
             // A member that sends its join again, because it missed the response or was fenced, replaces
             // itself.
             if let Some(holder) = replaces.as_deref().filter(|holder| *holder != id)
-                && !(self.members[holder].is_away() || self.members[holder].is_classic())
+                && !(self.members[holder].current.is_away() || self.members[holder].is_classic())
             {
-                let message = format!(
-                    "Static member {id} with instance id {} cannot join the group because the instance id is owned \
-                     by {holder} member.",
-                    instance.unwrap_or_default()
-                );
-                return Err(GroupError::UnreleasedInstanceId.because(message));
+                return Err(unreleased_instance(&id, instance.unwrap_or_default(), holder));
             }
         } else {
-            check_epoch(self.find_member(&id, instance)?, request)?;
+            let current = &self.find_member(&id, instance)?.current;
+            current.check_epoch("consumer", request.epoch, request.owned.as_ref())?;
         }
         let before = self.members.get(replaces.as_ref().unwrap_or(&id));
         let metadata = updated_metadata(before, request);
@@ -105,7 +102,7 @@ impl ConsumerGroup {
         instance: Option<&str>,
         context: &StepContext,
     ) -> Result<Option<String>, Rejection> {
-        let holder = instance.and_then(|instance| self.members.by_instance(instance));
+        let holder = instance.and_then(|instance| self.members.instances.holder(instance));
         let is_member = self.members.get(id).is_some();
         if let Some(holder) = holder.filter(|holder| *holder != id && is_member) {
             return Err(fenced_instance(id, instance.unwrap_or_default(), holder));
@@ -121,18 +118,8 @@ impl ConsumerGroup {
 
     /// The member `id`, which must have the instance ID if one is given.
     pub(super) fn find_member(&self, id: &str, instance: Option<&str>) -> Result<&Member, Rejection> {
-        if let Some(instance) = instance {
-            let unknown =
-                || GroupError::UnknownMemberId.because(format!("Instance id {instance} is unknown."));
-            let holder = self.members.by_instance(instance).ok_or_else(unknown)?;
-            if holder != id {
-                return Err(fenced_instance(id, instance, holder));
-            }
-        }
-        let unknown = || {
-            GroupError::UnknownMemberId.because(format!("Member {id} is not a member of group {}.", self.id))
-        };
-        self.members.get(id).ok_or_else(unknown)
+        self.members.instances.check(id, instance)?;
+        self.members.get(id).ok_or_else(|| unknown_member(id, &self.id))
     }
 
     /// Checks the limits on record size, memory and regular expressions.
@@ -252,9 +239,7 @@ impl ConsumerGroup {
         let id = &request.member;
         let current = &self.find_member(id, request.instance.as_deref())?.current;
         if request.epoch == STATIC_LEAVE_EPOCH {
-            // The successor starts at epoch 0, and may commit these partitions at any epoch.
-            let assigned = current.assigned.keys().map(|partition| (*partition, JOIN_EPOCH)).collect();
-            let away = Current { epoch: STATIC_LEAVE_EPOCH, assigned, revoking: Owned::new(), ..*current };
+            let away = current.away();
             self.members.set_current(id, away);
             self.write_current(id, context);
             self.set_rebalance_deadline(id, false, context.now);
@@ -264,29 +249,6 @@ impl ConsumerGroup {
         }
         Ok(HeartbeatReply { member: id.clone(), epoch: request.epoch, ..HeartbeatReply::default() })
     }
-}
-
-/// Accepts the member's epoch. It also accepts the previous one, from a member that missed a response and
-/// owns nothing that it has lost since.
-fn check_epoch(member: &Member, request: &Heartbeat) -> Result<(), Rejection> {
-    let current @ Current { epoch, previous_epoch, .. } = &member.current;
-    let has_lost_none = || {
-        request
-            .owned
-            .as_ref()
-            .is_some_and(|owned| owned.iter().all(|it| current.assignment_epoch(it).is_some()))
-    };
-    if request.epoch == *epoch
-        || (request.epoch < *epoch && request.epoch == *previous_epoch && has_lost_none())
-    {
-        return Ok(());
-    }
-    let comparison = if request.epoch > *epoch { "greater" } else { "smaller" };
-    Err(GroupError::FencedMemberEpoch.because(format!(
-        "The consumer group member has a {comparison} member epoch ({}) than the one known by the group coordinator \
-         ({epoch}). The member must abandon all its partitions and rejoin.",
-        request.epoch
-    )))
 }
 
 /// The member's metadata with the fields of the request, or `None` if they change nothing. Takes the topics
@@ -322,11 +284,6 @@ fn updated_metadata(before: Option<&Member>, request: &mut Heartbeat) -> Option<
         classic_member_metadata: None,
     };
     before.is_none_or(|member| member.metadata != new).then_some(new)
-}
-
-fn fenced_instance(id: &str, instance: &str, holder: &str) -> Rejection {
-    let message = format!("Static member {id} with instance id {instance} was fenced by member {holder}.");
-    GroupError::FencedInstanceId.because(message)
 }
 
 #[cfg(test)]

@@ -3,10 +3,11 @@
 //! Compaction keeps only the last record of each key, so replay accepts records in any order. Kafka's replay
 //! is stricter: it needs the tombstones in the order in which they are written here.
 
-use super::group::{ConsumerGroup, FIRST_EPOCH};
-use super::member::{Current, MemberState, Owned};
+use super::group::ConsumerGroup;
+use super::member::{Current, Owned};
 use super::messages::{Partitions, by_topic, indexes_by_topic};
 use crate::kind::GroupKind;
+use crate::membership::{FIRST_EPOCH, MemberState};
 use crate::step_context::StepContext;
 use model::{PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::consumer_group::*;
@@ -161,12 +162,7 @@ fn current(value: ConsumerGroupCurrentMemberAssignmentValue) -> Current {
     Current {
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
-        state: match value.state {
-            0 => MemberState::Stable,
-            2 => MemberState::Unreleased,
-            // A member in a state of a later version must report its partitions before it gets others.
-            _ => MemberState::Unrevoked,
-        },
+        state: MemberState::from_number(value.state),
         assigned: owned(&value.assigned_partitions),
         revoking: owned(&value.partitions_pending_revocation),
     }

@@ -1,15 +1,12 @@
 //! One member of a consumer group: its subscription, its target, and the partitions that it owns.
 
-use super::messages::{Partitions, STATIC_LEAVE_EPOCH};
+use super::messages::Partitions;
 use crate::Client;
+use crate::membership::{self, Deadlines, ENTRY_BYTES};
 use crate::memory::MEMBER_BYTES;
-use crate::timers::GroupTimer;
-use model::{Instant, PartitionKey};
+use model::PartitionKey;
 use records::consumer_group::{ClassicProtocol, ConsumerGroupMemberMetadataValue};
 use std::collections::BTreeMap;
-
-/// Estimated bytes of a string's or a list entry's structures.
-pub(super) const ENTRY_BYTES: usize = 64;
 
 /// A member's identity and subscription, as the log stores them. Invariant: the topic names are sorted and
 /// distinct.
@@ -18,6 +15,8 @@ pub(super) type Metadata = ConsumerGroupMemberMetadataValue;
 /// Partitions, each with the member epoch at which the member got it (KIP-1251).
 pub(super) type Owned = BTreeMap<PartitionKey, i32>;
 
+pub(super) type Current = membership::Current<PartitionKey>;
+
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) metadata: Metadata,
@@ -25,42 +24,6 @@ pub(super) struct Member {
     pub(super) target: Partitions,
     pub(super) current: Current,
     pub(super) deadlines: Deadlines,
-}
-
-/// How far a member has come towards its target.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Current {
-    pub(super) epoch: i32,
-    /// The epoch in the request that caused the last change. A member that missed the response still uses it.
-    pub(super) previous_epoch: i32,
-    pub(super) state: MemberState,
-    /// The partitions that the member may use.
-    pub(super) assigned: Owned,
-    /// The partitions that it must give up. It owns them until it reports that it has.
-    pub(super) revoking: Owned,
-}
-
-/// The numbers are those in the log.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum MemberState {
-    /// The member has the target of its epoch.
-    #[default]
-    Stable = 0,
-    /// The member must revoke partitions before it gets the next epoch.
-    Unrevoked = 1,
-    /// The member waits for partitions that other members still own.
-    Unreleased = 2,
-}
-
-/// The times at which the coordinator removes a member. They are not in the log.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Deadlines {
-    /// The end of the session.
-    pub(super) session: Instant,
-    /// The end of the time to revoke partitions or, for a classic member, to send JoinGroup or SyncGroup.
-    pub(super) rebalance: Option<Instant>,
-    /// Fires at the earlier of the two.
-    pub(super) timer: GroupTimer,
 }
 
 impl Default for Member {
@@ -86,29 +49,8 @@ impl Member {
         self.metadata.classic_member_metadata.is_some()
     }
 
-    /// Whether this is a static member that has left, and whose partitions wait for its return.
-    pub(super) fn is_away(&self) -> bool {
-        self.current.epoch == STATIC_LEAVE_EPOCH
-    }
-
-    pub(super) fn is_reconciled(&self, assignment_epoch: i32) -> bool {
-        self.current.state == MemberState::Stable && self.current.epoch == assignment_epoch
-    }
-
     pub(super) fn client(&self) -> Client {
         Client { id: self.metadata.client_id.clone(), host: self.metadata.client_host.clone() }
-    }
-}
-
-impl Current {
-    /// The partitions that no other member may get.
-    pub(super) fn owned(&self) -> impl Iterator<Item = &PartitionKey> {
-        self.assigned.keys().chain(self.revoking.keys())
-    }
-
-    /// The member epoch at which the member got a partition that it owns.
-    pub(super) fn assignment_epoch(&self, partition: &PartitionKey) -> Option<i32> {
-        self.assigned.get(partition).or_else(|| self.revoking.get(partition)).copied()
     }
 }
 

@@ -1,7 +1,9 @@
 //! The members of a consumer group, with indexes over their subscriptions and partitions.
 
-use super::member::{Current, Deadlines, Member, Metadata, classic_protocols, member_bytes, regex};
+use super::member::{Current, Member, Metadata, classic_protocols, member_bytes, regex};
 use super::messages::Partitions;
+use crate::counts::Counts;
+use crate::membership::{Deadlines, Instances};
 use model::PartitionKey;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
     by_id: BTreeMap<String, Member>,
-    /// The instance ID and member ID of each static member.
-    instances: BTreeSet<(String, String)>,
+    pub(super) instances: Instances,
     /// The owners of each partition. A log that is compacted while it is loaded can show a new owner before
     /// the revocation by the previous one, so there may be two for a while (KAFKA-19862).
     owners: Counts<PartitionKey>,
@@ -27,10 +28,6 @@ pub(super) struct Members {
     /// The sum of [`member_bytes`].
     bytes: usize,
 }
-
-/// A multiset. Invariant: no count is zero.
-#[derive(Clone, Debug)]
-pub(super) struct Counts<K>(BTreeMap<K, usize>);
 
 impl Members {
     pub(super) fn len(&self) -> usize {
@@ -59,12 +56,6 @@ impl Members {
 
     pub(super) fn get(&self, id: &str) -> Option<&Member> {
         self.by_id.get(id)
-    }
-
-    /// The ID of the member that has an instance ID.
-    pub(super) fn by_instance(&self, instance: &str) -> Option<&String> {
-        let (found, id) = self.instances.range((instance.to_owned(), String::new())..).next()?;
-        (found == instance).then_some(id)
     }
 
     pub(super) fn is_owned(&self, partition: &PartitionKey) -> bool {
@@ -120,11 +111,7 @@ impl Members {
     /// Adds a member to the indexes, or removes it from them.
     fn index(&mut self, id: &str, member: &Member, add: bool) {
         let metadata = &member.metadata;
-        if let Some(instance) = &metadata.instance_id {
-            let entry = (instance.clone(), id.to_owned());
-            let changed = if add { self.instances.insert(entry) } else { self.instances.remove(&entry) };
-            assert!(changed, "each static member is in the index once");
-        }
+        self.instances.change(metadata.instance_id.as_ref(), id, add);
         member.current.owned().for_each(|partition| self.owners.change(partition, add));
         metadata.subscribed_topic_names.iter().for_each(|topic| self.topics.change(topic, add));
         metadata.server_assignor.iter().for_each(|assignor| self.assignors.change(assignor, add));
@@ -144,34 +131,5 @@ impl std::ops::Index<&str> for Members {
 
     fn index(&self, id: &str) -> &Member {
         &self.by_id[id]
-    }
-}
-
-impl<K> Default for Counts<K> {
-    fn default() -> Counts<K> {
-        Counts(BTreeMap::new())
-    }
-}
-
-impl<K: Ord + Clone> Counts<K> {
-    pub(super) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> usize
-    where
-        K: std::borrow::Borrow<Q>,
-    {
-        self.0.get(key).copied().unwrap_or(0)
-    }
-
-    pub(super) fn keys(&self) -> impl ExactSizeIterator<Item = &K> {
-        self.0.keys()
-    }
-
-    fn change(&mut self, key: &K, add: bool) {
-        match (self.0.get_mut(key), add) {
-            (None, true) => drop(self.0.insert(key.clone(), 1)),
-            (Some(count), true) => *count += 1,
-            (Some(1), false) => drop(self.0.remove(key)),
-            (Some(count), false) => *count -= 1,
-            (None, false) => unreachable!("only a counted key is removed"),
-        }
     }
 }

@@ -10,9 +10,10 @@
 //! An `Unrevoked` member stays so until it reports that it owns none of the partitions that it had to revoke.
 
 use super::group::ConsumerGroup;
-use super::member::{Current, Member, MemberState, Owned, regex};
+use super::member::{Current, Member, Owned, regex};
 use super::messages::Partitions;
 use crate::cluster::ClusterView;
+use crate::membership::{MemberState, may_own_any};
 use crate::step_context::StepContext;
 use model::{PartitionKey, TopicId};
 use std::collections::BTreeSet;
@@ -29,8 +30,8 @@ impl ConsumerGroup {
     ) -> bool {
         let member = &self.members[id];
         let current = &member.current;
-        let is_revoking = current.state == MemberState::Unrevoked && may_own_any(owned, &current.revoking);
-        let next = if !is_revoking && !member.is_reconciled(self.assignment_epoch) {
+        let is_revoking = current.is_revoking(owned);
+        let next = if !is_revoking && !member.current.is_reconciled(self.assignment_epoch) {
             self.towards_target(member, owned, &self.subscribed_ids(member, context.cluster))
         } else if resubscribed {
             // The next target may be an assignment interval away, and the member must stop at once.
@@ -100,11 +101,6 @@ impl ConsumerGroup {
         });
         ids
     }
-}
-
-/// Whether a member that reports `owned` may still use one of `partitions`.
-fn may_own_any(owned: Option<&Partitions>, partitions: &Owned) -> bool {
-    owned.is_none_or(|owned| partitions.keys().any(|partition| owned.contains(partition)))
 }
 
 /// Revokes the partitions of topics that the member no longer subscribes to.

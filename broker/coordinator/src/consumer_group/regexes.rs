@@ -6,11 +6,12 @@
 
 use super::group::{ConsumerGroup, PARTITION_BYTES};
 use super::log::write;
-use super::member::{ENTRY_BYTES, regex};
+use super::member::regex;
 use super::messages::RegexMatches;
 use crate::classic::members::millis;
+use crate::membership::{ENTRY_BYTES, check_size};
 use crate::step_context::StepContext;
-use crate::{GroupError, RebalanceCause, Rejection};
+use crate::{RebalanceCause, Rejection};
 use model::Instant;
 use model::time::Duration;
 use records::consumer_group::{
@@ -183,25 +184,4 @@ impl ConsumerGroup {
 /// Estimated bytes of an expression and its topics in memory. It is also an upper bound for their record.
 pub(super) fn matches_bytes(regex: &str, topics: &BTreeSet<String>) -> usize {
     regex.len() + topics.iter().map(|topic| topic.len() + ENTRY_BYTES).sum::<usize>() + ENTRY_BYTES
-}
-
-/// Checks a subscription whose largest record has `record_bytes`, and that takes `added` more bytes of
-/// memory.
-pub(super) fn check_size(
-    client: &crate::Client,
-    record_bytes: usize,
-    added: usize,
-    context: &StepContext,
-) -> Result<(), Rejection> {
-    if record_bytes > context.settings.record_bytes_max {
-        let limit = context.settings.record_bytes_max;
-        return Err(
-            GroupError::RecordTooLarge.because(format!("The subscription is larger than {limit} bytes."))
-        );
-    }
-    if !context.memory.admits(client, added, 1) {
-        let message = "The subscription does not fit into the broker's tidemark.group.metadata.max.bytes.";
-        return Err(GroupError::MetadataLimitReached.because(message));
-    }
-    Ok(())
 }

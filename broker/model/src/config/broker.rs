@@ -180,7 +180,7 @@ impl BrokerSettings {
             errors.extend(class.and_then(Result::err));
             let mut keep = || given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
             match broker_entry(name) {
-                Some(entry) if is_security_setting(name) => {
+                Some(entry) if is_security_setting(name) && !has_default_if_invalid(entry.name) => {
                     security_settings.push(name);
                     match entry.parse(text) {
                         Ok(_) => drop(keep()),
@@ -195,7 +195,7 @@ impl BrokerSettings {
                         }
                         keep();
                     }
-                    Err(_) if has_default_if_invalid(name) => {
+                    Err(_) if has_default_if_invalid(entry.name) => {
                         notices.push(Notice::KafkaOnly(name.clone()));
                     }
                     Err(error) => errors.push(error),

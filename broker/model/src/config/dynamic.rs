@@ -3,8 +3,9 @@
 //! Kafka stores unknown broker configs because plugins may use them. Tidemark has no plugins, so it rejects
 //! unknown and unsupported names instead of storing a setting that silently does nothing.
 //!
-//! Of the security settings, only a listener's keystore and truststore are dynamic. So no request can name a
-//! login module, a class or a URL (CVE-2025-27817, CVE-2025-27819).
+//! Of the security settings, only a listener's keystore and truststore are dynamic, and the times of
+//! Kerberos renewals, which have no effect. So no request can name a login module, a class or a URL
+//! (CVE-2025-27817, CVE-2025-27819).
 
 use super::entry::{Change, Entry, Lookup, Scope, lookup};
 use super::layers::Overrides;

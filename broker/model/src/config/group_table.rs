@@ -34,14 +34,14 @@ pub(super) static GROUP: &[Entry] = &[
     Entry::group("share.renew.acknowledge.enable", Kind::Bool, "true").obeyed(),
     Entry::group("share.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.share.session.timeout.ms")]).obeyed(),
     Entry::group("streams.assignment.interval.ms", Kind::Int, "1000").check(ASSIGNMENT)
-        .from(&[same("group.streams.assignment.interval.ms")]),
+        .from(&[same("group.streams.assignment.interval.ms")]).obeyed(),
     Entry::group("streams.heartbeat.interval.ms", Kind::Int, "5000").check(HEARTBEAT)
-        .from(&[same("group.streams.heartbeat.interval.ms")]),
+        .from(&[same("group.streams.heartbeat.interval.ms")]).obeyed(),
     Entry::group("streams.initial.rebalance.delay.ms", Kind::Int, "3000").check(Check::AtLeast(0))
-        .from(&[same("group.streams.initial.rebalance.delay.ms")]),
+        .from(&[same("group.streams.initial.rebalance.delay.ms")]).obeyed(),
     Entry::group("streams.num.standby.replicas", Kind::Int, "0").check(Check::Between(0, 2))
-        .from(&[same("group.streams.num.standby.replicas")]),
-    Entry::group("streams.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.streams.session.timeout.ms")]),
+        .from(&[same("group.streams.num.standby.replicas")]).obeyed(),
+    Entry::group("streams.session.timeout.ms", Kind::Int, "45000").check(SESSION).from(&[same("group.streams.session.timeout.ms")]).obeyed(),
 ];
 
 #[rustfmt::skip]

@@ -7,12 +7,13 @@ use std::fmt;
 
 /// Whether a node starts with an invalid value of this setting. Earlier releases ignored it.
 pub(super) fn has_default_if_invalid(name: &str) -> bool {
-    let is_of_groups = ["group.consumer.", "group.share.", "group.streams.", "share.coordinator."]
-        .iter()
-        .any(|it| name.starts_with(it));
+    let was_ignored =
+        ["group.consumer.", "group.share.", "group.streams.", "sasl.kerberos.", "share.coordinator."]
+            .iter()
+            .any(|it| name.starts_with(it));
     let was_checked = name.ends_with(".replication.factor") || name.ends_with(".min.isr");
     DEFAULT_IF_INVALID.contains(&name)
-        || (is_of_groups && !was_checked && matches!(lookup(Scope::Broker, name), Lookup::Known(_)))
+        || (was_ignored && !was_checked && matches!(lookup(Scope::Broker, name), Lookup::Known(_)))
 }
 
 /// A setting that has no effect.

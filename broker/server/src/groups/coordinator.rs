@@ -10,6 +10,7 @@ use crate::coordinator_runtime::{
 };
 use crate::diagnostics::timeline::TimelineRecorder;
 use ::coordinator::consumer_group::ConsumerRequest;
+use ::coordinator::streams_group::StreamsRequest;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
 use bytes::Bytes;
 use controller::ClusterImage;
@@ -115,6 +116,7 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             GroupRequest::Heartbeat(_)
                 | GroupRequest::Describe(_)
                 | GroupRequest::Consumer(ConsumerRequest::Describe(_))
+                | GroupRequest::Streams(StreamsRequest::Describe(_))
                 | GroupRequest::List(_)
                 | GroupRequest::Survey
                 | GroupRequest::Share(_, ::coordinator::share_group::ShareRequest::Describe)

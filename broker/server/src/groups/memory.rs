@@ -5,7 +5,10 @@
 
 use crate::support::incidents::Incident;
 use ::coordinator::consumer_group::{ConsumerRequest, ConsumerResponse};
-use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError, Rejection};
+use ::coordinator::streams_group::{StreamsRequest, StreamsResponse};
+use ::coordinator::{
+    Client, Effects, GroupError, GroupRequest, GroupResponse, Groups, JoinGroupError, Rejection,
+};
 use model::{Instant, ProducerId};
 use std::sync::Arc;
 use sync::Budget;
@@ -62,6 +65,10 @@ impl Share {
                 completed.answer,
                 GroupResponse::Joined(Err(JoinGroupError { refusal: GroupError::MetadataLimitReached, .. }))
                     | GroupResponse::Synced(Err(GroupError::MetadataLimitReached))
+                    | GroupResponse::Streams(StreamsResponse::Heartbeat(Err(Rejection {
+                        error: GroupError::MetadataLimitReached,
+                        ..
+                    })))
                     | GroupResponse::Consumer(
                         ConsumerResponse::Heartbeat(Err(Rejection {
                             error: GroupError::MetadataLimitReached,
@@ -93,7 +100,7 @@ impl Drop for Share {
 /// The sender of a request that can add metadata, for the log.
 pub(super) struct Sender {
     group: String,
-    /// The client id and host of a JoinGroup or ConsumerGroupHeartbeat, the member id of a SyncGroup, or the
+    /// The client id and host of a JoinGroup or a heartbeat, the member id of a SyncGroup, or the
     /// producer id of a TxnOffsetCommit.
     client: String,
 }
@@ -104,13 +111,17 @@ impl Sender {
     }
 
     pub(super) fn of(group_request: &GroupRequest) -> Option<Sender> {
+        let name = |client: &Client| format!("{}{}", client.id, client.host);
         let (group, client) = match group_request {
-            GroupRequest::Join(join) => (&join.group, format!("{}{}", join.client.id, join.client.host)),
+            GroupRequest::Join(join) => (&join.group, name(&join.client)),
             GroupRequest::Sync(sync) => (&sync.who.group, sync.who.member.clone()),
             GroupRequest::Consumer(ConsumerRequest::Heartbeat(heartbeat)) => {
-                (&heartbeat.group, format!("{}{}", heartbeat.client.id, heartbeat.client.host))
+                (&heartbeat.group, name(&heartbeat.client))
             }
             GroupRequest::Consumer(ConsumerRequest::Matched { group, member, .. }) => (group, member.clone()),
+            GroupRequest::Streams(StreamsRequest::Heartbeat(heartbeat)) => {
+                (&heartbeat.group, name(&heartbeat.client))
+            }
             _ => return None,
         };
         Some(Sender { group: group.clone(), client })

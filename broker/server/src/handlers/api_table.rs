@@ -8,7 +8,9 @@ use super::api_spec::ControllerRoute::{self, Quorum};
 use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
-use super::{admin, bind_session, controller, data, envelope, group, inspect, security, share, transaction};
+use super::{
+    admin, bind_session, controller, data, envelope, group, inspect, security, share, streams, transaction,
+};
 use model::security::AclOperation::*;
 use protocol::ApiKey;
 use protocol::messages::*;
@@ -101,6 +103,12 @@ const APIS: &[ApiSpec] = &[
         .on_broker(Stateful(stateful!(share::state::delete))),
     api(ApiKey::ReadShareGroupStateSummary, cluster::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>(ClusterAction))
         .on_broker(Local(handler!(share::state::apply::<read_share_group_state_summary::ReadShareGroupStateSummaryRequest>))),
+    // Streams groups.
+    api(ApiKey::StreamsGroupHeartbeat, Resources("Read on the group, Describe on each topic, and Create on missing internal topics"))
+        .on_broker(Local(handler!(streams::heartbeat::apply))),
+    api(ApiKey::StreamsGroupDescribe, Resources("Describe on each group and on its topics"))
+        .on_broker(Local(handler!(streams::describe::apply)))
+        .holding(RequestAndResponse),
     // Transactions.
     api(ApiKey::AddPartitionsToTxn, Resources("Write on the transactional id and on each topic; ClusterAction on the cluster from version 4 on"))
         .on_broker(Local(handler!(transaction::add_partitions_to_txn::apply))),

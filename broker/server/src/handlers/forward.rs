@@ -29,7 +29,7 @@ use crate::support::principal::Principal;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Offset};
-use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use protocol::{Frame, Message};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ pub(super) async fn create_topics(
     client: Option<&RequestContext>,
     request: &CreateTopicsRequest,
     deadline: Instant,
-) -> Result<(), RequestError> {
+) -> Result<CreateTopicsResponse, RequestError> {
     let version = CreateTopicsRequest::SCHEMA.versions.max;
     let client_id = client.and_then(|client| client.client_id.as_deref());
     let frame = Frame::request(0, client_id, version, request)?;
@@ -84,7 +84,19 @@ pub(super) async fn create_topics(
     let api = api_table::find(parsed.api).expect("the broker forwards only APIs that have a row");
     let access = client.map_or(Access::UNRESTRICTED, |_| origin.access(context, api.key));
     let own = client.is_none().then_some(request);
-    route(context, api, parsed.into_request(origin, access, context.now()), own, deadline).await.map(drop)
+    let request = parsed.into_request(origin, access, context.now());
+    let response = match route(context, api, request, own, deadline).await? {
+        Outcome::Ready(response) => response?,
+        Outcome::Delayed(response) => response.await?,
+        Outcome::NoResponse(_) => unreachable!("only Produce may have no response"),
+    };
+    let frame = Bytes::from(response.parts.concat()).slice(LENGTH_LEN..);
+    if frame.is_empty() {
+        // The forwarder keeps no response to this broker's own request.
+        return Ok(CreateTopicsResponse::default());
+    }
+    let decoded = Frame::decode_response::<CreateTopicsRequest>(frame, version);
+    decoded.map(|(_, response)| response).map_err(|error| RequestError::Body { api: api.key, error })
 }
 
 /// `own` is the decoded request, if the broker makes it on its own behalf.

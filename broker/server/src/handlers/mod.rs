@@ -27,6 +27,7 @@ mod rejections;
 mod request_quota;
 mod security;
 mod share;
+mod streams;
 mod transaction;
 
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};

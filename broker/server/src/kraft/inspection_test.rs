@@ -55,7 +55,7 @@ fn features_count_at_their_last_committed_level() {
         feature("transaction.version", 3),
         feature("share.version", 0),
         MetadataRecord::BeginTransaction(BeginTransactionRecord::default()),
-        feature("streams.version", 1),
+        feature("streams.version", 2),
         MetadataRecord::AbortTransaction(AbortTransactionRecord::default()),
     ]);
     assert_eq!(found.errors(), [""; 0]);

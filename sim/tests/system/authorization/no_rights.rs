@@ -172,6 +172,18 @@ fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Cas
                 member_epoch: 1
             }),
         ),
+        ApiKey::StreamsGroupHeartbeat => case(
+            GROUP,
+            new!(streams_group_heartbeat::StreamsGroupHeartbeatRequest {
+                group_id: names.group.into(),
+                member_id: names.member.clone(),
+                member_epoch: 1
+            }),
+        ),
+        ApiKey::StreamsGroupDescribe => case(
+            GROUP,
+            new!(streams_group_describe::StreamsGroupDescribeRequest { group_ids: vec![names.group.into()] }),
+        ),
         ApiKey::ConsumerGroupDescribe => case(
             GROUP,
             new!(consumer_group_describe::ConsumerGroupDescribeRequest {

@@ -12,13 +12,14 @@ public final class StreamsSmoke {
     private static final int RECORDS_PER_KEY = 1000;
 
     public static void main(String[] arguments) {
-        Harness.run("aggregates_are_exact", () -> check(arguments[0]));
+        Harness.run("aggregates_are_exact", () -> check(arguments[0], arguments[1]));
     }
 
-    private static void check(String bootstrap) throws Exception {
+    private static void check(String bootstrap, String protocol) throws Exception {
         Harness.createTopics(bootstrap, 3, SmokeTestDriver.topics());
         Properties config = new Properties();
         config.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
+        config.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, protocol);
         config.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
         config.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, 3);
         var instances = List.of(new SmokeTestClient("first"), new SmokeTestClient("second"));

@@ -12,6 +12,7 @@ mod groups;
 mod produce;
 mod security;
 mod share_groups;
+mod streams_groups;
 mod transactions;
 
 use crate::case::Step;
@@ -34,14 +35,13 @@ const AREAS: &[Area] = &[
     ("cluster", cluster::case),
     ("groups", groups::case),
     ("transactions", transactions::case),
+    ("consumer-groups", consumer_groups::case),
+    ("share-groups", share_groups::case),
+    ("streams-groups", streams_groups::case),
 ];
 
 /// The area that only secured brokers have. For the others, `cluster` includes its requests.
 const SECURITY: Area = ("security", security::case);
-
-/// The areas that run only if they are selected.
-const ON_REQUEST: &[Area] =
-    &[("consumer-groups", consumer_groups::case), ("share-groups", share_groups::case)];
 
 /// The broker versions and configs that the generators use.
 #[derive(Default)]
@@ -92,18 +92,17 @@ impl Catalog {
 
 /// The names of all areas.
 pub fn names() -> Vec<&'static str> {
-    AREAS.iter().chain([&SECURITY]).chain(ON_REQUEST).map(|(name, _)| *name).collect()
+    AREAS.iter().chain([&SECURITY]).map(|(name, _)| *name).collect()
 }
 
-/// The strategies of the `selected` areas, or of the default ones if none is selected.
+/// The strategies of the `selected` areas, or of all areas if none is selected.
 pub fn generators(catalog: &Catalog, selected: &[String]) -> Vec<(&'static str, Steps)> {
     let is_selected = |(name, _): &&Area| match selected {
         [] => catalog.secured || *name != SECURITY.0,
         _ => selected.iter().any(|other| other == name),
     };
     let restricted = |case: Steps| if catalog.secured { security::restricted(case) } else { case };
-    let on_request = ON_REQUEST.iter().filter(|_| !selected.is_empty());
-    let areas = AREAS.iter().chain([&SECURITY]).chain(on_request).filter(is_selected);
+    let areas = AREAS.iter().chain([&SECURITY]).filter(is_selected);
     areas.map(|(name, strategy)| (*name, restricted(strategy(catalog)))).collect()
 }
 

@@ -7,9 +7,6 @@ use protocol::ApiKey;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The features that Tidemark does not have.
-const FEATURES: &[&str] = &["streams.version"];
-
 pub const KNOWN: &[Known] = &[
     response("missing-apis", |d| {
         let key = d.key_in("ApiKeys").and_then(|key| key.parse::<i16>().ok());
@@ -20,18 +17,6 @@ pub const KNOWN: &[Known] = &[
         d.key_in("ApiKeys") == Some(&(ApiKey::ApiVersions as i16).to_string())
             && *d.kafka == 4
             && *d.tidemark == 5
-    }),
-    response("missing-features", |d| {
-        let feature = d.key_in("SupportedFeatures").or(d.key_in("FinalizedFeatures"));
-        d.tidemark.is_null() && feature.is_some_and(|feature| FEATURES.contains(&feature))
-    }),
-    response("missing-features", |d| {
-        let enables = |update: &&Value| {
-            FEATURES.iter().any(|name| update["Feature"] == *name)
-                && update["MaxVersionLevel"].as_i64() > Some(0)
-        };
-        d.errors("NONE", "INVALID_UPDATE_VERSION")
-            && d.requested_elements("FeatureUpdates").iter().any(enables)
     }),
     response("one-metadata-version", |d| {
         d.key_in("SupportedFeatures") == Some("metadata.version")

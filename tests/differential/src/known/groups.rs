@@ -65,6 +65,15 @@ pub const KNOWN: &[Known] = &[
     response("assignment-with-epoch", |d| {
         d.api("ConsumerGroupHeartbeat") && d.path == ["Assignment"] && d.kafka.is_null()
     }),
+    response("assignment-with-epoch", |d| {
+        d.api("StreamsGroupHeartbeat")
+            && d.path.len() == 1
+            && d.field().ends_with("Tasks")
+            && d.kafka.is_null()
+    }),
+    response("streams-version-1", |d| {
+        matches!(d.key_in("ApiKeys"), Some("88" | "89")) && d.field() == "MaxVersion" && *d.tidemark == 1
+    }),
     state("leader-choice", |d| {
         let (kafka, tidemark) =
             (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));

@@ -1,6 +1,6 @@
 //! The deliberate differences from Apache Kafka that the test can observe.
 //!
-//! Each id has a row in docs/compatibility.md, which gives the reason. A rule matches as little as possible:
+//! Each id has a row in docs/compatibility*.md, which gives the reason. A rule matches as little as possible:
 //! the API, the field, the values, and the input that causes the difference.
 
 mod admin;
@@ -18,7 +18,7 @@ use serde_json::Value;
 
 /// A rule that recognises a listed difference. Several rules may share an id.
 pub struct Known {
-    /// The id in docs/compatibility.md.
+    /// The id in docs/compatibility*.md.
     pub id: &'static str,
     /// Whether the brokers may be in different states afterwards, which ends the comparison of the case.
     pub changes_state: bool,

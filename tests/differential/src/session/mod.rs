@@ -122,6 +122,11 @@ impl Session<'_> {
                 }
             }
             Effect::Transaction => self.node.transaction_barrier(&self.symbols.transactional_ids())?,
+            Effect::Group if step.api == "StreamsGroupHeartbeat" => {
+                // Kafka creates the internal topics in the background.
+                self.node.metadata_barrier()?;
+                self.node.group_barrier()?;
+            }
             Effect::Group | Effect::Rebalance => self.collect_waiting(index)?,
         }
         std::thread::sleep(self.run.pace.pause);

@@ -153,15 +153,13 @@ impl Node {
             let ids = find_all(&described, "MemberId").into_iter().cloned().chain(known);
             let members: Value = ids.map(|id| json!({"MemberId": id})).collect();
             self.call("LeaveGroup", 4, &json!({"GroupId": group, "Members": members}))?;
-            let described = self.call("ConsumerGroupDescribe", 0, &json!({"GroupIds": [group]}))?;
-            for id in find_all(&described, "MemberId") {
-                let leave = json!({"GroupId": group, "MemberId": id, "MemberEpoch": -1});
-                self.call("ConsumerGroupHeartbeat", 0, &leave)?;
-            }
-            let described = self.call("ShareGroupDescribe", 1, &json!({"GroupIds": [group]}))?;
-            for id in find_all(&described, "MemberId") {
-                let leave = json!({"GroupId": group, "MemberId": id, "MemberEpoch": -1});
-                self.call("ShareGroupHeartbeat", 1, &leave)?;
+            for (kind, version) in [("Consumer", 0), ("Share", 1), ("Streams", 0)] {
+                let described =
+                    self.call(&format!("{kind}GroupDescribe"), version, &json!({"GroupIds": [group]}))?;
+                for id in find_all(&described, "MemberId") {
+                    let leave = json!({"GroupId": group, "MemberId": id, "MemberEpoch": -1});
+                    self.call(&format!("{kind}GroupHeartbeat"), version, &leave)?;
+                }
             }
             self.call("DeleteGroups", 2, &json!({"GroupsNames": [group]}))?;
         }

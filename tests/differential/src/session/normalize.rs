@@ -9,7 +9,7 @@ use protocol::ErrorCode;
 use serde_json::{Map, Value, json};
 
 /// Free text. Clients show it and do not interpret it.
-const WORDING: &[&str] = &["BatchIndexErrorMessage", "Documentation", "ErrorMessage"];
+const WORDING: &[&str] = &["BatchIndexErrorMessage", "Documentation", "ErrorMessage", "StatusDetail"];
 
 /// Fields whose value belongs to one node or one moment, by API (`*` for all). Only the sign of a number is
 /// compared, and whether a string is empty.
@@ -54,6 +54,7 @@ const KEYS: &[&str] = &[
     "ProducerId",
     "ResourceType",
     "ResourceName",
+    "SubtopologyId",
     "TokenId",
     "Topic",
     "TopicName",
@@ -113,7 +114,8 @@ impl Normalizer<'_> {
 
     fn list(&self, name: &str, items: &[Value]) -> Value {
         // Assignors may choose different partitions.
-        if self.api.starts_with("ConsumerGroup") && name == "Partitions" {
+        if ["ConsumerGroup", "StreamsGroup"].iter().any(|it| self.api.starts_with(it)) && name == "Partitions"
+        {
             return json!(format!("{} partitions", items.len()));
         }
         let items = items.iter().map(|item| self.value(name, item));

@@ -158,7 +158,7 @@ impl Symbols {
         if let Some(hmac) = response["Hmac"].as_str().filter(|hmac| !hmac.is_empty()) {
             self.hmac = hmac.to_owned();
         }
-        if step.api == "ConsumerGroupHeartbeat" {
+        if step.api == "ConsumerGroupHeartbeat" || step.api == "StreamsGroupHeartbeat" {
             self.learn_heartbeat(response);
         }
         if step.api != "JoinGroup" {
@@ -191,7 +191,8 @@ impl Symbols {
         if response["MemberEpoch"].as_i64() > Some(0) {
             self.consumers.insert(format!("$consumer_epoch{client}"), response["MemberEpoch"].clone());
         }
-        if let owned @ Value::Array(_) = &response["Assignment"]["TopicPartitions"] {
+        let assignments = [&response["Assignment"]["TopicPartitions"], &response["ActiveTasks"]];
+        if let Some(owned) = assignments.into_iter().find(|it| it.is_array()) {
             self.consumers.insert(format!("$owned{client}"), owned.clone());
         }
     }

@@ -9,7 +9,7 @@ use super::consumer_group_heartbeat::DISABLED;
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
-use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
 use crate::security::Access;
 use controller::features::GROUP_VERSION;
 use coordinator::consumer_group::{
@@ -27,26 +27,11 @@ use std::sync::Arc;
 pub(crate) async fn apply(
     context: &Arc<Context>,
     request_ctx: RequestContext,
-    mut request: ConsumerGroupDescribeRequest,
+    request: ConsumerGroupDescribeRequest,
 ) -> Result<Outcome, RequestError> {
     let access = request_ctx.access();
-    check_entry_count(request.group_ids.iter().map(|_| 0))?;
-    // A description can be much longer than the group's name, so describe each group only once.
-    routing::deduplicate(&mut request.group_ids);
-    let is_enabled = context.image().feature_level(GROUP_VERSION) > 0;
-    let mut pending = Vec::with_capacity(request.group_ids.len());
-    for group in request.group_ids {
-        let describe = GroupRequest::Consumer(ConsumerRequest::Describe(group.clone()));
-        let response = match is_enabled {
-            true => {
-                routing::send_if_allowed(context, (&access, AclOperation::Describe), &group, describe).await
-            }
-            false => Err(ErrorCode::UnsupportedVersion),
-        };
-        pending.push((group, response));
-    }
-    // As in Kafka, denied groups come first.
-    pending.sort_by_key(|(_, response)| response.is_ok());
+    let build = |group| GroupRequest::Consumer(ConsumerRequest::Describe(group));
+    let pending = routing::describe_each(context, &access, GROUP_VERSION, request.group_ids, build).await?;
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut groups = Vec::with_capacity(pending.len());
@@ -59,7 +44,7 @@ pub(crate) async fn apply(
                     failed(error_codes::group(rejection.error), Some(&rejection.message))
                 }
                 Ok(other) => routing::unexpected_response(&other),
-                Err(code) => failed(code, (!is_enabled).then_some(DISABLED)),
+                Err(code) => failed(code, (code == ErrorCode::UnsupportedVersion).then_some(DISABLED)),
             };
             if request.include_authorized_operations && described.error_code == 0 {
                 described.authorized_operations =

@@ -29,6 +29,7 @@ pub fn group(error: coordinator::GroupError) -> ErrorCode {
         GroupError::InvalidRegularExpression => ErrorCode::InvalidRegularExpression,
         GroupError::InvalidRequest => ErrorCode::InvalidRequest,
         GroupError::UnsupportedVersion => ErrorCode::UnsupportedVersion,
+        GroupError::InvalidTopology => ErrorCode::StreamsInvalidTopology,
         GroupError::DeletionInProgress => ErrorCode::CoordinatorLoadInProgress,
         // Kafka returns UNKNOWN_SERVER_ERROR, which does not name the cause.
         GroupError::RecordTooLarge => ErrorCode::MessageTooLarge,

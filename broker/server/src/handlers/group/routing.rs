@@ -4,7 +4,7 @@
 use crate::context::Context;
 use crate::coordinator_runtime::PendingResponse;
 use crate::groups::{ClientRequest, CoordinatorResponse};
-use crate::handlers::common::{Outcome, RequestContext, denial, encode};
+use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::security::Access;
 use coordinator::{GroupRequest, GroupResponse};
 use model::security::AclOperation;
@@ -16,6 +16,33 @@ use std::sync::Arc;
 pub(crate) fn deduplicate(groups: &mut Vec<String>) {
     let mut named = BTreeSet::new();
     groups.retain(|group| named.insert(group.clone()));
+}
+
+/// Requests the description of each group that the client may describe, if the cluster has `feature`.
+pub(crate) async fn describe_each(
+    context: &Context,
+    access: &Access,
+    feature: &str,
+    mut groups: Vec<String>,
+    build: fn(String) -> GroupRequest,
+) -> Result<Vec<(String, Result<PendingResponse<CoordinatorResponse>, ErrorCode>)>, RequestError> {
+    check_entry_count(groups.iter().map(|_| 0))?;
+    // A description can be much longer than the group's name, so describe each group only once.
+    deduplicate(&mut groups);
+    let is_enabled = context.image().feature_level(feature) > 0;
+    let mut pending = Vec::with_capacity(groups.len());
+    for group in groups {
+        let response = match is_enabled {
+            true => {
+                send_if_allowed(context, (access, AclOperation::Describe), &group, build(group.clone())).await
+            }
+            false => Err(ErrorCode::UnsupportedVersion),
+        };
+        pending.push((group, response));
+    }
+    // As in Kafka, denied groups come first.
+    pending.sort_by_key(|(_, response)| response.is_ok());
+    Ok(pending)
 }
 
 /// As [`submit`], if the client has Read on the group. Otherwise `respond` gets GROUP_AUTHORIZATION_FAILED.

@@ -15,6 +15,7 @@ pub(crate) mod format;
 pub(crate) mod groups;
 pub(crate) mod groups_offsets;
 mod groups_share;
+mod groups_streams;
 pub(crate) mod local;
 pub(crate) mod local_control;
 pub(crate) mod local_node;

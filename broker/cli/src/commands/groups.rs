@@ -2,10 +2,10 @@
 
 use super::bootstrap::{self, Bootstrap};
 use super::groups_offsets::{self, DeleteOffsets, Reset};
-use super::groups_share;
 use super::report::{
     Output, Report, Table, count, failure, format_duration, optional, partition_json, waiting_for_brokers,
 };
+use super::{groups_share, groups_streams};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, Subcommand};
@@ -16,8 +16,16 @@ use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-const STATES: [&str; 7] =
-    ["Empty", "Stable", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Dead"];
+const STATES: [&str; 8] = [
+    "Empty",
+    "Stable",
+    "PreparingRebalance",
+    "CompletingRebalance",
+    "Assigning",
+    "Reconciling",
+    "NotReady",
+    "Dead",
+];
 
 /// Options of `tidemark groups`.
 #[derive(Debug, Args)]
@@ -190,7 +198,9 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, E
     if !lag.partitions.is_empty() {
         report.text += &format!("\n{}", table.render());
     }
-    if group.members.iter().any(|member| member.consumer.is_some()) {
+    if !group.topology.is_empty() {
+        groups_streams::extend(&mut report, &group);
+    } else if group.members.iter().any(|member| member.consumer.is_some()) {
         report.text += &format!("\n{}", consumer_members_table(&group.members));
     } else if !group.members.is_empty() {
         report.text += &format!("\n{}", members_table(&group.members));
@@ -221,7 +231,7 @@ pub fn members_table(members: &[GroupMember]) -> String {
 fn consumer_members_table(members: &[GroupMember]) -> String {
     let mut table =
         Table::new(["MEMBER", "INSTANCE", "CLIENT", "HOST", "PROTOCOL", "EPOCH", "PARTITIONS", "TARGET"]);
-    for GroupMember { member_id, instance_id, client_id, host, assignment, consumer } in members {
+    for GroupMember { member_id, instance_id, client_id, host, assignment, consumer, .. } in members {
         let Some(consumer) = consumer else { continue };
         table.row([
             member_id,

@@ -1,0 +1,133 @@
+//! The `tidemark` command line: arguments, settings, logging, signals, exit codes and the client commands.
+//!
+//! With no arguments it listens on 127.0.0.1:9092 and stores data in ./tidemark-data, which it formats if it
+//! is empty.
+
+// This crate is outside the simulated core, so it may use real files, threads and clocks.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
+mod arguments;
+mod commands;
+mod encoding;
+mod exit;
+mod format_string;
+mod logging;
+mod output;
+mod registry;
+mod separator;
+mod settings;
+mod signals;
+mod times;
+
+use arguments::{Arguments, Command};
+use commands::{acls, consume, format, local, produce, schemas, status, topics, users};
+use logging::Logging;
+use model::config::BrokerSettings;
+use output::eprintln_escaped;
+use std::process::ExitCode;
+use std::sync::Arc;
+use tracing::{Level, enabled, error, info, warn};
+
+pub use commands::local_node::READY;
+pub use exit::Exit;
+pub use signals::Signals;
+
+/// A node that the command line asks to run.
+pub struct Node {
+    /// Its validated settings.
+    pub settings: BrokerSettings,
+    /// Whether it is a child of `tidemark local`.
+    pub supervised: bool,
+    /// The log levels of the process.
+    pub loggers: Arc<dyn runtime::Loggers>,
+}
+
+/// Runs a node until it stops.
+pub type RunNode = fn(Node) -> Result<(), Exit>;
+
+/// Runs the command in the process's arguments, or calls `run_node` if there is none.
+pub fn main(run_node: RunNode) -> ExitCode {
+    abort_on_panic();
+    let arguments = match Arguments::read() {
+        Ok(arguments) => arguments,
+        Err(code) => return code,
+    };
+    let log_filter = std::env::var("TIDEMARK_LOG").unwrap_or_default();
+    let logging = Logging::start(&log_filter);
+    let ineffective = logging::ineffective_directives(&log_filter).join(", ");
+    // Under `tidemark local`, the parent process has already warned.
+    if !ineffective.is_empty() && !arguments.supervised {
+        warn!(
+            "ignoring unknown targets or levels in TIDEMARK_LOG: {ineffective}; the levels are off, \
+             error, warn, info, debug and trace"
+        );
+    }
+    match run(&arguments, logging, run_node) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(exit) => {
+            match &exit {
+                // The command has already printed the problem.
+                Exit::Unhealthy | Exit::Incompatible => {}
+                // A client command prints a plain message instead of a log line.
+                Exit::Client(why) => eprintln_escaped!("tidemark: {why}"),
+                exit if enabled!(Level::ERROR) => error!("{exit}"),
+                // Print the reason for the exit even if error logging is off.
+                exit => eprintln_escaped!("tidemark: {exit}"),
+            }
+            exit.code()
+        }
+    }
+}
+
+/// Aborts the process after a panic is reported, in every build profile, because the panic may have left
+/// shared state inconsistent.
+fn abort_on_panic() {
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        std::process::abort();
+    }));
+}
+
+fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(), Exit> {
+    if arguments.settings_from_env && !matches!(arguments.command, None | Some(Command::Format(_))) {
+        return Err(Exit::Usage(
+            "--settings-from-env applies only to a node and to `tidemark format`".to_owned(),
+        ));
+    }
+    match &arguments.command {
+        None => run_node(node(settings::read(arguments)?, arguments.supervised, logging)?),
+        Some(Command::Format(options)) => format::format(arguments, options),
+        Some(Command::Local(options)) => local::run(arguments, options),
+        Some(Command::Produce(options)) => produce::run(arguments, options),
+        Some(Command::Consume(options)) => consume::run(arguments, options),
+        Some(Command::Perf(options)) => commands::perf::run(arguments, options),
+        Some(Command::Status(options)) => status::run(arguments, options),
+        Some(Command::Topics(options)) => topics::run(arguments, options),
+        Some(Command::Groups(options)) => commands::groups::run(arguments, options),
+        Some(Command::Configs(options)) => commands::configs::run(arguments, options),
+        Some(Command::Reassign(options)) => commands::reassign::run(arguments, options),
+        Some(Command::Quotas(options)) => commands::quotas::run(arguments, options),
+        Some(Command::Transactions(options)) => commands::transactions::run(arguments, options),
+        Some(Command::Cluster(options)) => commands::cluster::run(arguments, options),
+        Some(Command::Schemas(options)) => schemas::run(arguments, options),
+        Some(Command::Users(options)) => users::run(arguments, options),
+        Some(Command::Acls(options)) => acls::run(arguments, options),
+        Some(Command::RandomUuid) => {
+            println!("{}", format::random_uuid());
+            Ok(())
+        }
+        Some(Command::Completions(options)) => commands::manual::completions(options),
+        Some(Command::Man(options)) => commands::manual::man(options),
+    }
+}
+
+fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<Node, Exit> {
+    // Skip this under `tidemark local`, where the parent process supplies the settings of all nodes.
+    if !supervised {
+        info!("{}", loaded.startup_message());
+    }
+    let settings = loaded.settings;
+    local::reject_cluster_dir(&settings.log_dirs[0])?;
+    Ok(Node { settings, supervised, loggers: Arc::new(logging) })
+}
