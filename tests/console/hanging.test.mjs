@@ -2,34 +2,12 @@
 // Finds and aborts hanging transactions with the console and with `tidemark transactions`.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { connect } from "node:net";
 import { after, test } from "node:test";
 import { Cluster, Tab, eventually } from "./harness.mjs";
+import { int, send, sized } from "./wire.mjs";
 
 const cluster = new Cluster(["--nodes", "1", "--set", "transaction.partition.verification.enable=false"]);
 after(() => cluster.stop());
-
-/**
- * A big-endian integer.
- * @param {number} bytes
- * @param {number} value
- */
-function int(bytes, value) {
-  const buffer = Buffer.alloc(8);
-  buffer.writeBigInt64BE(BigInt(value));
-  return buffer.subarray(8 - bytes);
-}
-
-/**
- * Joins `parts`, after their length in `bytes` bytes.
- * @param {number} bytes
- * @param {Buffer[]} parts
- */
-function sized(bytes, ...parts) {
-  const joined = Buffer.concat(parts);
-  return Buffer.concat([int(bytes, joined.length), joined]);
-}
 
 /** @param {Buffer} bytes */
 function crc32c(bytes) {
@@ -53,11 +31,7 @@ async function writeLate(topic, { transactional_id: id, producer_id: producerId,
   const batch = [int(8, 0), sized(4, int(4, -1), int(1, 2), int(4, crc32c(checked)), checked)];
   const header = [int(2, 0), int(2, 7), int(4, 1), int(2, -1)];
   const partition = [int(4, 1), sized(2, Buffer.from(topic)), int(4, 1), int(4, 0), sized(4, ...batch)];
-  const [host, port] = cluster.nodes[0].address.split(":");
-  const socket = connect(Number(port), host);
-  socket.write(sized(4, ...header, sized(2, Buffer.from(id)), int(2, -1), int(4, 30_000), ...partition));
-  await once(socket, "data");
-  socket.destroy();
+  await send(cluster.nodes[0].address, ...header, sized(2, Buffer.from(id)), int(2, -1), int(4, 30_000), ...partition);
 }
 
 test("hanging transactions are found and aborted", async (context) => {
