@@ -58,6 +58,7 @@ public final class ShareGroups {
                 locks();
                 minBytes();
                 readCommittedAndOffsets();
+                if (System.getenv("TIDEMARK_PEER") == null) resetWithOpenSession();
             }
         } catch (Throwable failure) {
             failure.printStackTrace();
@@ -159,6 +160,23 @@ public final class ShareGroups {
         expect(acceptAll(topic, 2), List.of("first#1", "second#1"));
         admin.deleteShareGroups(List.of(topic)).all().get();
         expectFailure(() -> admin.describeShareGroups(List.of(topic)).all().get(), GroupIdNotFoundException.class);
+    }
+
+    /** The session of a consumer that has unsubscribed keeps the old state loaded at the leader. */
+    private static void resetWithOpenSession() throws Exception {
+        String topic = create(1, Map.of());
+        produce(topic, List.of("only"));
+        try (var idle = consumer(topic)) {
+            take(idle, 1).forEach(idle::acknowledge);
+            commit(idle);
+            idle.unsubscribe();
+            // Its last fetch ends after fetch.max.wait.ms.
+            Thread.sleep(1500);
+            admin.alterShareGroupOffsets(topic, Map.of(new TopicPartition(topic, 0), 0L)).all().get();
+            expect(acceptAll(topic, 1), List.of("only#1"));
+            admin.deleteShareGroups(List.of(topic)).all().get();
+            expect(acceptAll(topic, 1), List.of("only#1"));
+        }
     }
 
     /** No record is lost, and none is delivered after its acceptance has been confirmed. */

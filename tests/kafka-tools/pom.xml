@@ -16,5 +16,10 @@
       <artifactId>kafka_2.13</artifactId>
       <version>4.3.0</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
+      <version>4.3.0</version>
+    </dependency>
   </dependencies>
 </project>

@@ -140,6 +140,7 @@ fn alter(
     match kind {
         ResourceKind::Topic => check_topic(image, &resource.name, &after, settings)?,
         ResourceKind::Broker => {
+            check_assignment_intervals(before, &after, settings)?;
             check_broker(image, &resource.name, &names, before, &after)?;
             check_defaults(image, resource.name.is_empty(), before, &after, settings)?;
         }
@@ -297,6 +298,30 @@ fn check_defaults(
         Err(error) if with(before).is_ok() => invalid(error.to_string()),
         _ => Ok(()),
     }
+}
+
+/// Rejects a new default of a group's assignment interval that is outside the bounds for groups.
+fn check_assignment_intervals(
+    before: &Overrides,
+    after: &Overrides,
+    settings: &Settings,
+) -> Result<(), ApiError> {
+    for kind in ["consumer", "streams"] {
+        let name = &*format!("group.{kind}.assignment.interval.ms");
+        let changed = after.get(name).filter(|text| before.get(name) != Some(text));
+        let Some(value) = changed.and_then(|text| text.trim().parse::<i64>().ok()) else { continue };
+        let [min, max] = ["min", "max"].map(|side| {
+            let bound = format!("group.{kind}.{side}.assignment.interval.ms");
+            Layers::fixed(&settings.fixed, &Overrides::new())
+                .broker_value(&bound)
+                .expect("a default")
+                .number()
+        });
+        if !(min..=max).contains(&value) {
+            return invalid(format!("{name} must be between {min} and {max}."));
+        }
+    }
+    Ok(())
 }
 
 fn check_node(image: &ClusterImage, id: Option<BrokerId>) -> Result<(), ApiError> {

@@ -152,6 +152,12 @@ fn invalid_changes_return_kafka_error_messages() {
             &[config("min.insync.replicas", 1, None)],
             "InvalidConfig: Cluster-level min.insync.replicas cannot be removed while ELR is enabled.",
         ),
+        (
+            BROKER,
+            "",
+            &[set("group.streams.assignment.interval.ms", "15001")],
+            "InvalidRequest: group.streams.assignment.interval.ms must be between 0 and 15000.",
+        ),
         (GROUP, "", &[], "InvalidRequest: Default group resources are not allowed."),
         (GROUP, "g", &[set("nonsense", "5")], "InvalidConfig: Unknown group config name: nonsense"),
         (METRICS, "", &[], "InvalidRequest: Subscription name can't be empty"),

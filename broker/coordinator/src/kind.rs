@@ -76,7 +76,7 @@ pub(crate) trait HeartbeatGroup {
 
     /// Checks the member that fetches offsets.
     fn check_fetch(&self, _fetch: &FetchOffsets) -> Result<(), GroupError> {
-        Err(GroupError::GroupIdNotFound)
+        Ok(())
     }
 
     /// The topics whose offsets can neither expire nor be deleted.

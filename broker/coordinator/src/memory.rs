@@ -56,6 +56,11 @@ impl Memory {
         self.admits_beside(|| self.by_creator.get(&key(client)).copied().unwrap_or(0), bytes, members)
     }
 
+    /// Whether a group with this number of `members` may add `bytes` because its topics have grown.
+    pub(crate) fn admits_growth(&self, bytes: usize, members: usize) -> bool {
+        self.admits_beside(|| 0, bytes, members)
+    }
+
     /// Whether a transaction whose pending offsets take `held` bytes may add `bytes`.
     pub(crate) fn admits_pending(&self, held: usize, bytes: usize) -> bool {
         self.admits_beside(|| held, bytes, 1)

@@ -1,6 +1,6 @@
 //! Computes the target assignment: selects the assignor, and prepares its input.
 
-use super::group::ConsumerGroup;
+use super::group::{ConsumerGroup, PARTITION_BYTES};
 use super::member::regex;
 use super::members::Members;
 use super::messages::Partitions;
@@ -94,6 +94,11 @@ impl ConsumerGroup {
         if self.assignment_epoch >= self.epoch || is_too_soon {
             return;
         }
+        let added = self.partition_count.saturating_sub(self.admitted_count) * PARTITION_BYTES;
+        if !context.memory.admits_growth(added, self.members.len()) {
+            return;
+        }
+        self.admitted_count = self.partition_count;
         let targets = Assignor::preferred(&self.members, context.cluster).assign(&self.spec(context.cluster));
         for (id, target) in self.members.ids().into_iter().zip(targets) {
             if target != self.members[&id].target {

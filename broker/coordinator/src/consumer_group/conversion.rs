@@ -72,6 +72,9 @@ impl Group {
                 assignment.assigned_partitions.iter().map(|it| (&it.topic, &it.partitions)),
                 cluster,
             );
+            if target.iter().any(|partition| group.members.is_owned(partition)) {
+                return Err(reject("its assignor has given a partition to two members"));
+            }
             let assigned = target.iter().map(|partition| (*partition, epoch)).collect();
             let current = Current { epoch, previous_epoch: epoch, assigned, ..Current::default() };
             group.members.insert(id, Member { metadata, target, current, ..Member::default() });

@@ -132,3 +132,14 @@ fn empty_group_changes_its_protocol_and_keeps_its_offsets() {
     fixture.compact();
     assert_eq!(fixture.log.iter().map(|record| record.kind()).collect::<Vec<_>>(), [1, 2]);
 }
+
+#[test]
+fn group_with_two_owners_of_a_partition_is_not_upgraded() {
+    let mut fixture = Fixture::new();
+    classic_group(&mut fixture, classic_join("", &[]), classic_assignment(vec![0]));
+    let Some(records::group::GroupRecord::Group(_, Some(stored))) = fixture.log.last_mut() else { panic!() };
+    stored.members.push(stored.members[0].clone());
+    stored.members[1].member_id = "second".into();
+    fixture.fail_over();
+    assert_eq!(fixture.heartbeat(join("new")), Err(GroupError::GroupIdNotFound));
+}

@@ -42,6 +42,8 @@ pub(crate) struct ConsumerGroup {
     topics_checked_at: Option<i64>,
     /// Number of partitions of the subscribed topics.
     pub(super) partition_count: usize,
+    /// Number of partitions in the last target assignment. The limit on memory has admitted them.
+    pub(super) admitted_count: usize,
 }
 
 /// The group's configs, cached for one version of the cluster metadata.
@@ -67,6 +69,7 @@ impl ConsumerGroup {
             config: Config::default(),
             topics_checked_at: None,
             partition_count: 0,
+            admitted_count: 0,
         }
     }
 
@@ -227,12 +230,13 @@ impl HeartbeatGroup for ConsumerGroup {
     fn metadata_bytes(&self) -> usize {
         // Each member's timer repeats the group ID.
         let members = self.members.bytes() + self.members.len() * self.id.len();
-        members + self.regexes.bytes() + self.partition_count * PARTITION_BYTES
+        members + self.regexes.bytes() + self.partition_count.min(self.admitted_count) * PARTITION_BYTES
     }
 
     fn resume(&mut self, context: &mut StepContext) {
         self.refresh_config(context.cluster);
         self.check_topics(context.cluster);
+        self.admitted_count = self.members.iter().map(|(_, member)| member.target.len()).sum();
         // The first heartbeat compares the hash.
         self.topics_checked_at = None;
         for id in self.members.ids() {

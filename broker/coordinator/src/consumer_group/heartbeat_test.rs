@@ -254,3 +254,22 @@ fn empty_group_expires_with_its_last_offset() {
     fixture.compact();
     assert!(fixture.log.is_empty() && fixture.groups.by_id.is_empty());
 }
+
+#[test]
+fn change_of_the_assignor_causes_a_new_assignment() {
+    let mut fixture = Fixture::new();
+    let (epoch, _) = fixture.step(join("a"));
+    assert_eq!(fixture.step(Heartbeat { assignor: Some("range".into()), ..beat("a", epoch) }).0, epoch + 1);
+}
+
+#[test]
+fn added_partitions_wait_for_memory() {
+    let mut fixture = Fixture::new();
+    let (epoch, _) = fixture.step(join("a"));
+    fixture.groups.limit_metadata(20_000, 0);
+    fixture.cluster.set_topic("t", 1_000);
+    assert_eq!(fixture.step(beat("a", epoch)), (epoch, None));
+    assert!(fixture.groups.metadata_bytes() < 20_000);
+    fixture.groups.limit_metadata(1 << 20, 0);
+    assert_eq!(fixture.step(beat("a", epoch)).1.unwrap().len(), 1_000);
+}

@@ -176,7 +176,7 @@ impl HeartbeatGroup for ShareGroup {
 
     fn metadata_bytes(&self) -> usize {
         let members: usize = self.members.values().map(|member| member.bytes() + self.id.len()).sum();
-        members + 2 * self.states.bytes()
+        members + self.states.memory(&self.id)
     }
 
     fn resume(&mut self, context: &mut StepContext) {

@@ -119,7 +119,8 @@ impl ShareGroup {
         let before = known.cloned().unwrap_or_default();
         let updated = Member { rack, client, topics: topics.unwrap_or(before.topics), ..before };
         let subscribed = updated.topics.iter().filter_map(|name| context.cluster.topic(name));
-        let growth: usize = subscribed.map(|topic| self.states.growth(&topic)).sum();
+        let growth: usize = subscribed.clone().map(|topic| self.states.growth(&topic)).sum();
+        let memory: usize = subscribed.map(|topic| self.states.memory_growth(&topic, &self.id)).sum();
         let names: usize = updated.topics.iter().map(|name| name.len() + 3).sum();
         let subscription = names + updated.client.id.len() + updated.rack.as_ref().map_or(0, String::len);
         if subscription.max(self.states.bytes() + growth) + self.id.len() > context.settings.record_bytes_max
@@ -128,7 +129,7 @@ impl ShareGroup {
                 GroupError::RecordTooLarge.because("The group subscribes to too many topics or partitions.")
             );
         }
-        let added = (updated.bytes() + 2 * growth).saturating_sub(known.map_or(0, Member::bytes));
+        let added = (updated.bytes() + memory).saturating_sub(known.map_or(0, Member::bytes));
         if !context.memory.admits(&updated.client, added, 1) {
             return Err(metadata_limit());
         }
@@ -153,15 +154,16 @@ impl ShareGroup {
         topics.retain(|topic| self.states.lacks(topic));
         self.complete_in = topics.is_empty().then_some(version);
         let mut work = StateWork { epoch: self.epoch, ..StateWork::default() };
-        let mut bytes = self.states.bytes() + self.id.len();
+        let (mut bytes, mut added) = (self.states.bytes() + self.id.len(), 0);
         for topic in topics {
-            let growth = self.states.growth(&topic);
+            let (growth, memory) = (self.states.growth(&topic), self.states.memory_growth(&topic, &self.id));
             if self.states.is_busy(topic.id, context.now)
                 || bytes + growth > context.settings.record_bytes_max
+                || !context.memory.admits_growth(added + memory, self.members.len())
             {
                 continue;
             }
-            bytes += growth;
+            (bytes, added) = (bytes + growth, added + memory);
             let known = self.states.topics.get(&topic.id);
             let missing =
                 (0..topic.partitions).filter(|at| known.is_none_or(|it| !it.initialized.contains(at)));

@@ -263,3 +263,13 @@ fn only_an_empty_group_is_reset_or_deleted() {
     it.reload(true);
     assert!(matches!(it.share(ShareRequest::Describe), ShareResponse::Rejected(_)));
 }
+
+#[test]
+fn state_at_the_share_coordinator_counts_towards_the_metadata_limit() {
+    let mut fixture = Fixture::new();
+    fixture.groups.limit_metadata(100_000, 0);
+    let epoch = fixture.heartbeat(0, 0, Some(&["b"])).unwrap().epoch;
+    fixture.cluster.set_topic("b", 1_000);
+    assert!(fixture.heartbeat(0, epoch, None).unwrap().work.is_none());
+    assert_eq!(fixture.heartbeat(1, 0, Some(&["b"])).err(), Some(GroupError::MetadataLimitReached));
+}

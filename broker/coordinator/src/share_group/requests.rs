@@ -99,7 +99,8 @@ impl ShareGroup {
         if self.states.bytes() + growth + self.id.len() > context.settings.record_bytes_max {
             return Err(GroupError::RecordTooLarge.because("The group has too many topics or partitions."));
         }
-        if !context.memory.admits(&Client::default(), 2 * growth, 1) {
+        let memory = topics.iter().map(|(topic, _)| self.states.memory_growth(topic, &self.id)).sum();
+        if !context.memory.admits(&Client::default(), memory, 1) {
             return Err(metadata_limit());
         }
         // The new state epoch fences the writes of a leader that has read the old state.

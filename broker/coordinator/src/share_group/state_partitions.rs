@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum bytes of a topic in the record, besides its name and partitions.
 const TOPIC_BYTES: usize = 48;
+/// Estimated bytes of a partition's entry at its share coordinator, without the group ID.
+const ENTRY_BYTES: usize = 256;
 
 /// The contents of the ShareGroupStatePartitionMetadata record, and the attempts in progress.
 #[derive(Clone, Debug, Default)]
@@ -63,6 +65,20 @@ impl StatePartitions {
     pub(super) fn growth(&self, topic: &TopicMetadata) -> usize {
         let known = self.topics.get(&topic.id).map_or(0, |it| topic_bytes(&it.name, it.partition_count()));
         topic_bytes(&topic.name, topic.partitions as usize).saturating_sub(known)
+    }
+
+    /// Estimated bytes in memory. They include the entries at the share coordinators, which have no limit of
+    /// their own.
+    pub(super) fn memory(&self, group: &str) -> usize {
+        let partitions: usize = self.topics.values().map(TopicState::partition_count).sum();
+        2 * self.bytes() + partitions * (ENTRY_BYTES + group.len())
+    }
+
+    /// By how much [`StatePartitions::memory`] grows with all partitions of `topic`.
+    pub(super) fn memory_growth(&self, topic: &TopicMetadata, group: &str) -> usize {
+        let known = self.topics.get(&topic.id).map_or(0, TopicState::partition_count);
+        2 * self.growth(topic)
+            + (topic.partitions as usize).saturating_sub(known) * (ENTRY_BYTES + group.len())
     }
 
     /// Removes the topics that no longer exist. Returns whether there were any.

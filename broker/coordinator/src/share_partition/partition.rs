@@ -145,6 +145,19 @@ impl SharePartition {
         }
     }
 
+    /// Starts the locks of an acquisition again, because its records have not been sent before `now`.
+    pub fn restart_locks(&mut self, member: &str, acquired: &[Acquired], limits: &Limits, now: Instant) {
+        let until = now + limits.lock_duration;
+        for it in acquired {
+            for (_, range) in self.in_flight.exactly(it.first, it.last) {
+                if range.is_held_by(member) && range.deliveries == it.deliveries {
+                    range.lock.iter_mut().for_each(|lock| lock.until = until);
+                }
+            }
+        }
+        self.expire_by(until);
+    }
+
     /// Releases the records of a member whose session has ended.
     pub fn release_member(&mut self, member: &str, limits: &Limits) {
         self.release_where(|lock| &*lock.member == member, limits);
@@ -189,6 +202,11 @@ impl SharePartition {
     /// Takes back the changes of a write that may have failed, so that the next write repeats them.
     pub fn write_failed(&mut self, changes: StateChanges) {
         self.unwritten.extend(changes.batches);
+        self.require_write();
+    }
+
+    /// Makes [`SharePartition::has_changes`] true until the next write.
+    pub fn require_write(&mut self) {
         self.written_start = None;
     }
 

@@ -172,6 +172,10 @@ impl ShareStates {
                 if state_epoch != -1 && entry.state.state_epoch != state_epoch {
                     return Err(StateError::FencedStateEpoch);
                 }
+                // No leader has read this state, so the sender has that of a deleted group with the same ID.
+                if leader_epoch != -1 && entry.state.leader_epoch == -1 {
+                    return Err(StateError::FencedStateEpoch);
+                }
                 // A new batch can split an old one.
                 if entry.state.batches.len() + 2 * changes.batches.len() > BATCHES_MAX
                     && merged(&entry.state, changes).len() > BATCHES_MAX

@@ -111,6 +111,9 @@ fn stale_epochs_are_fenced() {
     assert_eq!(error(initialize), Some(StateError::FencedStateEpoch));
     assert_eq!(error(StateOperation::Delete), None);
     assert_eq!(error(write(1, 1, 5, Vec::new())), Some(StateError::Uninitialized));
+    // A new group with the same ID repeats the state epoch.
+    assert_eq!(error(StateOperation::Initialize { state_epoch: 1, start_offset: -1 }), None);
+    assert_eq!(error(write(1, 1, 5, Vec::new())), Some(StateError::FencedStateEpoch));
 }
 
 #[test]

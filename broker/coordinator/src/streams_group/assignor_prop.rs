@@ -1,3 +1,5 @@
+//! Properties of the sticky assignor.
+
 use super::*;
 use proptest::prelude::*;
 

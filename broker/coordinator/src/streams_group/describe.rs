@@ -10,7 +10,9 @@ use std::sync::Arc;
 impl StreamsGroup {
     pub(super) fn describe(&self) -> GroupDescription {
         let mut topology = self.topology.as_ref().map(|it| it.record.clone()).unwrap_or_default();
-        for it in topology.subtopologies.iter_mut().filter(|_| self.plan.problem.is_none()) {
+        let is_ready =
+            self.plan.problem.is_none() && self.metadata.validated_topology_epoch == topology.epoch;
+        for it in topology.subtopologies.iter_mut().filter(|_| is_ready) {
             for topic in it.repartition_source_topics.iter_mut().chain(&mut it.state_changelog_topics) {
                 topic.partitions = self.plan.existing[&*topic.name];
             }

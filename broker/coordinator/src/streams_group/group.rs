@@ -38,6 +38,8 @@ pub(crate) struct StreamsGroup {
     refreshed_at: Option<i64>,
     pub(super) plan: Arc<Plan>,
     pub(super) config: Config,
+    /// The bytes of the tasks in the last target assignment. The limit on memory has admitted them.
+    pub(super) admitted_bytes: usize,
     /// The earliest time of the next target assignment, and the config that sets it.
     pub(super) delay: Option<(Instant, &'static str)>,
     /// The member that has requested a shutdown. The request holds until the group is empty.
@@ -192,11 +194,14 @@ impl HeartbeatGroup for StreamsGroup {
     fn metadata_bytes(&self) -> usize {
         // Each member's timer repeats the group ID.
         let members = self.members.bytes + self.members.len() * self.id.len();
-        members + self.task_bytes(self.members.len()) + self.topology.as_ref().map_or(0, |it| it.bytes)
+        let tasks = self.task_bytes(self.members.len()).min(self.admitted_bytes);
+        members + tasks + self.topology.as_ref().map_or(0, |it| it.bytes)
     }
 
     fn resume(&mut self, context: &mut StepContext) {
         self.refresh(context);
+        let assigned: usize = self.members.values().map(|member| member.target.len()).sum();
+        self.admitted_bytes = assigned * (1 + self.config.standbys) * TASK_BYTES;
         for id in self.members.keys().cloned().collect::<Vec<_>>() {
             self.reset_rebalance_deadline(&id, context.now);
             self.renew_session(&id, context);

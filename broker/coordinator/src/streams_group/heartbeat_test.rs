@@ -1,3 +1,5 @@
+//! Tests of streams groups through their heartbeats.
+
 use super::super::fixture::*;
 use super::super::messages::Tasks;
 use super::*;
@@ -126,11 +128,16 @@ fn limits_and_mismatches_are_rejected() {
     assert_eq!(send(fixture, other), Err(GroupError::InvalidRequest));
     assert_eq!(send(fixture, owning("b", 3, tasks(&[4], &[]))), Err(GroupError::InvalidRequest));
     assert_eq!(send(fixture, beat("b", 2)), Err(GroupError::FencedMemberEpoch));
+    let repeated = Heartbeat { tags: Some(vec![Default::default(); 2]), ..join("c") };
+    assert_eq!(send(fixture, repeated), Err(GroupError::InvalidRequest));
     fixture.groups.limit_metadata(fixture.groups.metadata_bytes(), 0);
     assert_eq!(send(fixture, join("c")), Err(GroupError::MetadataLimitReached));
     fixture.cluster.set_config("", "group.streams.max.size", "2");
     assert_eq!(send(fixture, join("c")), Err(GroupError::GroupMaxSizeReached));
     assert_eq!(step(fixture, join("b")).0, 3);
+    fixture.cluster.set_topic("t", 1_000);
+    fixture.cluster.set_topic("log", 1_000);
+    assert_eq!(statuses(fixture, beat("b", 3)), [Status::AssignmentDelayed]);
 }
 
 #[test]

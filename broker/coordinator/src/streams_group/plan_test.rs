@@ -1,3 +1,5 @@
+//! Tests of the partition counts and tasks that a topology gets.
+
 use super::super::fixture::topology;
 use super::*;
 use crate::cluster_fixture::TestCluster;

@@ -9,7 +9,7 @@ use crate::step_context::StepContext;
 use std::collections::BTreeMap;
 
 impl StreamsGroup {
-    /// Computes the targets for a new group epoch. Returns a status if it is too early for that.
+    /// Computes the targets for a new group epoch. Returns a status if that must wait.
     pub(super) fn assign_if_due(&mut self, context: &mut StepContext) -> Option<(Status, String)> {
         if self.assignment_epoch >= self.metadata.epoch {
             return None;
@@ -17,6 +17,12 @@ impl StreamsGroup {
         if let Some((_, config)) = self.delay.filter(|(until, _)| context.now < *until) {
             return Some((Status::AssignmentDelayed, format!("The next assignment waits for {config}.")));
         }
+        let bytes = self.task_bytes(self.members.len());
+        if !context.memory.admits_growth(bytes.saturating_sub(self.admitted_bytes), self.members.len()) {
+            let message = "The tasks do not fit into the broker's tidemark.group.metadata.max.bytes.";
+            return Some((Status::AssignmentDelayed, message.to_owned()));
+        }
+        self.admitted_bytes = bytes;
         let specs = self.members.values().map(|member| MemberSpec {
             process: &member.metadata.process_id,
             previous: &member.target,

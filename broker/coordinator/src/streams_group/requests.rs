@@ -10,6 +10,7 @@ use crate::kind::{GroupKind, HeartbeatGroup};
 use crate::memory::GROUP_BYTES;
 use crate::step_context::StepContext;
 use crate::{GroupError, GroupResponse, Rejection, Token};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Handles a request of the streams protocol.
@@ -80,10 +81,14 @@ fn validate(request: &Heartbeat, context: &StepContext) -> Result<(), Rejection>
         ("InstanceId", request.instance.as_ref()),
         ("RackId", request.rack.as_ref()),
     ];
+    let mut tags = BTreeSet::new();
     if let Some((name, _)) = ids.iter().find(|(_, id)| id.is_some_and(|id| id.trim().is_empty())) {
         return invalid(&format!("{name} can't be empty."));
     } else if request.process.as_ref().is_some_and(|id| id.len() > ID_BYTES_MAX) {
         return invalid(&format!("ProcessId is longer than {ID_BYTES_MAX} bytes."));
+    } else if !request.tags.iter().flatten().all(|tag| tags.insert(&tag.key)) {
+        // Kafka could not load the member's record.
+        return invalid("Two client tags have the same key.");
     } else if request.epoch < STATIC_LEAVE_EPOCH {
         return invalid("MemberEpoch is invalid.");
     } else if request.epoch == STATIC_LEAVE_EPOCH && request.instance.is_none() {

@@ -6,6 +6,9 @@
 //! A replaced leader must not deliver records that its successor has seen acknowledged. So records are sent
 //! only after a write has succeeded that started after their fetch arrived: the share coordinator rejects it
 //! once the successor has read the state. The write of the fetch's own acknowledgements usually serves.
+//!
+//! Fetches that find no records cause no write. They make the leader poll the stored epochs instead, so that
+//! it notices a reset or a deletion of the group's offsets.
 
 use super::partition::{Acquire, Delivery, PartitionMessage, Pending, Reply, ShareError, Waiter};
 use super::state_client::StateResult;
@@ -29,6 +32,8 @@ use tracing::debug;
 const WATCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pause after a failed write, and after a read that should have returned records.
 const BACKOFF: Duration = Duration::from_millis(100);
+/// Minimum time between two polls of the stored epochs.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds of the bytes in one read.
 const READ_BYTES: (usize, usize) = (16 * 1024, 1024 * 1024);
 
@@ -69,6 +74,9 @@ pub(super) struct Leadership {
     /// The start of the last successful read or write of the state.
     confirmed_at: Instant,
     write: Option<Write>,
+    /// The poll of the stored epochs that is in progress.
+    poll: Option<BoxFuture<StateResult>>,
+    polled_at: Instant,
     /// The requests that wait for the next write. Size limit: the requests in progress.
     queued: Vec<Waiting>,
     /// The end of the readable log while the shard watches it, and the shard's signal.
@@ -116,6 +124,8 @@ impl Leadership {
             partition: SharePartition::new(stored.start_offset, &stored.batches),
             confirmed_at: read_at,
             write: None,
+            poll: None,
+            polled_at: read_at,
             queued: Vec::new(),
             watch: None,
             short: Waiters::default(),
@@ -129,8 +139,7 @@ impl Leadership {
         loop {
             let now = self.service.tasks.now();
             self.paused_until.take_if(|until| *until <= now);
-            let expired = self.partition.expire_locks(now, &self.limits());
-            self.service.stats.lock_timeouts.add(expired as u64);
+            self.expire_locks(now);
             // Acknowledgements that have arrived together share a write.
             if inbox.is_empty() || self.queued.len() > inbox.len() {
                 self.start_write(now);
@@ -140,9 +149,14 @@ impl Leadership {
             }
             let deadline = self.partition.next_deadline().into_iter().chain(self.paused_until).min();
             let (write, watch, tasks) = (&mut self.write, &mut self.watch, &self.service.tasks);
+            let poll = &mut self.poll;
             let step = tokio::select! { biased;
                 result = async { write.as_mut().expect("checked").result.as_mut().await }, if write.is_some() => {
                     self.write_finished(result)
+                }
+                result = async { poll.as_mut().expect("checked").await }, if poll.is_some() => {
+                    self.poll_finished(result);
+                    Ok(())
                 }
                 wake = async { watch.as_mut().expect("checked").1.recv().await }, if watch.is_some() => {
                     self.watch = None;
@@ -167,6 +181,10 @@ impl Leadership {
     async fn handle(&mut self, message: PartitionMessage, waiters: &mut Waiters) -> Result<(), Fenced> {
         self.follow_image()?;
         let (limits, now) = (self.limits(), self.service.tasks.now());
+        let is_fetch = matches!(message, PartitionMessage::Acquire(..) | PartitionMessage::Measure(..));
+        if is_fetch && self.poll.is_none() && now >= self.confirmed_at.max(self.polled_at) + POLL_INTERVAL {
+            (self.poll, self.polled_at) = (Some(self.service.call(&self.key, StateOperation::Summary)), now);
+        }
         match message {
             PartitionMessage::Acquire(request, reply) if !reply.is_closed() => {
                 let result = self.acquire(&request).await;
@@ -211,6 +229,7 @@ impl Leadership {
                 }
             }
             PartitionMessage::Summary(reply) => drop(reply.send(Ok(self.partition.summary()))),
+            PartitionMessage::CheckState => self.partition.require_write(),
         }
         Ok(())
     }
@@ -339,13 +358,39 @@ impl Leadership {
                 Err(code.into())
             }
         };
+        let (limits, now) = (self.limits(), self.service.tasks.now());
         for Waiting { reply, unsent } in waiting {
             let is_delivered = reply.send(result).is_ok() && result.is_ok();
-            if let Some((member, acquired)) = unsent.filter(|_| !is_delivered) {
-                self.partition.withdraw(&member, &acquired);
+            let Some((member, acquired)) = unsent else { continue };
+            match is_delivered {
+                true => self.partition.restart_locks(&member, &acquired, &limits, now),
+                false => self.partition.withdraw(&member, &acquired),
             }
         }
         Ok(())
+    }
+
+    /// A replaced share coordinator may report old epochs, so a write decides whether to unload.
+    fn poll_finished(&mut self, result: StateResult) {
+        self.poll = None;
+        if result.is_ok_and(|it| (it.state_epoch, it.leader_epoch) != (self.state_epoch, self.leader_epoch.0))
+        {
+            self.partition.require_write();
+        }
+    }
+
+    /// Ends the expired locks, except those of records that wait for a write. Otherwise a slow share
+    /// coordinator could take a record to its delivery limit before any member has received it.
+    fn expire_locks(&mut self, now: Instant) {
+        if self.partition.next_deadline().is_none_or(|at| now < at) {
+            return;
+        }
+        let limits = self.limits();
+        let waiting = self.queued.iter().chain(self.write.iter().flat_map(|write| &write.waiting));
+        for (member, acquired) in waiting.filter_map(|it| it.unsent.as_ref()) {
+            self.partition.restart_locks(member, acquired, &limits, now);
+        }
+        self.service.stats.lock_timeouts.add(self.partition.expire_locks(now, &limits) as u64);
     }
 
     /// Takes back the records of a member's fetches that still wait for a write.

@@ -52,6 +52,9 @@ pub(super) enum PartitionMessage {
     /// Releases a member's records. The reply follows the write of the changes.
     Release(Arc<str>, Reply<()>),
     Summary(Reply<InFlightSummary>),
+    /// A session has added the partition. A former member's session may have kept the task running while the
+    /// group's offsets were reset, and only a write shows the task that its state is outdated.
+    CheckState,
 }
 
 /// A number, and the channel to which the task sends it to wake a fetch.

@@ -79,7 +79,7 @@ impl PartitionTask {
                 let _ =
                     reply.send(epoch.and(Err(ShareError { code: ErrorCode::InvalidRecordState, message })));
             }
-            PartitionMessage::Release(..) | PartitionMessage::Summary(_) => {}
+            PartitionMessage::Release(..) | PartitionMessage::Summary(_) | PartitionMessage::CheckState => {}
         }
         None
     }

@@ -54,6 +54,8 @@ struct Session {
 struct SessionPartition {
     /// False after the client has removed the partition. The member may still hold its records.
     is_fetched: bool,
+    /// Whether the client has added the partition since the last fetch from its task.
+    is_added: bool,
     handle: Option<Arc<PartitionHandle>>,
 }
 
@@ -125,6 +127,12 @@ impl ShareService {
                     true => led(partition).map(|_| entry.handle.get_or_insert_with(start).clone()),
                     false => Err(ErrorCode::TopicAuthorizationFailed),
                 };
+                if let Ok(handle) = &resolved
+                    && entry.is_added
+                {
+                    // If the inbox is full, the next fetch tries again.
+                    entry.is_added = handle.0.try_send(PartitionMessage::CheckState).is_err();
+                }
                 fetched.push((partition, resolved));
             }
             let find = |&partition: &PartitionKey| {
@@ -245,7 +253,9 @@ impl Session {
     fn update(&mut self, request: &SessionRequest, is_led: impl Fn(PartitionKey) -> bool) {
         self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         for partition in request.added.iter().flatten().filter(|_| request.epoch != FINAL_EPOCH) {
-            self.partitions.entry(*partition).or_default().is_fetched = true;
+            let entry = self.partitions.entry(*partition).or_default();
+            entry.is_added |= !entry.is_fetched;
+            entry.is_fetched = true;
         }
         for partition in &request.forgotten {
             self.partitions.entry(*partition).and_modify(|it| it.is_fetched = false);

@@ -43,7 +43,9 @@ pub const KNOWN: &[Known] = &[
             && d.config().is_some_and(|name| REQUIRED.contains(&name))
     }),
     response("own-configs", |d| {
-        let is_own = |name: &str| name.starts_with("tidemark.");
+        let is_own = |name: &str| {
+            name.starts_with("tidemark.") || name == "share.coordinator.state.topic.prune.interval.ms"
+        };
         d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
     }),
     response("missing-broker-configs", |d| {

@@ -71,6 +71,11 @@ pub const KNOWN: &[Known] = &[
             && d.field().ends_with("Tasks")
             && d.kafka.is_null()
     }),
+    response("shutdown-in-first-join", |d| {
+        let requests_it =
+            |step: &Step| step.body["ShutdownApplication"] == true && step.body["Topology"].is_object();
+        d.kafka.is_null() && d.tidemark["StatusCode"] == 4 && d.steps.iter().any(requests_it)
+    }),
     response("streams-version-1", |d| {
         matches!(d.key_in("ApiKeys"), Some("88" | "89")) && d.field() == "MaxVersion" && *d.tidemark == 1
     }),

@@ -1,10 +1,35 @@
 //! Listed differences in share groups.
 
-use super::{Known, response};
+use super::{Known, response, state};
+use crate::case::find_all;
+use serde_json::Value;
 
 pub const KNOWN: &[Known] = &[
     response("repeated-state-deletion", |d| {
         d.api("DeleteShareGroupState") && d.errors("NONE", "COORDINATOR_LOAD_IN_PROGRESS")
+    }),
+    response("unread-share-state", |d| {
+        let is_summary = d.api("ReadShareGroupStateSummary") || d.api("DescribeShareGroupOffsets");
+        is_summary && d.field() == "LeaderEpoch" && *d.kafka == 0 && *d.tidemark == -1
+    }),
+    state("unread-share-state", |d| {
+        let was_read = d.steps.iter().any(|step| step.api == "ReadShareGroupState" && step.user.is_none());
+        d.api("WriteShareGroupState") && d.errors("NONE", "FENCED_STATE_EPOCH") && !was_read
+    }),
+    state("first-share-assignment", |d| {
+        d.api("ShareGroupHeartbeat")
+            && d.step().body["MemberEpoch"].as_i64().unwrap_or(0) == 0
+            && d.field() == "TopicPartitions"
+            && d.kafka.is_null()
+    }),
+    response("denied-topic-id", |d| {
+        let is_denied = |response: &Value| {
+            find_all(response, "ErrorCode").iter().any(|code| *code == "TOPIC_AUTHORIZATION_FAILED")
+        };
+        d.api("AlterShareGroupOffsets")
+            && d.field() == "Responses"
+            && is_denied(&d.exchange.kafka)
+            && is_denied(&d.exchange.tidemark)
     }),
     response("share-version-2", |d| {
         d.key_in("SupportedFeatures") == Some("share.version")

@@ -33,6 +33,9 @@ pub(crate) async fn describe_each(
     let mut pending = Vec::with_capacity(groups.len());
     for group in groups {
         let response = match is_enabled {
+            true if group.is_empty() => {
+                Err(denial::of_group(access, AclOperation::Describe, "").unwrap_or(ErrorCode::InvalidGroupId))
+            }
             true => {
                 send_if_allowed(context, (access, AclOperation::Describe), &group, build(group.clone())).await
             }

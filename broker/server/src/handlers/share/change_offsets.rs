@@ -67,8 +67,11 @@ async fn alter_topics(
 ) -> Result<Vec<alter::ResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Read, &group_id)?;
     let image = context.image();
-    let topics: Vec<_> =
-        topics.into_iter().map(|topic| (find(&image, access, &topic.topic_name), topic)).collect();
+    let topics: Vec<_> = topics
+        .into_iter()
+        .filter(|topic| !topic.partitions.is_empty())
+        .map(|topic| (find(&image, access, &topic.topic_name), topic))
+        .collect();
     let key_of = |known: Result<&Arc<Topic>, ErrorCode>, partition: &alter::RequestPartition| {
         let (known, index) = (known?, PartitionIndex(partition.partition_index));
         known.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;

@@ -48,6 +48,9 @@ pub(crate) async fn apply(
 
 async fn describe(context: &Context, access: &Access, group: &str) -> Result<DescribedGroup, Failure> {
     routing::admit(context, access, AclOperation::Describe, group)?;
+    if group.is_empty() {
+        return Err(ErrorCode::InvalidGroupId.into());
+    }
     let description = match routing::call(context, group, ShareRequest::Describe).await? {
         ShareResponse::Described(description) => description,
         other => routing::unexpected_response(other),

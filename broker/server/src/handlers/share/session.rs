@@ -16,6 +16,9 @@ use std::sync::Arc;
 /// Maximum bytes of a member ID, as in Kafka.
 const MEMBER_ID_BYTES_MAX: usize = 36;
 
+/// Maximum runs of one acknowledgement type in a request. A run takes 24 times its size on the wire.
+const RUNS_MAX: usize = 1_000_000;
+
 /// The first offset, the last offset and the types of an acknowledgement batch.
 pub(super) type WireBatch = (i64, i64, Vec<i8>);
 
@@ -68,6 +71,9 @@ pub(super) async fn apply(
     routing::admit(context, access, AclOperation::Read, &group)?;
     let member = member.filter(|id| (1..=MEMBER_ID_BYTES_MAX).contains(&id.len()));
     let member: Arc<str> = member.ok_or_else(|| invalid("Invalid member id in the request."))?.into();
+    if has_too_many_runs(acknowledgements.values().flatten()) {
+        return Err(invalid("The request has too many acknowledgements."));
+    }
     let acknowledged = acknowledgements.keys().copied().collect();
     let request =
         SessionRequest { group: group.into(), member: member.clone(), epoch, added, forgotten, acknowledged };
@@ -121,6 +127,10 @@ pub(super) fn leader_hint(
 /// The error code and the message of a result.
 pub(super) fn error_fields(error: Option<ShareError>) -> (i16, Option<String>) {
     error.map_or((0, None), |error| (error.code as i16, Some(error.message.to_owned())))
+}
+
+fn has_too_many_runs<'a>(batches: impl Iterator<Item = &'a WireBatch>) -> bool {
+    batches.flat_map(|(.., types)| types.chunk_by(|a, b| a == b)).nth(RUNS_MAX).is_some()
 }
 
 /// Splits batches into runs of one type. Returns `None` unless they ascend and their types are valid.

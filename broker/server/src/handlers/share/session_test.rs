@@ -25,3 +25,10 @@ fn invalid_batches_are_rejected() {
         assert_eq!(parse(batches.clone(), false), None, "{batches:?}");
     }
 }
+
+#[test]
+fn runs_are_limited_over_all_batches() {
+    let half = (0, 0, [1, 2].repeat(RUNS_MAX / 4));
+    assert!(!has_too_many_runs([&half, &half].into_iter()));
+    assert!(has_too_many_runs([&half, &half, &(0, 0, vec![1])].into_iter()));
+}
