@@ -18,6 +18,7 @@ pub(crate) mod quorum;
 pub(crate) mod registry;
 pub(crate) mod replication;
 pub(crate) mod security;
+pub(crate) mod share;
 pub(crate) mod support;
 pub(crate) mod transactions;
 
@@ -351,6 +352,8 @@ impl Checkers {
             without_events(registry::subject_versions::SubjectVersions::default()),
             without_events(membership::one_owner::OneOwner::default()),
             without_events(membership::member_commits::MemberCommits::default()),
+            without_events(share::share_deliveries::ShareDeliveries::default()),
+            with_events(share::share_locks::ShareLocks::default()),
         ]);
         all
     }

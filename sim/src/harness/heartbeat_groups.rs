@@ -1,4 +1,4 @@
-//! The harness's checks of the consumer group of KIP-848: it must become stable after the
+//! The harness's checks of the consumer, share and streams groups: each must become stable after the
 //! faults, and must continue a rebalance after a power loss on all machines.
 
 use super::{PhaseFailed, Run};

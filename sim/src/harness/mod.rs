@@ -21,6 +21,7 @@ mod readback;
 mod registry;
 mod same_state;
 mod security;
+mod share_groups;
 mod transactions;
 mod voters;
 
@@ -171,6 +172,7 @@ impl Run {
     async fn play(&self, timed: TimedFaults) -> Result<(), PhaseFailed> {
         self.start_brokers();
         self.watch_usage();
+        self.configure_share_group().await?;
         self.create_topics().await?;
         self.move_logs().await?;
         self.prepare_security().await?;
@@ -183,15 +185,18 @@ impl Run {
         self.check_security(1).await;
         self.read_registry(1).await?;
         self.finish_rebalances(1, self.begin_rebalances(1).await).await?;
+        self.drain_share_group(1).await?;
         self.idle().await;
         self.audit().await;
         let before = self.describe_cluster().await;
         let rebalancing = self.begin_rebalances(2).await;
+        self.leave_records_in_flight().await;
         self.leave_transactions_unfinished().await;
         self.cut_power();
         self.start_brokers();
         self.finish_rebalances(2, rebalancing).await?;
         self.read_records(2).await?;
+        self.drain_share_group(2).await?;
         self.check_voters(2).await?;
         self.read_transactions(2).await?;
         self.compare_cluster(before, &readback::marker_name(2)).await;

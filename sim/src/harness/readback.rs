@@ -7,8 +7,8 @@
 
 use crate::history::{Call, Note, Reply};
 use crate::runtime::{NodeHandle, SimRuntime};
-use crate::scenario::TopicSpec;
 use crate::scenario::transactions::KEPT;
+use crate::scenario::{Group, TopicSpec};
 use crate::workload::{
     Client, ClientContext, Created, Poll, RECREATED, Session, create, describe_configs, topics,
 };
@@ -176,10 +176,11 @@ fn is_under_replicated(topic: &MetadataResponseTopic) -> bool {
 fn places(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
     let of =
         |(name, partitions): (String, i32)| (0..partitions).map(move |partition| (name.clone(), partition));
-    // The topics with transactions have their own read-back.
+    // The topics with transactions and those of the share group have their own read-back.
     topics
         .into_iter()
         .filter(|(name, _)| !name.starts_with(RECREATED) && !name.contains(KEPT))
+        .filter(|(name, _)| !Group::Share.owns(name))
         .flat_map(of)
         .collect()
 }

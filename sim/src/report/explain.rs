@@ -70,6 +70,8 @@ const SENTENCES: &[(&str, &str)] = &[
     ("security_progress", "A healed cluster did not serve a valid login or an allowed request in time."),
     ("sequences", "A log has a producer's batch twice, out of sequence, or from a stale producer epoch."),
     ("settled", "A leader did not finish its work on a log although the cluster was healthy and idle."),
+    ("share_deliveries", "A share group skipped a record, got it too often, or miscounted its deliveries."),
+    ("share_locks", "Two members held one record, or the wrong member could acknowledge it."),
     ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
     ("sound_disks", "A broker failed its log directory although its disk was healthy."),
     ("stable_leadership", "The leader of the metadata quorum was challenged although it was healthy."),

@@ -5,7 +5,7 @@
 
 use super::distribution::Range;
 use super::security::RESTRICTED;
-use super::{Action, ClientKind, ClientSpec, MEMBER_SESSION_MS_MIN, Scenario, TopicSpec};
+use super::{Action, ClientKind, ClientSpec, Group, Scenario, TopicSpec};
 use crate::random::Stream;
 use crate::workload::RECREATED;
 use serde::{Deserialize, Serialize};
@@ -55,6 +55,14 @@ pub enum Audit {
     VoterChanges,
     /// Is a member of a consumer group of KIP-848.
     ConsumerMember,
+    /// Is a member of a group in which it alternates between the classic protocol and that of KIP-848.
+    MixedMember,
+    /// Is a member of a share group, and produces to its topics.
+    ShareMember,
+    /// Commits and aborts transactions in the topics of the share group, which then has `read_committed`.
+    ShareTransactions,
+    /// Is a member of a streams group.
+    StreamsMember,
 }
 
 /// The `[audits]` table: the number of auditors of each kind.
@@ -80,6 +88,10 @@ pub(super) struct Audits {
     registry_clients: Option<Range>,
     voter_changes: Option<Range>,
     consumer_members: Option<Range>,
+    mixed_members: Option<Range>,
+    share_members: Option<Range>,
+    share_transactions: Option<Range>,
+    streams_members: Option<Range>,
 }
 
 impl Audits {
@@ -107,6 +119,10 @@ impl Audits {
             ("registry", Audit::Registry, self.registry_clients, Range(50, 500)),
             ("voters", Audit::VoterChanges, self.voter_changes, Range(100, 1_500)),
             ("consumer-member", Audit::ConsumerMember, self.consumer_members, Range(40, 200)),
+            ("mixed-member", Audit::MixedMember, self.mixed_members, Range(40, 150)),
+            ("share-member", Audit::ShareMember, self.share_members, Range(30, 120)),
+            ("share-transactions", Audit::ShareTransactions, self.share_transactions, Range(150, 600)),
+            ("streams-member", Audit::StreamsMember, self.streams_members, Range(40, 200)),
         ];
         let mut number = AUDITORS_FROM;
         for (prefix, audit, count, gap_ms) in kinds {
@@ -155,22 +171,19 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         Audit::Registry => {
             &[("log.roll.ms", Range(1_000, 10_000)), ("log.cleaner.backoff.ms", Range(100, 1_000))]
         }
-        Audit::ConsumerMember => &[
-            ("group.consumer.min.heartbeat.interval.ms", Range(200, 200)),
-            ("group.consumer.heartbeat.interval.ms", Range(200, 200)),
-            ("group.consumer.min.session.timeout.ms", Range(MEMBER_SESSION_MS_MIN, MEMBER_SESSION_MS_MIN)),
-            ("group.consumer.session.timeout.ms", Range(MEMBER_SESSION_MS_MIN, 4_000)),
-            ("group.consumer.assignment.interval.ms", Range(1, 1_000)),
-            ("offsets.topic.num.partitions", Range(1, 3)),
+        Audit::ShareTransactions => &[
+            ("transaction.state.log.num.partitions", Range(1, 1)),
+            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", Range(500, 1_000)),
         ],
         Audit::Elections if stream.chance(500_000) => {
             &[("leader.imbalance.check.interval.seconds", Range(1, 8))]
         }
         _ => &[],
     };
-    for (key, range) in configs {
+    let configs = configs.iter().map(|(key, range)| (key.to_string(), *range));
+    for (key, range) in configs.chain(Group::of(audit).into_iter().flat_map(Group::broker_configs)) {
         let value = range.sample_log(stream).to_string();
-        scenario.knobs.configs.entry(key.to_string()).or_insert(value);
+        scenario.knobs.configs.entry(key).or_insert(value);
     }
     // Otherwise two brokers wait for a third for longer than most scenarios last.
     if audit == Audit::Registry && scenario.topology.brokers.len() == 2 {

@@ -33,7 +33,7 @@ mod zombie_committer;
 
 pub(crate) use auditors::{
     Facts, RECREATED, cluster_state, elect_preferred, group_with_members, membership, misplaced_leader,
-    read_registry, security, settle_voters,
+    read_registry, security, settle_voters, share,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;

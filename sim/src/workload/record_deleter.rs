@@ -31,6 +31,16 @@ async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
     // Usually delete only a little, so that records remain for consumers.
     let share = if client.stream.chance(200_000) { available } else { available / 4 };
     let to = first + client.stream.between(0, share) as i64;
+    delete_before(client, session, (name, partition), to).await
+}
+
+/// Like [`delete`], for the records before the offset `to`.
+pub(super) async fn delete_before(
+    client: &Client,
+    session: &mut Session,
+    (name, partition): (String, i32),
+    to: i64,
+) -> Option<()> {
     let op = client.invoke(Call::DeleteRecords { topic: name.clone(), partition, to });
     let partitions = vec![DeleteRecordsPartition { partition_index: partition, offset: to }];
     let topics = vec![DeleteRecordsTopic { name, partitions }];

@@ -182,6 +182,11 @@ impl Session {
         self.topics.get(name)
     }
 
+    /// The name of the topic with this ID.
+    pub(super) fn topic_name(&self, id: model::Uuid) -> Option<String> {
+        self.topics.values().find(|topic| topic.id.0 == id).map(|topic| topic.name.clone())
+    }
+
     /// The version of an API that this session uses.
     pub fn version<Q: Request>(&self) -> i16 {
         self.versions.get(&(Q::KEY as i16)).copied().unwrap_or(Q::SCHEMA.versions.min)

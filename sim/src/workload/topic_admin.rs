@@ -95,11 +95,7 @@ async fn operate(
 /// usable.
 pub(super) async fn grow(client: &Client, session: &mut Session, name: &str, partitions: i32) -> bool {
     let op = client.invoke(Call::GrowTopic { topic: name.to_string(), partitions });
-    let topic = CreatePartitionsTopic {
-        name: name.to_string(),
-        count: partitions,
-        ..CreatePartitionsTopic::default()
-    };
+    let topic = CreatePartitionsTopic { name: name.to_string(), count: partitions, assignments: None };
     let request = CreatePartitionsRequest {
         topics: vec![topic],
         timeout_ms: CREATE_MS as i32,

@@ -69,6 +69,8 @@ pub(crate) enum Observation {
     Registry(super::registry::Observed),
     /// The harness or an operator has observed the voters of a dynamic quorum.
     Voters(super::quorum::voter_sets::Observed),
-    /// This member of a consumer group of KIP-848 has sent or received something.
+    /// This member of a consumer, share or streams group has sent or received something.
     Membership(String, super::membership::Observed),
+    /// A client of the share group has fetched, acknowledged or reset records.
+    Share(super::share::Observed),
 }

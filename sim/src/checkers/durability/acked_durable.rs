@@ -55,6 +55,7 @@ impl Checker for AckedDurable {
             Seen::Done(operation, Outcome::Info(_)) => {
                 if let Some(topic) = changed_topic(&operation.call) {
                     self.unknown_outcome.insert(topic.to_string());
+                    self.created.remove(topic);
                 }
             }
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
@@ -83,7 +84,9 @@ impl Checker for AckedDurable {
                     Call::CreateTopic { topic, partitions, .. } | Call::GrowTopic { topic, partitions },
                     Reply::Done,
                 ) => {
-                    self.created.insert(topic.clone(), *partitions);
+                    // The responses to concurrent increases may arrive in any order.
+                    let known = self.created.entry(topic.clone()).or_default();
+                    *known = (*known).max(*partitions);
                 }
                 (Call::DeleteTopic { topic }, Reply::Done) => {
                     self.deleted.insert(topic.clone());

@@ -1,4 +1,4 @@
-//! Invariant I91: a consumer group of KIP-848 keeps its latest acknowledged commit, or a later
+//! Invariant I91: a consumer or streams group keeps its latest acknowledged commit, or a later
 //! one with an unknown outcome. It never has a rejected one.
 
 use super::{CommitResult, Observed, Partition, observed};

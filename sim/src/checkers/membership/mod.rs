@@ -1,4 +1,4 @@
-//! The checkers of consumer groups of KIP-848, whose coordinator assigns through heartbeats.
+//! The checkers of the groups whose coordinator assigns through heartbeats.
 
 pub(crate) mod member_commits;
 pub(crate) mod one_owner;
@@ -19,10 +19,13 @@ pub(crate) enum Observed {
     /// The heartbeat got no response, so it may reach the coordinator at any later time.
     Lost,
     /// The heartbeat has succeeded. `assigned` is `None` if the response has no assignment.
-    Accepted { instance: Option<String>, epoch: i32, assigned: Option<Partitions> },
+    /// `epochs_restart` is whether the group's epochs start again when it converts without members.
+    Accepted { instance: Option<String>, epoch: i32, epochs_restart: bool, assigned: Option<Partitions> },
     /// The coordinator has rejected the member's ID or epoch, although it has sent its heartbeats in time
     /// since the observation began.
     Fenced,
+    /// The member has got a response that no fault explains, as this text describes.
+    Invalid(String),
     /// An OffsetCommit has ended. Each has an offset of its own.
     Commit { epoch: i32, partition: Partition, offset: i64, result: CommitResult },
     /// The healthy cluster has returned a committed offset, or -1.

@@ -1,4 +1,4 @@
-//! Tests of the checkers of consumer groups of KIP-848.
+//! Tests of the checkers of consumer and streams groups.
 
 use super::CommitResult::{Acknowledged, Rejected, Unknown};
 use super::*;
@@ -13,7 +13,12 @@ fn partitions(indexes: &[i32]) -> Partitions {
 }
 
 fn heartbeat(member: &'static str, owned: &[i32], epoch: i32, assigned: &[i32]) -> Steps {
-    let accepted = Observed::Accepted { instance: None, epoch, assigned: Some(partitions(assigned)) };
+    let accepted = Observed::Accepted {
+        instance: None,
+        epoch,
+        epochs_restart: false,
+        assigned: Some(partitions(assigned)),
+    };
     vec![(member, Observed::Sending { owned: partitions(owned) }), (member, accepted)]
 }
 
@@ -59,6 +64,25 @@ fn stale_member_cannot_commit() {
     check(&[heartbeat("a", &[0, 1], 2, &[0, 1]), commit(1, 7, Acknowledged)], &[]);
     check(&[heartbeat("a", &[1], 2, &[1]), commit(1, 7, Acknowledged)], &TWO_OWNERS);
     check(&[heartbeat("a", &[], -1, &[]), commit(1, 7, Acknowledged)], &TWO_OWNERS);
+}
+
+#[test]
+fn commit_from_before_a_partition_has_returned_is_stale() {
+    let returned = || [heartbeat("a", &[1], 2, &[1]), heartbeat("a", &[1], 3, &[0, 1])].concat();
+    check(&[returned(), commit(3, 7, Acknowledged)], &[]);
+    check(&[returned(), commit(1, 7, Acknowledged)], &TWO_OWNERS);
+}
+
+#[test]
+fn partition_has_one_owner_when_epochs_restart() {
+    let accepted = Observed::Accepted {
+        instance: None,
+        epoch: 1,
+        epochs_restart: true,
+        assigned: Some(partitions(&[1])),
+    };
+    check(&[vec![("b", accepted.clone())], commit(1, 7, Rejected)], &[]);
+    check(&[vec![("b", accepted)], commit(1, 7, Acknowledged)], &TWO_OWNERS);
 }
 
 #[test]

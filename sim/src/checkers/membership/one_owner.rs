@@ -24,8 +24,9 @@ struct Member {
     reported: Partitions,
     /// The partitions that each lost heartbeat reported. Such a heartbeat may release all others.
     lost: Vec<Partitions>,
-    /// The partitions that the coordinator may count as the member's.
-    may_own: Partitions,
+    /// The partitions that the coordinator may count as the member's, each with the lowest epoch in which
+    /// it may have assigned them.
+    may_own: BTreeMap<Partition, i32>,
     /// The partitions that the member has got and has not released.
     holds: BTreeMap<Partition, Hold>,
 }
@@ -55,24 +56,38 @@ impl Checker for OneOwner {
                 member.reported = owned.clone();
             }
             Observed::Lost => member.lost.push(member.reported.clone()),
-            Observed::Accepted { instance, epoch, assigned } => {
+            Observed::Accepted { instance, epoch, epochs_restart, assigned } => {
                 if (0..member.epoch).contains(epoch) && !member.reported.is_empty() && member.lost.is_empty()
                 {
                     report.violation(format!("{id} went back from epoch {} to {epoch}", member.epoch));
                 }
+                let with_epoch = |partition: &Partition| {
+                    (
+                        partition.clone(),
+                        member.may_own.get(partition).copied().unwrap_or(member.epoch).min(*epoch),
+                    )
+                };
+                member.may_own =
+                    member.reported.iter().chain(assigned.iter().flatten()).map(with_epoch).collect();
                 member.epoch = *epoch;
-                member.may_own = member.reported.iter().chain(assigned.iter().flatten()).cloned().collect();
+                // A deposed coordinator may repeat an assignment of an earlier epoch.
+                let replaces = |hold: &Hold| {
+                    hold.since < sent
+                        && (context.conditions.undisturbed_since(sent)
+                            || (hold.epoch < *epoch && !epochs_restart))
+                };
                 for partition in assigned.iter().flatten() {
                     let owner = instance.as_deref().unwrap_or(id);
                     let first = self.owners.entry((partition.clone(), *epoch)).or_insert(owner.to_owned());
-                    if first != owner {
+                    if first != owner && !epochs_restart {
                         report.violation(format!(
                             "{first} and {owner} both got {partition:?} in epoch {epoch}"
                         ));
                     }
-                    self.assign(id, partition, (sent, context.now), *epoch);
+                    self.assign(id, partition, (context.now, *epoch), replaces);
                 }
             }
+            Observed::Invalid(what) => report.violation(format!("{id} {what}")),
             Observed::Fenced => {
                 let conditions = &context.conditions;
                 if member.lost.is_empty() && conditions.undisturbed_since(sent) && !conditions.unsteady_clocks
@@ -93,15 +108,18 @@ impl Checker for OneOwner {
 
 impl OneOwner {
     /// Records that a heartbeat has assigned a partition to a member.
-    fn assign(&mut self, id: &str, partition: &Partition, (sent, now): (u64, u64), epoch: i32) {
+    fn assign(
+        &mut self,
+        id: &str,
+        partition: &Partition,
+        (now, epoch): (u64, i32),
+        replaces: impl Fn(&Hold) -> bool,
+    ) {
         for (other, member) in &mut self.members {
             if other == id {
                 member.holds.entry(partition.clone()).or_insert(Hold { since: now, successor: None, epoch });
-            } else if let Some(hold) = member.holds.get_mut(partition) {
-                // A deposed coordinator may repeat an assignment of an earlier epoch.
-                if hold.since < sent && hold.epoch < epoch {
-                    hold.successor.get_or_insert((id.to_owned(), now));
-                }
+            } else if let Some(hold) = member.holds.get_mut(partition).filter(|hold| replaces(hold)) {
+                hold.successor.get_or_insert((id.to_owned(), now));
             }
         }
     }
@@ -112,7 +130,7 @@ impl Member {
         if self.epoch < 0 && self.lost.is_empty() {
             return Some(format!("{id} committed for {partition:?} after it had left the group"));
         }
-        if epoch < self.epoch && !self.may_own.contains(partition) && self.lost.is_empty() {
+        if epoch < self.may_own.get(partition).copied().unwrap_or(self.epoch) && self.lost.is_empty() {
             return Some(format!(
                 "{id} committed for {partition:?} in the stale epoch {epoch}, after its release"
             ));

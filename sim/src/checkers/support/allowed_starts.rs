@@ -9,6 +9,9 @@ use crate::history::{Call, Reply};
 use model::Offset;
 use std::collections::BTreeMap;
 
+/// The share coordinator deletes the records of this topic that it no longer needs. I92 checks the result.
+const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
 /// A batch on disk, possibly below the log start offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
@@ -75,7 +78,7 @@ impl AllowedStarts {
 
     /// Processes a recovered log start offset. The broker may have persisted it and died before reporting it.
     pub(crate) fn on_recovered(&mut self, place: TopicPartition, start: Offset) {
-        if self.retention.contains_key(&place.0) {
+        if self.retention.contains_key(&place.0) || place.0 == SHARE_STATE_TOPIC {
             self.raise(place, start);
         }
     }
@@ -90,7 +93,9 @@ impl AllowedStarts {
         now_ms: i64,
     ) {
         let retention = self.retention.get(&place.0);
-        if retention.is_some_and(|retention| retention.allows_deleting_below(start, stored, now_ms)) {
+        if place.0 == SHARE_STATE_TOPIC
+            || retention.is_some_and(|retention| retention.allows_deleting_below(start, stored, now_ms))
+        {
             self.raise(place, start);
         }
     }

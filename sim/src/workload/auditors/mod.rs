@@ -17,6 +17,7 @@ mod registry;
 mod rejections;
 mod rounds;
 pub(crate) mod security;
+pub(crate) mod share;
 mod topics;
 mod transactions;
 mod voter_changes;
@@ -72,6 +73,10 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
         Audit::Registry => registry::run(client, number).await,
         Audit::VoterChanges => voter_changes::run(client, number).await,
         Audit::ConsumerMember => membership::run(client, Group::Consumer, number).await,
+        Audit::MixedMember => membership::run(client, Group::Mixed, number).await,
+        Audit::StreamsMember => membership::run(client, Group::Streams, number).await,
+        Audit::ShareMember => share::run(client, number).await,
+        Audit::ShareTransactions => share::run_transactions(client).await,
         Audit::Cleanup => {}
     }
 }

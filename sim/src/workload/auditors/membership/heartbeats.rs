@@ -1,9 +1,11 @@
-//! ConsumerGroupHeartbeat, with topic names in place of topic IDs.
+//! ConsumerGroupHeartbeat and ShareGroupHeartbeat, with topic names in place of topic IDs.
 
 use super::super::{Client, Session, call};
 use super::{Group, Subscription};
 use crate::checkers::membership::Partitions;
+use model::Uuid;
 use protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
+use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use std::collections::BTreeMap;
 
 /// The first ConsumerGroupHeartbeat version with regular expressions.
@@ -36,17 +38,19 @@ impl Heartbeat<'_> {
         session: &mut Session,
     ) -> Option<Response> {
         match group {
-            Group::Consumer => self.send_consumer(client, session).await,
+            Group::Consumer | Group::Mixed => self.send_consumer(group, client, session).await,
+            Group::Share => self.send_share(client, session).await,
+            Group::Streams => self.send_streams(client, session).await,
         }
     }
 
-    async fn send_consumer(&self, client: &Client, session: &mut Session) -> Option<Response> {
+    async fn send_consumer(&self, group: Group, client: &Client, session: &mut Session) -> Option<Response> {
         let mut owned = Vec::new();
         for (name, partitions) in self.owned.into_iter().flat_map(by_topic) {
             owned.push(TopicPartitions { topic_id: session.topic(name)?.id.0, partitions });
         }
         let request = ConsumerGroupHeartbeatRequest {
-            group_id: Group::Consumer.id().into(),
+            group_id: group.id().into(),
             member_id: self.member.into(),
             member_epoch: self.epoch,
             instance_id: self.instance.map(str::to_owned),
@@ -58,23 +62,47 @@ impl Heartbeat<'_> {
             topic_partitions: self.owned.map(|_| owned),
         };
         let response = call(client, session, REGEX_FROM, &request).await?;
-        let mut assigned = response.assignment.as_ref().map(|_| Partitions::new());
-        for topic in response.assignment.into_iter().flat_map(|it| it.topic_partitions) {
-            let name = |session: &Session| {
-                let has_id = |name: &String| session.topic(name).is_some_and(|it| it.id.0 == topic.topic_id);
-                Group::Consumer.topics().into_iter().find(has_id)
-            };
-            if name(session).is_none() {
-                session.refresh(client).await.ok()?;
-            }
-            let name = name(session)?;
-            assigned.as_mut()?.extend(topic.partitions.iter().map(|index| (name.clone(), *index)));
-        }
-        Some(Response { error_code: response.error_code, epoch: response.member_epoch, assigned })
+        let topics = response
+            .assignment
+            .map(|it| it.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions)).collect());
+        with_names(client, session, (response.error_code, response.member_epoch), topics).await
+    }
+
+    async fn send_share(&self, client: &Client, session: &mut Session) -> Option<Response> {
+        let request = ShareGroupHeartbeatRequest {
+            group_id: Group::Share.id().into(),
+            member_id: self.member.into(),
+            member_epoch: self.epoch,
+            rack_id: None,
+            subscribed_topic_names: self.subscription.map(Subscription::topics),
+        };
+        let response = call(client, session, 0, &request).await?;
+        let topics = response
+            .assignment
+            .map(|it| it.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions)).collect());
+        with_names(client, session, (response.error_code, response.member_epoch), topics).await
     }
 }
 
-fn by_topic(partitions: &Partitions) -> BTreeMap<&str, Vec<i32>> {
+/// The response for an assignment by topic ID.
+async fn with_names(
+    client: &Client,
+    session: &mut Session,
+    (error_code, epoch): (i16, i32),
+    topics: Option<Vec<(Uuid, Vec<i32>)>>,
+) -> Option<Response> {
+    let mut assigned = topics.as_ref().map(|_| Partitions::new());
+    for (id, indexes) in topics.unwrap_or_default() {
+        if session.topic_name(id).is_none() {
+            session.refresh(client).await.ok()?;
+        }
+        let name = session.topic_name(id)?;
+        assigned.as_mut()?.extend(indexes.into_iter().map(|index| (name.clone(), index)));
+    }
+    Some(Response { error_code, epoch, assigned })
+}
+
+pub(super) fn by_topic(partitions: &Partitions) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     partitions.iter().for_each(|(topic, index)| topics.entry(topic).or_default().push(*index));
     topics
