@@ -114,7 +114,7 @@ impl SecuredCluster {
         let mut java = kafka_tools().expect("checked earlier");
         let jwks = stores().join("jwks.json");
         java.arg(format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{}", jwks.display()));
-        java.args(["-XX:TieredStopAtLevel=1", class]);
+        java.arg(class);
         java
     }
 

@@ -146,7 +146,7 @@ pub(crate) fn kafka_release(version: &str) -> Command {
     std::fs::create_dir_all(&project).expect("a directory for the jars");
     std::fs::write(project.join("pom.xml"), pom.replace("@VERSION@", version)).expect("writing pom.xml");
     assert!(fetch_jars(&project, &home), "Maven is missing");
-    let mut command = Command::new("java");
+    let mut command = short_lived_java();
     command.arg("-cp").arg(home.join("libs").join("*"));
     command
 }
@@ -175,10 +175,18 @@ pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
 }
 
 fn java() -> Option<Command> {
-    if !runs_successfully("java", &["-version"]) {
+    static INSTALLED: OnceLock<bool> = OnceLock::new();
+    if !INSTALLED.get_or_init(|| runs_successfully("java", &["-version"])) {
         return missing("a JDK");
     }
-    Some(Command::new("java"))
+    Some(short_lived_java())
+}
+
+/// `java` without the optimizing compiler, whose work does not pay off within a test.
+fn short_lived_java() -> Command {
+    let mut command = Command::new("java");
+    command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
+    command
 }
 
 /// A client history file, written by a script and validated by the simulator's checkers.

@@ -10,7 +10,7 @@ use tidemark_tests::{Output, SecuredCluster, assert_no_secret, kafka_tools, kcat
 
 fn java(main: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut java = kafka_tools().expect("the cluster has checked it");
-    java.arg("-XX:TieredStopAtLevel=1").arg(main);
+    java.arg(main);
     java
 }
 
