@@ -107,6 +107,9 @@ struct Options {
     /// With --blind: the cargo profile of the simulator [default: sim]
     #[arg(long, value_name = "NAME", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
     profile: Option<String>,
+    /// With --blind: hunt only in these scenarios
+    #[arg(long, value_name = "NAME,…", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
+    only: Option<String>,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {

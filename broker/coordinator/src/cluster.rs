@@ -88,9 +88,12 @@ pub fn metadata_hash<'a>(topics: impl IntoIterator<Item = &'a TopicMetadata>) ->
     topics.into_iter().map(of_topic).fold(0, u64::wrapping_add) as i64
 }
 
-/// The 64-bit FNV-1a hash.
+/// The 64-bit FNV-1a hash, scrambled so that such hashes can be added. Plain FNV-1a is almost linear in its
+/// last byte, so changes of two inputs could cancel each other in a sum.
 pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u64 {
     const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0100_0000_01b3;
-    bytes.fold(BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME))
+    const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
+    let hash = bytes.fold(BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME));
+    (0..3).fold(hash, |hash, _| (hash ^ (hash >> 32)).wrapping_mul(GOLDEN_RATIO))
 }

@@ -76,6 +76,17 @@ fn metadata_hash_changes_with_partition_count_and_topic_id() {
 }
 
 #[test]
+fn changes_of_two_topics_do_not_cancel_in_the_metadata_hash() {
+    let mut cluster = TestCluster::default();
+    let mut hashes = std::collections::BTreeSet::new();
+    for counts in 0..40 * 40 {
+        cluster.set_topic("a", 1 + counts / 40);
+        cluster.set_topic("b", 1 + counts % 40);
+        assert!(hashes.insert(crate::metadata_hash(cluster.topics.values())));
+    }
+}
+
+#[test]
 fn group_config_overrides_the_broker_default() {
     let mut cluster = TestCluster::default();
     cluster.set_config("", "group.consumer.session.timeout.ms", "50000");

@@ -66,7 +66,7 @@ pub(crate) trait HeartbeatGroup {
     /// Writes the tombstones of all the group's records, and clears its timers.
     fn tombstone(&mut self, context: &mut StepContext);
 
-    /// Whether the group commits offsets. If not, it rejects the offset APIs and never expires.
+    /// Whether the group commits offsets. If not, it rejects commits and never expires.
     fn stores_offsets(&self) -> bool;
 
     /// Checks the member that commits offsets.

@@ -383,8 +383,6 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::DescribeTopicPartitions,
             describe_topic_partitions::DescribeTopicPartitionsRequest::SCHEMA.versions,
         ),
-        Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
-        Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::ShareGroupHeartbeat,
             share_group_heartbeat::ShareGroupHeartbeatRequest::SCHEMA.versions,
@@ -395,6 +393,8 @@ pub fn supported() -> &'static [Supported] {
         ),
         Supported::of(ApiKey::ShareFetch, share_fetch::ShareFetchRequest::SCHEMA.versions),
         Supported::of(ApiKey::ShareAcknowledge, share_acknowledge::ShareAcknowledgeRequest::SCHEMA.versions),
+        Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
+        Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::InitializeShareGroupState,
             initialize_share_group_state::InitializeShareGroupStateRequest::SCHEMA.versions,

@@ -22,7 +22,7 @@ crate::message! {
         /// The topology epoch if all topics exist with the right partition counts, and otherwise -1.
         validated_topology_epoch: i32, "0+", tag(0, "0+"), default(-1);
         /// The assignor's configs.
-        last_assignment_configs: Option<Vec<LastAssignmentConfig>>, "0+", nullable("0+"), tag(1, "0+"), default_null;
+        last_assignment_configs: Option<Vec<LastAssignmentConfig>>, "0+", nullable("0+"), tag(1, "0+");
         /// The topology epoch whose description a plugin of Kafka 4.4 has stored (KIP-1331).
         stored_description_topology_epoch: i32, "0+", tag(2, "0+"), default(-1);
         /// The topology epoch whose description that plugin has rejected.
@@ -151,7 +151,7 @@ crate::message! {
         /// The tasks' partitions.
         partitions: Vec<i32>, "0+";
         /// For each active task, the member epoch at which it was assigned.
-        assignment_epochs: Option<Vec<i32>>, "0+", nullable("0+"), tag(0, "0+"), default_null;
+        assignment_epochs: Option<Vec<i32>>, "0+", nullable("0+"), tag(0, "0+");
     }
 
     /// The key of a group's topology.

@@ -139,6 +139,9 @@ pub(super) struct HuntArguments {
     /// Select a feature in every swarm seed that has its needs and no conflict. Can be repeated
     #[arg(long, value_name = "FEATURE")]
     pub with: Vec<String>,
+    /// Run only these named scenarios, and not the swarm
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', conflicts_with_all = ["with", "without"])]
+    pub only: Vec<String>,
 }
 
 fn positive(text: &str) -> Result<f64, &'static str> {

@@ -41,10 +41,21 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     let mut swarm = source::swarm()?;
     arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
     arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
-    let named = all()?;
-    let weights = shares(&named.iter().map(|it| it.hunt_weight.get().into()).collect::<Vec<f64>>());
-    let sources: Vec<Source> =
+    let (mut named, only) = (all()?, &arguments.only);
+    if let Some(unknown) = only.iter().find(|name| named.iter().all(|it| it.name != **name)) {
+        return Err(format!("the hunt has no scenario {unknown:?}"));
+    }
+    named.retain(|it| only.is_empty() || only.contains(&it.name));
+    let mut scope = format!("{} scenarios", named.len());
+    let mut weights = shares(&named.iter().map(|it| it.hunt_weight.get().into()).collect::<Vec<f64>>());
+    let mut sources: Vec<Source> =
         [Source::Swarm(swarm)].into_iter().chain(named.into_iter().map(Source::from)).collect();
+    if only.is_empty() {
+        scope.insert_str(0, "the swarm and ");
+    } else {
+        sources.remove(0);
+        weights.remove(0);
+    }
     let from =
         arguments.from.unwrap_or_else(|| if arguments.shard.is_some() { 0 } else { seed_from_clock() });
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
@@ -59,10 +70,7 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
         aborted: false,
         next_progress: LOG_INTERVAL,
     });
-    println!(
-        "hunting in the swarm and {} scenarios, from seed {from}, with {jobs} workers",
-        sources.len() - 1
-    );
+    println!("hunting in {scope}, from seed {from}, with {jobs} workers");
     std::thread::scope(|scope| {
         let work = || work(&sources, &hunt).inspect_err(|_| lock(&hunt).aborted = true);
         let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();

@@ -160,6 +160,7 @@ impl Generator<'_> {
             "uuid" => out.extend([0; 16]),
             ty if ty == "string" || ty == "bytes" || ty.starts_with("[]") => self.length(Some(0), ty, out),
             ty if is_structure(ty) => {
+                out.extend(field.nullable.contains(self.version).then_some(1));
                 for part in field.fields.iter().filter(|part| part.versions.contains(self.version)) {
                     assert!(!part.tagged.contains(self.version), "nested tagged fields are not supported");
                     self.default(part, out);

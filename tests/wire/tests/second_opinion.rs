@@ -410,7 +410,10 @@ fn control_records_are_the_same_bytes() {
 fn header_versions_are_the_same() {
     for request in tidemark_wire_tests::subject::requests() {
         assert_eq!(request.key.flexible(), Some(request.schema.flexible), "{:?}", request.key);
-        let key = theirs::ApiKey::try_from(request.key as i16).unwrap();
+        let Ok(key) = theirs::ApiKey::try_from(request.key as i16) else {
+            assert!(request.schema.name.starts_with("Streams"), "the library lacks only streams groups");
+            continue;
+        };
         for version in request.schema.versions.min..=request.schema.versions.max {
             let ours = (
                 request_header_version(request.key as i16, version),

@@ -34,6 +34,8 @@ struct Hunts {
     folder: PathBuf,
     cpu_seconds: u32,
     from: u64,
+    /// The names of the scenarios, unless the hunts use all of them and the swarm.
+    only: Option<String>,
     jobs: usize,
 }
 
@@ -64,13 +66,19 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
         folder: folder.join("hunts"),
         cpu_seconds: options.cpu_seconds.map_or(CPU_SECONDS, u32::from),
         from: options.from.unwrap_or(FIRST_SEED),
+        only: options.only.clone(),
         jobs: options.jobs.map_or(cargo::cores(), usize::from),
     };
     hunts.control(&folder.join("control"))?;
 
     let table = blind_results::path(root, &set);
+    let scope = hunts
+        .only
+        .as_ref()
+        .map(|names| format!(", only {} scenarios", names.split(',').count()))
+        .unwrap_or_default();
     let conditions = format!(
-        "limit {} s, from seed {}, profile {profile}, commit {}",
+        "limit {} s{scope}, from seed {}, profile {profile}, commit {}",
         hunts.cpu_seconds,
         hunts.from,
         cargo::commit()
@@ -123,8 +131,12 @@ impl Hunts {
 
     /// Requires a short hunt to pass with the switch off.
     fn control(&self, folder: &Path) -> Outcome {
-        let hunt =
-            self.without_mutant().hunt(CONTROL_CPU_SECONDS.min(self.cpu_seconds), self.from, folder)?;
+        let hunt = self.without_mutant().hunt(
+            CONTROL_CPU_SECONDS.min(self.cpu_seconds),
+            self.from,
+            self.only.as_deref(),
+            folder,
+        )?;
         if let Some(failure) = &hunt.failure {
             return Err(format!(
                 "the hunt fails without a mutant: {}; see {}",
@@ -162,7 +174,12 @@ impl Hunts {
 
     fn run_one(&self, mutant: &Mutant, binary: &Path) -> Result<Verdict, String> {
         let simulator = Simulator { binary, mutant: Some(&mutant.id) };
-        let hunt = simulator.hunt(self.cpu_seconds, self.from, &self.folder.join(&mutant.id))?;
+        let hunt = simulator.hunt(
+            self.cpu_seconds,
+            self.from,
+            self.only.as_deref(),
+            &self.folder.join(&mutant.id),
+        )?;
         if let Some(failure) = &hunt.failure
             && !self.without_mutant().passes(&failure.scenario)?
         {

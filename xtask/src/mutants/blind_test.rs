@@ -30,7 +30,8 @@ fn only_a_timely_failure_that_the_mutant_causes_is_found() {
     std::fs::set_permissions(&source, std::fs::Permissions::from_mode(0o755)).unwrap();
     // A file that this process wrote may still be open in another test's child, and then cannot be executed.
     assert!(std::process::Command::new("cp").args([&source, &shared]).status().unwrap().success());
-    let hunts = Hunts { shared, folder: folder.path().join("hunts"), cpu_seconds: 5, from: 0, jobs: 2 };
+    let hunts =
+        Hunts { shared, folder: folder.path().join("hunts"), cpu_seconds: 5, from: 0, only: None, jobs: 2 };
     assert_eq!(hunts.control(&folder.path().join("control")), Ok(()));
 
     let mutants = ["bug", "error", "false_alarm", "harmless", "late"]

@@ -42,7 +42,13 @@ impl Simulator<'_> {
 
     /// Hunts for `cpu_seconds`, starting at the seed `from`. `folder` is emptied, and then gets the output
     /// and the failing scenario.
-    pub(super) fn hunt(self, cpu_seconds: u32, from: u64, folder: &Path) -> Result<Hunt, String> {
+    pub(super) fn hunt(
+        self,
+        cpu_seconds: u32,
+        from: u64,
+        only: Option<&str>,
+        folder: &Path,
+    ) -> Result<Hunt, String> {
         let failed = |error| format!("hunt in {}: {error}", folder.display());
         if folder.exists() {
             std::fs::remove_dir_all(folder).map_err(failed)?;
@@ -54,6 +60,7 @@ impl Simulator<'_> {
             .command(&["hunt", "--cpu-seconds", &cpu_seconds.to_string(), "--jobs", "1", "--no-shrink"])
             .args([Path::new("--results"), &results, Path::new("--keep"), folder])
             .args(["--from", &from.to_string()])
+            .args(only.map(|names| format!("--only={names}")))
             .stdout(Stdio::piped())
             .stderr(log.try_clone().map_err(failed)?)
             .spawn()

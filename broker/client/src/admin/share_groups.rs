@@ -68,7 +68,10 @@ impl<R: Runtime> Admin<R> {
 
     /// The start offsets of each share group. Any other group has none.
     pub async fn share_offsets(&mut self, groups: &[String]) -> Result<PerGroup<ShareOffsets>, AdminError> {
-        let group = |id: &String| offsets::RequestGroup { group_id: id.clone(), topics: None };
+        let group = |id: &String| offsets::DescribeShareGroupOffsetsRequestGroup {
+            group_id: id.clone(),
+            topics: None,
+        };
         let build = |groups: &[String]| offsets::DescribeShareGroupOffsetsRequest {
             groups: groups.iter().map(group).collect(),
         };
@@ -102,8 +105,11 @@ impl<R: Runtime> Admin<R> {
             group_id: group.to_owned(),
             topics: by_topic(
                 offsets.keys(),
-                |at| alter::RequestPartition { partition_index: at.partition, start_offset: offsets[at] },
-                |topic_name, partitions| alter::RequestTopic { topic_name, partitions },
+                |at| alter::AlterShareGroupOffsetsRequestPartition {
+                    partition_index: at.partition,
+                    start_offset: offsets[at],
+                },
+                |topic_name, partitions| alter::AlterShareGroupOffsetsRequestTopic { topic_name, partitions },
             ),
         };
         let parse = |response: alter::AlterShareGroupOffsetsResponse| {
@@ -129,7 +135,10 @@ impl<R: Runtime> Admin<R> {
     ) -> Result<BTreeMap<String, Result<(), AdminError>>, AdminError> {
         let build = |_: &[String]| delete::DeleteShareGroupOffsetsRequest {
             group_id: group.to_owned(),
-            topics: topics.iter().map(|name| delete::RequestTopic { topic_name: name.clone() }).collect(),
+            topics: topics
+                .iter()
+                .map(|name| delete::DeleteShareGroupOffsetsRequestTopic { topic_name: name.clone() })
+                .collect(),
         };
         let parse = |response: delete::DeleteShareGroupOffsetsResponse| {
             let topics = response.responses.into_iter();

@@ -147,7 +147,7 @@ fn current_value(current: &Current) -> StreamsGroupCurrentMemberAssignmentValue 
     let list = |owned: &BTreeMap<(Role, TaskId), i32>, role| {
         let entry = |(subtopology_id, partitions): (String, Vec<i32>)| {
             let epochs = tasks_of(role, &subtopology_id, &partitions).map(|task| owned[&task]);
-            let assignment_epochs = (role == Role::Active).then(|| epochs.collect());
+            let assignment_epochs = Some(epochs.filter(|_| role == Role::Active).collect());
             OwnedTaskIds { subtopology_id, partitions, assignment_epochs }
         };
         by_subtopology(owned.keys(), role).into_iter().map(entry).collect()

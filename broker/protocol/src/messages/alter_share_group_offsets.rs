@@ -9,19 +9,19 @@ records::message! {
         /// Group id.
         group_id: String, "0+";
         /// The topics.
-        topics: Vec<RequestTopic>, "0+";
+        topics: Vec<AlterShareGroupOffsetsRequestTopic>, "0+";
     }
 
     /// One topic.
-    pub struct RequestTopic {
+    pub struct AlterShareGroupOffsetsRequestTopic {
         /// Topic name.
         topic_name: String, "0+";
         /// The partitions.
-        partitions: Vec<RequestPartition>, "0+";
+        partitions: Vec<AlterShareGroupOffsetsRequestPartition>, "0+";
     }
 
     /// One partition.
-    pub struct RequestPartition {
+    pub struct AlterShareGroupOffsetsRequestPartition {
         /// Partition index.
         partition_index: i32, "0+";
         /// The share-partition start offset, or -1 if it is not set.
@@ -37,21 +37,21 @@ records::message! {
         /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
         /// The results by topic.
-        responses: Vec<ResponseTopic>, "0+";
+        responses: Vec<AlterShareGroupOffsetsResponseTopic>, "0+";
     }
 
     /// One topic.
-    pub struct ResponseTopic {
+    pub struct AlterShareGroupOffsetsResponseTopic {
         /// Topic name.
         topic_name: String, "0+";
         /// Topic id.
         topic_id: Uuid, "0+";
         /// The partitions.
-        partitions: Vec<ResponsePartition>, "0+";
+        partitions: Vec<AlterShareGroupOffsetsResponsePartition>, "0+";
     }
 
     /// One partition.
-    pub struct ResponsePartition {
+    pub struct AlterShareGroupOffsetsResponsePartition {
         /// Partition index.
         partition_index: i32, "0+";
         /// Error code; 0 on success.

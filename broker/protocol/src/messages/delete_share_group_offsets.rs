@@ -10,11 +10,11 @@ records::message! {
         /// Group id.
         group_id: String, "0+";
         /// The topics.
-        topics: Vec<RequestTopic>, "0+";
+        topics: Vec<DeleteShareGroupOffsetsRequestTopic>, "0+";
     }
 
     /// One topic.
-    pub struct RequestTopic {
+    pub struct DeleteShareGroupOffsetsRequestTopic {
         /// Topic name.
         topic_name: String, "0+";
     }
@@ -28,11 +28,11 @@ records::message! {
         /// Human-readable error details, or null.
         error_message: Option<String>, "0+", nullable("0+"), default_null, abridged;
         /// The results by topic.
-        responses: Vec<ResponseTopic>, "0+";
+        responses: Vec<DeleteShareGroupOffsetsResponseTopic>, "0+";
     }
 
     /// One topic.
-    pub struct ResponseTopic {
+    pub struct DeleteShareGroupOffsetsResponseTopic {
         /// Topic name.
         topic_name: String, "0+";
         /// Topic id.

@@ -8,19 +8,19 @@ records::message! {
     /// The DescribeShareGroupOffsets request.
     pub struct DescribeShareGroupOffsetsRequest("0-1", flexible "0+") {
         /// The groups.
-        groups: Vec<RequestGroup>, "0+";
+        groups: Vec<DescribeShareGroupOffsetsRequestGroup>, "0+";
     }
 
     /// One group.
-    pub struct RequestGroup {
+    pub struct DescribeShareGroupOffsetsRequestGroup {
         /// Group id.
         group_id: String, "0+";
         /// The topics, or null for all that have state.
-        topics: Option<Vec<RequestTopic>>, "0+", nullable("0+");
+        topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic>>, "0+", nullable("0+");
     }
 
     /// One topic.
-    pub struct RequestTopic {
+    pub struct DescribeShareGroupOffsetsRequestTopic {
         /// Topic name.
         topic_name: String, "0+";
         /// The partitions.
@@ -32,15 +32,15 @@ records::message! {
         /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
         /// The groups.
-        groups: Vec<ResponseGroup>, "0+";
+        groups: Vec<DescribeShareGroupOffsetsResponseGroup>, "0+";
     }
 
     /// One group.
-    pub struct ResponseGroup {
+    pub struct DescribeShareGroupOffsetsResponseGroup {
         /// Group id.
         group_id: String, "0+";
         /// The topics.
-        topics: Vec<ResponseTopic>, "0+";
+        topics: Vec<DescribeShareGroupOffsetsResponseTopic>, "0+";
         /// Error code; 0 on success.
         error_code: i16, "0+";
         /// Human-readable error details, or null.
@@ -48,17 +48,17 @@ records::message! {
     }
 
     /// One topic.
-    pub struct ResponseTopic {
+    pub struct DescribeShareGroupOffsetsResponseTopic {
         /// Topic name.
         topic_name: String, "0+";
         /// Topic id.
         topic_id: Uuid, "0+";
         /// The partitions.
-        partitions: Vec<ResponsePartition>, "0+";
+        partitions: Vec<DescribeShareGroupOffsetsResponsePartition>, "0+";
     }
 
     /// One partition.
-    pub struct ResponsePartition {
+    pub struct DescribeShareGroupOffsetsResponsePartition {
         /// Partition index.
         partition_index: i32, "0+";
         /// The share-partition start offset, or -1 if it is not set.

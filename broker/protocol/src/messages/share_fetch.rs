@@ -121,7 +121,7 @@ records::message! {
         /// The leader, if the error says that this broker does not lead.
         current_leader: LeaderIdAndEpoch, "0+";
         /// Whole batches that contain the acquired records.
-        records: RecordBytes, "0+", nullable("0");
+        records: RecordBytes, "0+", nullable("0"), default_null;
         /// The offsets that the member has acquired.
         acquired_records: Vec<AcquiredRecords>, "0+";
     }

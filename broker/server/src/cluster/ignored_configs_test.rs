@@ -22,7 +22,7 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
         (4, "1", "max.connections", "11"),
         (4, "1", "plugin.password", "secret"),
         (4, "2", "num.io.threads", "4"),
-        (32, "readers", "consumer.session.timeout.ms", "50000"),
+        (32, "readers", "share.assignment.interval.ms", "5000"),
     ] {
         set(&mut image, resource_type, resource_name, name, value);
     }
@@ -32,7 +32,7 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
         "log.roll.ms (this broker)",
         "max.connections above 10, its value at the start (this broker)",
         "plugin.password (this broker)",
-        "consumer.session.timeout.ms (group readers)",
+        "share.assignment.interval.ms (group readers)",
     ];
     assert_eq!(newly_ignored(&settings, &empty, &image, &changed), expected);
     assert_eq!(newly_ignored(&settings, &image, &image, &changed), [""; 0]);

@@ -41,19 +41,22 @@ impl Names {
     pub fn describe_share_offsets(&self) -> describe_share_group_offsets::DescribeShareGroupOffsetsRequest {
         use describe_share_group_offsets::*;
         DescribeShareGroupOffsetsRequest {
-            groups: vec![RequestGroup { group_id: self.group.into(), topics: None }],
+            groups: vec![DescribeShareGroupOffsetsRequestGroup { group_id: self.group.into(), topics: None }],
         }
     }
 
     pub fn alter_share_offsets(&self) -> alter_share_group_offsets::AlterShareGroupOffsetsRequest {
         use alter_share_group_offsets::*;
-        let topic = RequestTopic { topic_name: self.topic.into(), partitions: vec![Default::default()] };
+        let topic = AlterShareGroupOffsetsRequestTopic {
+            topic_name: self.topic.into(),
+            partitions: vec![Default::default()],
+        };
         AlterShareGroupOffsetsRequest { group_id: self.group.into(), topics: vec![topic] }
     }
 
     pub fn delete_share_offsets(&self) -> delete_share_group_offsets::DeleteShareGroupOffsetsRequest {
         use delete_share_group_offsets::*;
-        let topics = vec![RequestTopic { topic_name: self.topic.into() }];
+        let topics = vec![DeleteShareGroupOffsetsRequestTopic { topic_name: self.topic.into() }];
         DeleteShareGroupOffsetsRequest { group_id: self.group.into(), topics }
     }
 }

@@ -53,6 +53,7 @@ const NAMES: &[&str] = &[
     "tidemark_server.security",
     "tidemark_server.security.audit",
     "tidemark_server.shard",
+    "tidemark_server.share",
     "tidemark_server.storage",
     "tidemark_server.support",
     "tidemark_server.transactions",

@@ -64,7 +64,7 @@ async fn alter_topics(
     context: &Arc<Context>,
     access: &Access,
     AlterShareGroupOffsetsRequest { group_id, topics }: AlterShareGroupOffsetsRequest,
-) -> Result<Vec<alter::ResponseTopic>, Failure> {
+) -> Result<Vec<alter::AlterShareGroupOffsetsResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Read, &group_id)?;
     let image = context.image();
     let topics: Vec<_> = topics
@@ -72,7 +72,8 @@ async fn alter_topics(
         .filter(|topic| !topic.partitions.is_empty())
         .map(|topic| (find(&image, access, &topic.topic_name), topic))
         .collect();
-    let key_of = |known: Result<&Arc<Topic>, ErrorCode>, partition: &alter::RequestPartition| {
+    let key_of = |known: Result<&Arc<Topic>, ErrorCode>,
+                  partition: &alter::AlterShareGroupOffsetsRequestPartition| {
         let (known, index) = (known?, PartitionIndex(partition.partition_index));
         known.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         if partition.start_offset < -1 { Err(ErrorCode::InvalidRequest) } else { Ok(known.key(index)) }
@@ -90,14 +91,14 @@ async fn alter_topics(
     let results = topics.into_iter().map(|(known, topic)| {
         let partitions = topic.partitions.iter().map(|partition| {
             let code = key_of(known, partition).map_or_else(Some, |key| errors.get(&key).copied());
-            alter::ResponsePartition {
+            alter::AlterShareGroupOffsetsResponsePartition {
                 partition_index: partition.partition_index,
                 error_code: code.map_or(0, |code| code as i16),
                 error_message: code.and_then(denial::message),
             }
         });
         let (partitions, topic_id) = (partitions.collect(), known.map_or(Uuid::ZERO, |known| known.id.0));
-        alter::ResponseTopic { topic_name: topic.topic_name, topic_id, partitions }
+        alter::AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id, partitions }
     });
     Ok(results.collect())
 }
@@ -106,7 +107,7 @@ async fn delete_topics(
     context: &Arc<Context>,
     access: &Access,
     DeleteShareGroupOffsetsRequest { group_id, topics }: DeleteShareGroupOffsetsRequest,
-) -> Result<Vec<delete::ResponseTopic>, Failure> {
+) -> Result<Vec<delete::DeleteShareGroupOffsetsResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Delete, &group_id)?;
     let image = context.image();
     let id_of = |name: &str| find(&image, access, name).map(|known| known.id);
@@ -129,7 +130,7 @@ async fn delete_topics(
         };
         let topic_id = id.ok().filter(|id| with_state.contains(id)).map_or(Uuid::ZERO, |id| id.0);
         let (error_code, error_message) = failure.map_or((0, None), |it| (it.code as i16, it.message));
-        delete::ResponseTopic { topic_name, topic_id, error_code, error_message }
+        delete::DeleteShareGroupOffsetsResponseTopic { topic_name, topic_id, error_code, error_message }
     });
     Ok(results.collect())
 }

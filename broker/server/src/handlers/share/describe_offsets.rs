@@ -16,8 +16,10 @@ use model::security::{AclOperation, ResourceType};
 use model::{PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, RequestGroup, RequestTopic,
-    ResponseGroup, ResponsePartition, ResponseTopic,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsRequestTopic, DescribeShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
+    DescribeShareGroupOffsetsResponseTopic,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,10 +37,14 @@ pub(crate) async fn apply(
     request.groups.retain(|group| group.topics.is_some() || described_fully.insert(group.group_id.clone()));
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut groups = Vec::with_capacity(request.groups.len());
-        for RequestGroup { group_id, topics } in request.groups {
+        for DescribeShareGroupOffsetsRequestGroup { group_id, topics } in request.groups {
             groups.push(match describe(&context, &access, &group_id, topics).await {
-                Ok(topics) => ResponseGroup { group_id, topics, ..ResponseGroup::default() },
-                Err(Failure { code, message }) => ResponseGroup {
+                Ok(topics) => DescribeShareGroupOffsetsResponseGroup {
+                    group_id,
+                    topics,
+                    ..DescribeShareGroupOffsetsResponseGroup::default()
+                },
+                Err(Failure { code, message }) => DescribeShareGroupOffsetsResponseGroup {
                     group_id,
                     topics: Vec::new(),
                     error_code: code as i16,
@@ -54,15 +60,15 @@ async fn describe(
     context: &Context,
     access: &Access,
     group: &str,
-    topics: Option<Vec<RequestTopic>>,
-) -> Result<Vec<ResponseTopic>, Failure> {
+    topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic>>,
+) -> Result<Vec<DescribeShareGroupOffsetsResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Describe, group)?;
     let topics = match topics {
         Some(topics) => topics,
         None => topics_with_state(context, access, group).await?,
     };
     let image = context.image();
-    let find = |topic: &RequestTopic| match access.authorize(
+    let find = |topic: &DescribeShareGroupOffsetsRequestTopic| match access.authorize(
         AclOperation::Describe,
         ResourceType::Topic,
         &topic.topic_name,
@@ -88,22 +94,35 @@ async fn describe(
         let lag = end.map_or(-1, |end| (end.0 - state.start_offset - i64::from(state.complete_count)).max(0));
         Ok((state, lag))
     };
-    let results = topics.into_iter().map(|(known, RequestTopic { topic_name, partitions })| {
-        let partition = |partition_index| {
-            let result =
-                known.and_then(|known| describe(known.map(|it| it.key(PartitionIndex(partition_index)))));
-            let code = result.as_ref().err().copied();
-            let (StoredState { start_offset, leader_epoch, .. }, lag) =
-                result.unwrap_or((StoredState::NONE, -1));
-            let (error_code, error_message) =
-                (code.map_or(0, |code| code as i16), code.and_then(denial::message));
-            // As in Kafka, it is 0 until a leader has read the state.
-            let leader_epoch = leader_epoch.max(0);
-            ResponsePartition { partition_index, start_offset, leader_epoch, lag, error_code, error_message }
-        };
-        let topic_id = known.ok().flatten().map_or(Uuid::ZERO, |known| known.id.0);
-        ResponseTopic { topic_name, topic_id, partitions: partitions.into_iter().map(partition).collect() }
-    });
+    let results = topics.into_iter().map(
+        |(known, DescribeShareGroupOffsetsRequestTopic { topic_name, partitions })| {
+            let partition = |partition_index| {
+                let result =
+                    known.and_then(|known| describe(known.map(|it| it.key(PartitionIndex(partition_index)))));
+                let code = result.as_ref().err().copied();
+                let (StoredState { start_offset, leader_epoch, .. }, lag) =
+                    result.unwrap_or((StoredState::NONE, -1));
+                let (error_code, error_message) =
+                    (code.map_or(0, |code| code as i16), code.and_then(denial::message));
+                // As in Kafka, it is 0 until a leader has read the state.
+                let leader_epoch = leader_epoch.max(0);
+                DescribeShareGroupOffsetsResponsePartition {
+                    partition_index,
+                    start_offset,
+                    leader_epoch,
+                    lag,
+                    error_code,
+                    error_message,
+                }
+            };
+            let topic_id = known.ok().flatten().map_or(Uuid::ZERO, |known| known.id.0);
+            DescribeShareGroupOffsetsResponseTopic {
+                topic_name,
+                topic_id,
+                partitions: partitions.into_iter().map(partition).collect(),
+            }
+        },
+    );
     Ok(results.collect())
 }
 
@@ -111,7 +130,7 @@ async fn topics_with_state(
     context: &Context,
     access: &Access,
     group: &str,
-) -> Result<Vec<RequestTopic>, Failure> {
+) -> Result<Vec<DescribeShareGroupOffsetsRequestTopic>, Failure> {
     let initialized = match routing::call(context, group, ShareRequest::Describe).await {
         Ok(ShareResponse::Described(description)) => description.initialized,
         Ok(other) => routing::unexpected_response(other),
@@ -121,8 +140,10 @@ async fn topics_with_state(
     let image = context.image();
     let topics = initialized.into_iter().filter_map(|(id, partitions)| {
         let name = &image.topic(id)?.name;
-        let topic =
-            RequestTopic { topic_name: name.to_string(), partitions: partitions.into_iter().collect() };
+        let topic = DescribeShareGroupOffsetsRequestTopic {
+            topic_name: name.to_string(),
+            partitions: partitions.into_iter().collect(),
+        };
         access.allows(AclOperation::Describe, ResourceType::Topic, name).then_some(topic)
     });
     Ok(topics.collect())

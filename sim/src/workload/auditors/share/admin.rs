@@ -7,7 +7,9 @@ use crate::workload::coordinators;
 use protocol::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{self as alter, AlterShareGroupOffsetsRequest};
 use protocol::messages::delete_share_group_offsets::{self as delete, DeleteShareGroupOffsetsRequest};
-use protocol::messages::describe_share_group_offsets::{DescribeShareGroupOffsetsRequest, RequestGroup};
+use protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
@@ -43,7 +45,7 @@ pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Resu
 /// The start offset and the lag of each partition that has state.
 pub(super) async fn describe(client: &mut Client) -> Option<BTreeMap<Partition, (i64, i64)>> {
     let mut session = coordinators::session(client, GROUP.id()).await?;
-    let groups = vec![RequestGroup { group_id: GROUP.id().into(), topics: None }];
+    let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.id().into(), topics: None }];
     let mut response =
         call(client, &mut session, LAG_FROM, &DescribeShareGroupOffsetsRequest { groups }).await?;
     let mut offsets = BTreeMap::new();
@@ -58,8 +60,9 @@ pub(super) async fn describe(client: &mut Client) -> Option<BTreeMap<Partition, 
 /// Sets the start offset of a partition. Returns `None` on any error.
 pub(super) async fn reset(client: &mut Client, (topic, index): &Partition, start_offset: i64) -> Option<()> {
     let mut session = coordinators::session(client, GROUP.id()).await?;
-    let partitions = vec![alter::RequestPartition { partition_index: *index, start_offset }];
-    let topics = vec![alter::RequestTopic { topic_name: topic.clone(), partitions }];
+    let partitions =
+        vec![alter::AlterShareGroupOffsetsRequestPartition { partition_index: *index, start_offset }];
+    let topics = vec![alter::AlterShareGroupOffsetsRequestTopic { topic_name: topic.clone(), partitions }];
     let request = AlterShareGroupOffsetsRequest { group_id: GROUP.id().into(), topics };
     let response = call(client, &mut session, 0, &request).await?;
     (response.responses.first()?.partitions.first()?.error_code == 0).then_some(())
@@ -68,7 +71,7 @@ pub(super) async fn reset(client: &mut Client, (topic, index): &Partition, start
 /// Deletes the state of a topic. Returns `None` unless the topic has no state afterwards.
 pub(super) async fn delete(client: &mut Client, topic: &str) -> Option<()> {
     let mut session = coordinators::session(client, GROUP.id()).await?;
-    let topics = vec![delete::RequestTopic { topic_name: topic.into() }];
+    let topics = vec![delete::DeleteShareGroupOffsetsRequestTopic { topic_name: topic.into() }];
     let request = DeleteShareGroupOffsetsRequest { group_id: GROUP.id().into(), topics };
     let code = call(client, &mut session, 0, &request).await?.responses.first()?.error_code;
     matches!(ErrorCode::from_code(code), ErrorCode::None | ErrorCode::UnknownTopicOrPartition).then_some(())
