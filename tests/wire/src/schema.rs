@@ -91,7 +91,7 @@ fn fields(json: &Value, common: &Value) -> Vec<Field> {
         .map(|json| Field {
             name: text(json, "name"),
             ty: text(json, "type"),
-            versions: versions(json, "versions"),
+            versions: versions(json, if json["versions"].is_null() { "taggedVersions" } else { "versions" }),
             nullable: versions(json, "nullableVersions"),
             tagged: versions(json, "taggedVersions"),
             tag: json["tag"].as_u64().map(|tag| tag as u32),
