@@ -104,7 +104,9 @@ pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) ->
 fn write_prefix(binary: &Path, prefix: &Path) -> Result<PathBuf, String> {
     let stripped = prefix.join("bin/tidemark");
     create_parent(&stripped)?;
-    run_command(Command::new("strip").arg("-o").arg(&stripped).arg(binary))?;
+    // A panic aborts, so only a backtrace reads the unwind tables, and it would have no symbols.
+    let unwind_tables = ["--remove-section=.eh_frame", "--remove-section=.eh_frame_hdr"];
+    run_command(Command::new("strip").args(unwind_tables).arg("-o").arg(&stripped).arg(binary))?;
     for (shell, path) in COMPLETIONS {
         let script = output_of(Command::new(&stripped).args(["completions", shell]))?;
         write(&prefix.join("share").join(path), &script)?;
