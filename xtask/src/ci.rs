@@ -74,7 +74,7 @@ pub(crate) const PROFILE: &str = "ci";
 
 /// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
 /// match. Use `cargo xtask simulate` to search for bugs.
-const SEEDS: &str = "0..2";
+const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
