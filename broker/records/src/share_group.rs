@@ -2,6 +2,7 @@
 //! records.
 
 use crate::codec::EncodeError;
+pub use crate::consumer_group::TopicPartition;
 use crate::group::{GroupRecord, GroupRecordError};
 use model::Uuid;
 
@@ -65,7 +66,7 @@ crate::message! {
     /// A member's target assignment.
     pub struct ShareGroupTargetAssignmentMemberValue("0", flexible "0+") {
         /// The partitions by topic.
-        topic_partitions: Vec<TopicPartitions>, "0+";
+        topic_partitions: Vec<TopicPartition>, "0+";
     }
 
     /// One topic.

@@ -5,7 +5,7 @@ use super::{Assignment, ShareGroup};
 use crate::Client;
 use crate::kind::GroupKind;
 use crate::step_context::StepContext;
-use model::TopicId;
+use model::{TopicId, Uuid};
 use records::group::{GroupRecord, GroupRecordError};
 use records::share_group::*;
 use std::collections::BTreeSet;
@@ -33,12 +33,14 @@ pub(crate) fn replay(kind: &mut GroupKind, record: &GroupRecord) -> Result<(), G
             member.topics = value.subscribed_topic_names.into_iter().collect();
         }
         ShareRecord::Target(key, Some(value)) => {
-            group.members.entry(key.member_id).or_default().target = from_stored(value.topic_partitions);
+            let topics = value.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions));
+            group.members.entry(key.member_id).or_default().target = from_stored(topics);
         }
         ShareRecord::Current(key, Some(value)) => {
             let member = group.members.entry(key.member_id).or_default();
             (member.epoch, member.previous_epoch) = (value.member_epoch, value.previous_member_epoch);
-            member.assigned = from_stored(value.assigned_partitions);
+            let topics = value.assigned_partitions.into_iter().map(|it| (it.topic_id, it.partitions));
+            member.assigned = from_stored(topics);
         }
         // The tombstone of the member follows.
         ShareRecord::Target(_, None) | ShareRecord::Current(_, None) => {}
@@ -95,8 +97,12 @@ impl ShareGroup {
 
     pub(super) fn write_target(&self, id: &str, context: &mut StepContext) {
         let key = ShareGroupTargetAssignmentMemberKey { group_id: self.id.clone(), member_id: id.to_owned() };
-        let value =
-            ShareGroupTargetAssignmentMemberValue { topic_partitions: to_stored(&self.members[id].target) };
+        let value = ShareGroupTargetAssignmentMemberValue {
+            topic_partitions: to_stored(&self.members[id].target, |topic_id, partitions| TopicPartition {
+                topic_id,
+                partitions,
+            }),
+        };
         append(ShareRecord::Target(key, Some(value)), context);
     }
 
@@ -108,7 +114,10 @@ impl ShareGroup {
             member_epoch: member.epoch,
             previous_member_epoch: member.previous_epoch,
             state: 0,
-            assigned_partitions: to_stored(&member.assigned),
+            assigned_partitions: to_stored(&member.assigned, |topic_id, partitions| TopicPartitions {
+                topic_id,
+                partitions,
+            }),
         };
         append(ShareRecord::Current(key, Some(value)), context);
     }
@@ -169,17 +178,10 @@ fn append(record: ShareRecord, context: &mut StepContext) {
     context.append(record.encode().expect("the lengths of IDs are checked"));
 }
 
-fn to_stored(assignment: &Assignment) -> Vec<TopicPartitions> {
-    let topic = |(id, indexes): (&TopicId, &BTreeSet<i32>)| TopicPartitions {
-        topic_id: id.0,
-        partitions: indexes.iter().copied().collect(),
-    };
-    assignment.iter().map(topic).collect()
+fn to_stored<T>(assignment: &Assignment, topic: fn(Uuid, Vec<i32>) -> T) -> Vec<T> {
+    assignment.iter().map(|(id, indexes)| topic(id.0, indexes.iter().copied().collect())).collect()
 }
 
-fn from_stored(topics: Vec<TopicPartitions>) -> Assignment {
-    topics
-        .into_iter()
-        .map(|topic| (TopicId(topic.topic_id), topic.partitions.into_iter().collect()))
-        .collect()
+fn from_stored(topics: impl Iterator<Item = (Uuid, Vec<i32>)>) -> Assignment {
+    topics.map(|(id, indexes)| (TopicId(id), indexes.into_iter().collect())).collect()
 }
