@@ -72,7 +72,8 @@ class Compose(unittest.TestCase):
 
     def test_the_alerts_are_valid_and_use_documented_metrics(self):
         run(given("PROMETHEUS") / "promtool", "check", "rules", MONITORING / "alerts.yaml")
-        documented = (ROOT / "docs/metrics.md").read_text() + (ROOT / "docs/monitoring.md").read_text()
+        pages = ["docs/reference/metrics.md", "docs/operate/monitoring.md"]
+        documented = "".join((ROOT / page).read_text() for page in pages)
         for metric in re.findall(r"\b(?:tidemark|kafka|process)_\w+", (MONITORING / "alerts.yaml").read_text()):
             self.assertIn(f"`{metric}`", documented)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures a healthy client's latency and the broker's memory beside stalled connections (docs/limits.md).
+"""Measures a healthy client's latency and the broker's memory beside stalled connections.
 
 Starts the given binary on loopback with an empty data directory, once for each case. Needs Linux and confluent-kafka.
 Exits 1 if a request of the healthy client fails or takes a second.

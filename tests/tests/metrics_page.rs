@@ -1,7 +1,7 @@
-//! Generates `docs/metrics.md` from the `/metrics` response of a running broker, and tests that the page is
-//! current. The page therefore has every metric, whichever crate defines it.
+//! Generates `docs/reference/metrics.md` from the `/metrics` response of a running broker, and tests that the
+//! page is current. The page therefore has every metric, whichever crate defines it.
 
-// This test opens a socket, starts processes and reads docs/metrics.md.
+// This test opens a socket, starts processes and reads docs/reference/metrics.md.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ const INTRODUCTION: &str = "\
 <!-- Generated from a broker's /metrics response by `cargo xtask docs`. -->
 
 This page lists every metric of `/metrics`. Counters start at 0 when the process starts.
-[Monitoring](monitoring.md) describes scraping and alerts.
+[Monitoring](../operate/monitoring.md) describes scraping and alerts.
 ";
 
 /// The page's sections, each with the prefix of its metrics. A metric belongs to the longest matching prefix.
@@ -98,12 +98,12 @@ fn page(families: &BTreeMap<&str, Family<'_>>) -> String {
 #[test]
 fn generated_page_of_metrics_is_current() {
     let Some(broker) = Broker::start_own(&[]) else { return };
-    let (page, path) = (page(&families(&scrape(&broker))), root().join("docs/metrics.md"));
+    let (page, path) = (page(&families(&scrape(&broker))), root().join("docs/reference/metrics.md"));
     if std::env::var_os("TIDEMARK_UPDATE_DOCS").is_some() {
         std::fs::write(&path, &page).unwrap();
     }
     assert!(
         std::fs::read_to_string(path).unwrap() == page,
-        "docs/metrics.md is stale: run `cargo xtask docs`"
+        "docs/reference/metrics.md is stale: run `cargo xtask docs`"
     );
 }

@@ -148,7 +148,7 @@ const STEPS: &[Step] = &[
         "org.apache.kafka.tools.BrokerApiVersionsCommand",
         "",
         "",
-        "the supported APIs; see docs/apis.md",
+        "the supported APIs; see docs/reference/apis.md",
     ),
     Step(
         "kafka-configs",

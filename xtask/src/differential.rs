@@ -1,6 +1,7 @@
 //! `cargo xtask differential`: builds the broker and `tests/differential`, and runs the test.
 //!
-//! All arguments go to the test program; `--help` lists them. docs/differential-test.md describes the test.
+//! All arguments go to the test program; `--help` lists them. docs/internals/test-suites.md describes the
+//! test.
 
 use crate::{Outcome, cargo, ci};
 use std::path::Path;

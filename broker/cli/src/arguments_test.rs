@@ -27,15 +27,14 @@ fn documented_commands_parse() {
     };
     let pages = [
         read("README.md"),
-        read("docs/cli.md"),
-        read("docs/cli-records.md"),
-        read("docs/deployment.md"),
-        read("docs/durability.md"),
+        read("docs/use/command-line.md"),
+        read("docs/operate/deployment.md"),
+        read("docs/operate/durability.md"),
         read("docs/getting-started.md"),
-        read("docs/monitoring.md"),
-        read("docs/recovery.md"),
-        read("docs/settings.md"),
-        read("docs/troubleshooting.md"),
+        read("docs/operate/monitoring.md"),
+        read("docs/operate/recovery.md"),
+        read("docs/operate/settings-files.md"),
+        read("docs/operate/troubleshooting.md"),
     ];
     let text = pages.join("\n");
     let documented = [commands(EXAMPLES), commands(&text)].concat();

@@ -10,8 +10,8 @@
 //!  dynamic configs ──check_own, check_dynamic, TopicConfig::validate──► stored as given
 //! ```
 //!
-//! Deliberate differences from Kafka: `flush.messages` defaults to 1 (see docs/durability.md), and by default
-//! the broker listens on loopback and stores its data under the working directory.
+//! Deliberate differences from Kafka: `flush.messages` defaults to 1 (see docs/operate/durability.md), and by
+//! default the broker listens on loopback and stores its data under the working directory.
 
 mod broker;
 mod broker_table;

@@ -1,4 +1,4 @@
-//! Generates `docs/configuration.md` from the config tables, and tests that the page is current.
+//! Generates `docs/reference/configs.md` from the config tables, and tests that the page is current.
 
 use super::*;
 
@@ -7,7 +7,7 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from broker/model/src/config by `cargo xtask docs`. -->
 
-This page lists every config that Tidemark knows. [Settings](settings.md) describes how to set them, which
+This page lists every config that Tidemark knows. [Settings](../operate/settings-files.md) describes how to set them, which
 defaults differ from Kafka's, and what happens to other names.
 
 | update mode | how the value changes |
@@ -184,12 +184,12 @@ fn page_lists_every_config() {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "reads and writes a page of the manual")]
 fn generated_page_of_configs_is_current() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/configuration.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/configs.md");
     if std::env::var_os("TIDEMARK_UPDATE_DOCS").is_some() {
         std::fs::write(path, page()).unwrap();
     }
     assert!(
         std::fs::read_to_string(path).unwrap() == page(),
-        "docs/configuration.md is stale: run `cargo xtask docs`"
+        "docs/reference/configs.md is stale: run `cargo xtask docs`"
     );
 }

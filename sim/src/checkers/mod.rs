@@ -5,7 +5,7 @@
 //! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
 //! losses have occurred.
 //!
-//! `docs/internals/invariants.md` lists the invariants by number.
+//! `docs/simulator/invariants.md` lists the invariants by number.
 
 pub(crate) mod audits;
 pub(crate) mod context;

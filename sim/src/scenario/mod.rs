@@ -228,8 +228,8 @@ pub struct BrokerParams {
     /// forwarded port.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<i32>,
-    /// Whether an operator requests unclean elections after the faults have healed, as docs/recovery.md
-    /// advises after a disk replacement.
+    /// Whether an operator requests unclean elections after the faults have healed, as
+    /// docs/operate/recovery.md advises after a disk replacement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub operated: bool,
 }

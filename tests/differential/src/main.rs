@@ -2,8 +2,9 @@
 //!
 //! [`areas`] generates a case, which is a list of requests as JSON. A [`session`] runs the case on one broker
 //! and returns normalised responses. [`compare`] finds the differences, [`known`] recognises those that
-//! docs/compatibility.md lists, and [`shrink`] reduces every other one to a minimal case. [`search`] is the
-//! loop around them. docs/differential-test.md describes how to run the test and how to add an API.
+//! docs/reference/differences-from-kafka.md lists, and [`shrink`] reduces every other one to a minimal case.
+//! [`search`] is the loop around them. docs/internals/test-suites.md describes how to run the test and how to
+//! add an API.
 
 // A test of real processes: it uses sockets, files and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]

@@ -7,7 +7,7 @@
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
-/// The id of the difference in docs/compatibility.md.
+/// The id of the difference in docs/reference/differences-from-kafka.md.
 pub const ID: &str = "repeated-entries";
 
 /// The APIs in which Tidemark groups entries differently from Kafka.

@@ -1,6 +1,6 @@
 //! One row per API: its ACL, its handler on each type of listener, and the memory that it holds.
 //!
-//! `docs/apis.md` is generated from this table.
+//! `docs/reference/apis.md` is generated from this table.
 
 use super::api_spec::Acl::{self, Resources};
 use super::api_spec::BrokerRoute::{self, Local, Stateful};

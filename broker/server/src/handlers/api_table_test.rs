@@ -1,4 +1,4 @@
-//! Compares the API table with the advertised versions and with `docs/apis.md`.
+//! Compares the API table with the advertised versions and with `docs/reference/apis.md`.
 
 use super::*;
 use crate::handlers::ListenerType;
@@ -64,7 +64,7 @@ fn page() -> String {
         "# APIs\n\n<!-- Generated from broker/server/src/handlers/api_table.rs by `cargo xtask docs`. -->\n\n\
          The tables give the versions that each type of listener serves. A broker sends a *forwarded* request to the\n\
          active controller. The last column is what a client needs if `authorizer.class.name` is set.\n\
-         [Compatibility](compatibility.md) lists the differences from Kafka.\n\n\
+         [Compatibility](differences-from-kafka.md) lists the differences from Kafka.\n\n\
          | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
     );
     for api in rows().filter(|api| PLACEHOLDERS.iter().all(|(key, _)| *key != api.key)) {
@@ -98,12 +98,12 @@ fn page() -> String {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "reads and writes a page of the manual")]
 fn generated_page_of_apis_is_current() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/apis.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/apis.md");
     if std::env::var_os("TIDEMARK_UPDATE_DOCS").is_some() {
         std::fs::write(path, page()).unwrap();
     }
     assert!(
         std::fs::read_to_string(path).unwrap() == page(),
-        "docs/apis.md is stale: run `cargo xtask docs`"
+        "docs/reference/apis.md is stale: run `cargo xtask docs`"
     );
 }

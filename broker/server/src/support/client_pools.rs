@@ -1,5 +1,5 @@
 //! The pools of memory whose release depends on a client, and the order in which connections get it.
-//! `docs/limits.md` describes them for operators.
+//! `docs/reference/resource-limits.md` describes them for operators.
 //!
 //! A connection leases memory for a request that is still arriving, for requests that wait for their
 //! responses, and for a response until the socket has taken it. `network::progress` reports a lease as

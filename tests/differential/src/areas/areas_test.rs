@@ -23,7 +23,7 @@ fn every_api_that_tidemark_offers_to_clients_is_generated() {
     }
     let offered: BTreeSet<String> =
         protocol::supported().iter().map(|api| format!("{:?}", api.key)).collect();
-    assert_eq!(generated, offered, "docs/differential-test.md describes how to add an API");
+    assert_eq!(generated, offered, "docs/internals/test-suites.md describes how to add an API");
 }
 
 #[test]

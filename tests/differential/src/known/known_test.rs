@@ -1,11 +1,11 @@
-//! Tests that the listed differences match docs/compatibility.md and docs/compatibility-admin.md.
+//! Tests that the listed differences match docs/reference/differences-from-kafka.md.
 
 use super::*;
 
 #[test]
 fn the_compatibility_page_has_one_row_for_each_listed_difference() {
-    let read = |name: &str| std::fs::read_to_string(tidemark_tests::root().join("docs").join(name)).unwrap();
-    let page = read("compatibility.md") + "\n" + &read("compatibility-admin.md");
+    let path = tidemark_tests::root().join("docs/reference/differences-from-kafka.md");
+    let page = std::fs::read_to_string(path).unwrap();
     // The tables of differences that the test observes have an id in their first column.
     let tables = page.split("\n\n").filter(|block| block.starts_with("| id |"));
     let rows = tables.flat_map(|table| table.lines().skip(2));

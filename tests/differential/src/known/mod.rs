@@ -1,7 +1,7 @@
 //! The deliberate differences from Apache Kafka that the test can observe.
 //!
-//! Each id has a row in docs/compatibility*.md, which gives the reason. A rule matches as little as possible:
-//! the API, the field, the values, and the input that causes the difference.
+//! Each id has a row in docs/reference/differences-from-kafka.md, which gives the reason. A rule matches as
+//! little as possible: the API, the field, the values, and the input that causes the difference.
 
 mod admin;
 mod configs;
@@ -18,7 +18,7 @@ use serde_json::Value;
 
 /// A rule that recognises a listed difference. Several rules may share an id.
 pub struct Known {
-    /// The id in docs/compatibility*.md.
+    /// The id in docs/reference/differences-from-kafka.md.
     pub id: &'static str,
     /// Whether the brokers may be in different states afterwards, which ends the comparison of the case.
     pub changes_state: bool,
