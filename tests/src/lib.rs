@@ -2,8 +2,8 @@
 //! system.
 //!
 //! They cover what the simulator cannot: kcat, confluent-kafka and kafka-python work with the broker
-//! unmodified, Apache Kafka's tools read its files, and acknowledged records survive SIGKILL. Each file in
-//! `tests/tests` covers one client or tool. The Python scripts that they run are in `tests/clients`.
+//! unmodified, Apache Kafka's tools read its files, and acknowledged records survive SIGKILL. The tests are
+//! in `tests/tests/clients`. The Python scripts that they run are in `tests/clients`.
 //!
 //! * `TIDEMARK_BIN` is the binary under test. By default the debug build is built and used.
 //! * `TIDEMARK_SIM` is the simulator binary, whose checkers validate client histories. By default it is

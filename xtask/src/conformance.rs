@@ -42,28 +42,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let program = status()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
-    command.args([
-        "--test",
-        "conformance",
-        "--test",
-        "side_by_side",
-        "--test",
-        "mixed",
-        "--test",
-        "exactly_once",
-        "--test",
-        "security",
-        "--test",
-        "migration",
-        "--test",
-        "voters",
-        "--test",
-        "share_groups",
-        "--test",
-        "streams_groups",
-        "--no-fail-fast",
-        "--",
-    ]);
+    command.args(["--test", "clients", "--"]);
     command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
     // `CI=true` makes a missing client fail. If it were skipped, it would silently disappear from the table.
     command.env("TIDEMARK_BIN", program).env("TIDEMARK_PYTHON", python::with_clients()?).env("CI", "true");

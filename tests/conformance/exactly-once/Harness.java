@@ -15,7 +15,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** What the exactly-once programs share: the exchange with tests/tests/exactly_once.rs, and reading results. */
+/** What the exactly-once programs share: the exchange with tests/tests/clients/exactly_once.rs, and reading results. */
 final class Harness {
     /** A run with fewer kills does not count. */
     private static final int KILLS_MIN = 3;

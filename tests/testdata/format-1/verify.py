@@ -1,4 +1,4 @@
-"""Compares a running cluster with a manifest. tests/tests/upgrade.rs runs it.
+"""Compares a running cluster with a manifest. tests/tests/clients/upgrade.rs runs it.
 
 verify.py MANIFEST ADDRESS... [--write-more NEW_MANIFEST]
 """

@@ -2,7 +2,7 @@
 //!
 //! `testdata/schemas` holds Kafka's schemas of the declared messages (data, Apache-2.0, trunk of August
 //! 2026). [`schema`] reads them, [`generate`] builds valid messages from them without our codec, and
-//! [`subject`] lists the declared messages. The tests are in `tests/`:
+//! [`subject`] lists the declared messages. The tests are in `tests/wire`:
 //!
 //! * `schemas`: every declared field matches the schema.
 //! * `round_trips`: a generated message is byte-identical after decoding and encoding, at every version.

@@ -1,0 +1,141 @@
+//! Tests dedicated roles: a controller-only node and a broker-only node.
+
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use tidemark_tests::{binary, directory, free_port, kafka_tools, kcat, run, wait_until};
+
+/// A running node process.
+struct Node {
+    child: Child,
+}
+
+impl Node {
+    /// Formats a directory and starts the node on it.
+    fn start(dir: &Path, name: &str, settings: &[String]) -> Node {
+        let config = dir.join(format!("{name}.properties"));
+        let data = format!("log.dirs={}", dir.join(name).display());
+        std::fs::write(&config, [settings, &[data]].concat().join("\n")).expect("writing the config file");
+        let mut format = Command::new(binary());
+        format.args(["format", "--cluster-id", "rlYhqgx0RAemLeR2ZYa7xg", "--config"]).arg(&config);
+        run(&mut format, b"").expect("formatting");
+        let log = File::create(dir.join(format!("{name}.log"))).expect("creating the log file");
+        let child = Command::new(binary())
+            .arg("--config")
+            .arg(&config)
+            .stdin(Stdio::null())
+            .stderr(log)
+            .spawn()
+            .expect("the binary under test");
+        Node { child }
+    }
+
+    /// Sends SIGTERM and waits for a clean shutdown.
+    fn stop(mut self) {
+        let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
+        assert!(sent.is_ok_and(|status| status.success()));
+        let deadline = Instant::now() + Duration::from_secs(60);
+        loop {
+            if let Some(status) = self.child.try_wait().expect("polling the child process") {
+                assert!(status.success(), "{status}");
+                return;
+            }
+            assert!(Instant::now() < deadline, "the node did not stop");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Sends an HTTP GET request to a node and returns the response.
+fn http_get(port: u16, path: &str) -> String {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("connecting to the node");
+    stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a nonzero timeout");
+    write!(stream, "GET {path} HTTP/1.1\r\n\r\n").expect("sending the request");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("reading the response");
+    response
+}
+
+#[test]
+fn serial_separate_controller_and_broker_serve_clients() {
+    let _lock = crate::serial::lock();
+    if tidemark_tests::Broker::skips_own() || kcat("", &[]).is_none() {
+        return;
+    }
+    let (controllers, clients) = (free_port(), free_port());
+    let dir = directory();
+    let settings = |id: u16, role: &str, listener: &str, port: u16| {
+        vec![
+            format!("node.id={id}"),
+            format!("process.roles={role}"),
+            format!("controller.quorum.voters=1@127.0.0.1:{controllers}"),
+            "controller.listener.names=CONTROLLER".to_owned(),
+            format!("listeners={listener}://127.0.0.1:{port}"),
+        ]
+    };
+    let controller =
+        Node::start(dir.path(), "controller", &settings(1, "controller", "CONTROLLER", controllers));
+    let broker = Node::start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
+    let address = format!("127.0.0.1:{clients}");
+    // kcat exits if its first connection is refused.
+    wait_until("the broker listens", || TcpStream::connect(&address).is_ok());
+    let write = ["-P", "-t", "apart", "-p", "0", "-X", "message.timeout.ms=30000"];
+    run(&mut kcat(&address, &write).expect("checked earlier"), b"far\n").expect("kcat");
+    let read = ["-C", "-t", "apart", "-p", "0", "-e", "-q"];
+    let read = run(&mut kcat(&address, &read).expect("checked earlier"), b"").expect("kcat");
+    assert_eq!(read.text(), "far\n");
+    for port in [controllers, clients] {
+        assert!(http_get(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
+    }
+    if let Some(mut describe) = kafka_tools() {
+        // Admin clients may connect to controllers directly (KIP-919).
+        describe.arg("org.apache.kafka.tools.MetadataQuorumCommand");
+        let at = format!("127.0.0.1:{controllers}");
+        describe.args(["--bootstrap-controller", &at, "describe", "--status"]);
+        let status = run(&mut describe, b"").expect("describing the quorum").text();
+        assert!(status.contains("LeaderId:               1\n"), "{status}");
+    }
+    broker.stop();
+    controller.stop();
+}
+
+#[test]
+fn broker_without_controller_logs_it_and_is_not_ready() {
+    if tidemark_tests::Broker::skips_own() {
+        return;
+    }
+    let (controllers, clients) = (free_port(), free_port());
+    let dir = directory();
+    let settings = [
+        "node.id=2".to_owned(),
+        "process.roles=broker".to_owned(),
+        format!("controller.quorum.voters=1@127.0.0.1:{controllers}"),
+        "controller.listener.names=CONTROLLER".to_owned(),
+        format!("listeners=PLAINTEXT://127.0.0.1:{clients}"),
+    ];
+    let broker = Node::start(dir.path(), "broker", &settings);
+    let deadline = Instant::now() + Duration::from_secs(60);
+    loop {
+        let log = std::fs::read_to_string(dir.path().join("broker.log")).unwrap_or_default();
+        if log.contains("a majority of the controllers must be running") {
+            break;
+        }
+        assert!(Instant::now() < deadline, "the broker did not log the missing controller:\n{log}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    // The broker is live, so a supervisor should not restart it, but it is not ready.
+    assert!(http_get(clients, "/health").starts_with("HTTP/1.1 200"));
+    let ready = http_get(clients, "/ready");
+    assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("no active controller"), "{ready}");
+    broker.stop();
+}
