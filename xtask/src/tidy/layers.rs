@@ -147,6 +147,7 @@ const LAYERS: &[Layer] = &[
     ),
     Layer::adapter("tidemark-tests", &[]),
     Layer::adapter("tidemark-bench", &[]),
+    Layer::adapter("tidemark-bench-driver", &[]),
     Layer::adapter("tidemark-chaos", &[]),
     Layer::adapter("tidemark-wire-tests", &["tidemark-model", "tidemark-protocol", "tidemark-records"]),
     Layer::adapter(

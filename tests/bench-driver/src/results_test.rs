@@ -4,17 +4,17 @@ use super::*;
 use serde_json::{Value, json};
 
 /// A case at the row's first rate.
-pub(in crate::bench) fn case(name: &str, nodes: usize, partitions: u64) -> Case {
+pub(crate) fn case(name: &str, nodes: usize, partitions: u64) -> Case {
     let workload = WORKLOADS.iter().find(|workload| workload.name == name).expect("a workload");
     Case { workload, nodes, partitions, rate: workload.rates[0] }
 }
 
 /// A run of one second with this rate and this broker CPU time per gigabyte.
-pub(in crate::bench) fn rate(megabytes: f64, cost: f64) -> Result<Sample, String> {
+pub(crate) fn rate(megabytes: f64, cost: f64) -> Result<Sample, String> {
     sample(json!({ "seconds": 1.0, "bytes": megabytes * 1e6, "broker_cpu": cost * megabytes / 1e3 }))
 }
 
-pub(in crate::bench) fn sample(value: Value) -> Result<Sample, String> {
+pub(crate) fn sample(value: Value) -> Result<Sample, String> {
     Ok(Sample(value))
 }
 

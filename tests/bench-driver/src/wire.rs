@@ -1,6 +1,7 @@
 //! The clients of the benchmarks of the registry and the console: HTTP/1.1 and Kafka's protocol. Each sends
 //! requests that were encoded in advance, so it takes almost no CPU from the broker.
 
+use crc32c::crc32c;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, SystemTime};
@@ -143,12 +144,6 @@ pub(super) fn varint(value: i64) -> Vec<u8> {
     }
     bytes.push(rest as u8);
     bytes
-}
-
-fn crc32c(bytes: &[u8]) -> u32 {
-    let step = |crc: u32, _| (crc >> 1) ^ (0x82f6_3b78 * (crc & 1));
-    let table: Vec<u32> = (0..256).map(|byte| (0..8).fold(byte, step)).collect();
-    !bytes.iter().fold(!0, |crc: u32, byte| table[usize::from(crc as u8 ^ byte)] ^ (crc >> 8))
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, System, WORKLOADS, Workload};
-use crate::arguments;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -36,7 +35,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 
 /// Compares the release binary with Apache Kafka, and updates docs/benchmarks and the README.
 #[derive(Debug, Parser)]
-#[command(bin_name = "cargo xtask bench", args_override_self = true)]
+#[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but security, registry, console, consumer-groups and
     /// share-groups. sync-many and inline-write must stand alone
@@ -102,7 +101,12 @@ fn commit_name(word: &str) -> Result<String, &'static str> {
 
 impl Options {
     pub(super) fn parse_arguments(args: &[String]) -> Result<Options, String> {
-        let mut options: Options = arguments::parse(args)?;
+        let mut options = match Options::try_parse_from(args) {
+            Ok(options) => options,
+            // Clap would exit with 2, but xtask's code for invalid arguments is 1.
+            Err(error) if error.use_stderr() => return Err(error.to_string().trim_end().to_string()),
+            Err(help) => help.exit(),
+        };
         if let Some(name) = options.names.iter().find(|name| DISK_COSTS.contains(&name.as_str())) {
             return Err(format!("{name} takes no other argument"));
         }

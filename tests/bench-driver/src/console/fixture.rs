@@ -1,13 +1,13 @@
 //! Starts a node, and fills it with topics, groups, subjects and records.
 
-use crate::bench::Programs;
-use crate::bench::broker::{Broker, Implementation, LaunchSpec};
-use crate::bench::machine::back_page_cache_of;
-use crate::bench::registry::loads::{
+use crate::Programs;
+use crate::broker::{Broker, Implementation, LaunchSpec};
+use crate::machine::back_page_cache_of;
+use crate::registry::loads::{
     Measurement, append_schemas, avro_value, json_value, register, wait_until_ready,
 };
-use crate::bench::rows::Mode;
-use crate::bench::wire::{Connection, Request};
+use crate::rows::Mode;
+use crate::wire::{Connection, Request};
 use std::thread;
 use std::time::{Duration, Instant};
 

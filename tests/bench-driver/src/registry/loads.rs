@@ -1,11 +1,11 @@
 //! The loads of the registry's benchmark. Each starts its own brokers.
 
-use crate::bench::Programs;
-use crate::bench::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
-use crate::bench::machine::{back_page_cache_of, free_port};
-use crate::bench::rows::Mode;
-use crate::bench::usage::{SECONDS_PER_TICK, Usage, resident_peak};
-use crate::bench::wire::{Connection, Request, varint};
+use crate::Programs;
+use crate::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use crate::machine::{back_page_cache_of, free_port};
+use crate::rows::Mode;
+use crate::usage::{SECONDS_PER_TICK, Usage, resident_peak};
+use crate::wire::{Connection, Request, varint};
 use serde_json::{Value, json};
 use std::error::Error;
 use std::net::SocketAddr;
