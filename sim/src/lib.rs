@@ -1,36 +1,18 @@
 //! The deterministic simulator: a `Runtime` on madsim with simulated disks, network and clocks, plus the
 //! harness, checkers and reports.
+//!
+//! This crate connects the broker to the simulator, and re-exports the crates in the folders beside `src`.
+//! None of those depends on the server, so a change there rebuilds only this crate.
 
-// The simulator itself runs outside the simulation, so it uses real threads, files and time.
-#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
-
-#[cfg(not(madsim))]
-compile_error!(
-    "the simulator needs `--cfg madsim`: .cargo/config.toml sets it, and an environment RUSTFLAGS (even an empty \
-     one) replaces that. Unset RUSTFLAGS, or build through `cargo xtask`, which appends the flag."
-);
-
-pub mod checkers;
-pub mod clock;
 mod deprecated;
-pub mod disk;
-pub mod harness;
-pub mod history;
-pub mod memory;
-pub mod net;
-mod oracle;
-mod ports;
-pub mod random;
-mod recorder;
-mod report;
 pub mod runner;
-pub mod runtime;
-pub mod scenario;
-pub mod shrink;
 pub mod system;
-pub mod timeline;
-pub mod trace;
-pub mod workload;
 
 #[doc(hidden)]
 pub use deprecated::*;
+#[doc(inline)]
+pub use sim_checkers::{checkers, history, scenario, shrink};
+#[doc(inline)]
+pub use sim_harness::{harness, memory, timeline, workload};
+#[doc(inline)]
+pub use sim_runtime::{clock, disk, net, random, runtime, trace};

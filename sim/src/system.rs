@@ -2,25 +2,37 @@
 //!
 //! No other part of the simulator depends on the broker. Its tests are a separate binary: see `tests/system`.
 
-use crate::harness::{BrokerSpec, Format, Stop};
-use crate::ports::CONTROLLER_PORT;
-use crate::runtime::SimRuntime;
-use crate::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
-use crate::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
 use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use sasl::scram::{self, ScramUser};
-use server::{Broker, Formatting, InitialControllers, Stopped};
+use server::{Broker, Formatting, InitialControllers, StartError, Stopped};
+use sim_checkers::ports::CONTROLLER_PORT;
+use sim_checkers::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
+use sim_checkers::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
+use sim_harness::harness::{BrokerSpec, Format, Stop};
+use sim_runtime::runtime::{Boxed, SimRuntime};
 use std::future::Future;
 use std::pin::Pin;
 
 /// Runs a broker process from start to exit, with the same calls that the `tidemark` binary makes.
+#[inline(never)]
 pub fn broker(
     runtime: SimRuntime,
     spec: BrokerSpec,
     stop: Stop,
 ) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> {
     Box::pin(serve(runtime, spec, stop))
+}
+
+/// [`Broker::start`] in a box, so that the system tests do not compile the generic broker again.
+#[doc(hidden)]
+#[inline(never)]
+pub fn start_broker(
+    runtime: SimRuntime,
+    settings: BrokerSettings,
+    descriptors_max: u64,
+) -> Boxed<Result<Broker<SimRuntime>, StartError>> {
+    Box::pin(Broker::start(runtime, settings, descriptors_max))
 }
 
 async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<(), String> {
@@ -51,7 +63,7 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
             .await
             .map_err(|e| e.to_string())?;
     }
-    let broker = Broker::start(runtime, settings, spec.descriptors_max).await.map_err(|e| e.to_string())?;
+    let broker = start_broker(runtime, settings, spec.descriptors_max).await.map_err(|e| e.to_string())?;
     let stopped = tokio::select! {
         biased;
         stopped = broker.stopped() => stopped,

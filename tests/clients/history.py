@@ -1,11 +1,11 @@
-"""The history of what clients did and saw, written for the simulator's checkers (sim/src/history.rs tells the form)."""
+"""The history of what clients did and saw, in the format of sim/checkers/src/history.rs."""
 
 import json
 import threading
 import time
 
 DEFINITE = {2, 3, 10, 17, 18, 19, 21, 32, 35, 42, 43, 76, 87, 100}
-"""Error codes after which a record is certainly not in the log; the table of sim/src/history.rs."""
+"""Error codes after which a record is certainly not in the log; the table of sim/checkers/src/history.rs."""
 
 
 class History:

@@ -1,6 +1,6 @@
 //! `cargo xtask shrink`: builds the simulator and uses it to minimise a failing scenario.
 //!
-//! `sim/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
+//! `sim/runner/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
 //! `scenarios/regressions`, which should be committed with the fix.
 
 use crate::{Outcome, cargo, simulate};

@@ -1,7 +1,8 @@
 //! `cargo xtask simulate`: builds and runs the simulator.
 //!
-//! The simulator is a separate binary, because xtask must not depend on it. `sim/src/runner/arguments.rs` has
-//! its arguments. It is optimised like a release (profile `sim`) unless `--profile NAME` is given.
+//! The simulator is a separate binary, because xtask must not depend on it.
+//! `sim/runner/src/runner/arguments.rs` has its arguments. It is optimised like a release (profile `sim`)
+//! unless `--profile NAME` is given.
 
 use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};

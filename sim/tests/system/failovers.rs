@@ -122,7 +122,7 @@ impl Fixture {
         self.nodes[node].boot(move |runtime| async move {
             let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            Broker::start(runtime, settings, 1024).await.unwrap().stopped().await;
+            start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
         });
     }
 

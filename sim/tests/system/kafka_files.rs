@@ -64,7 +64,7 @@ impl Fixture {
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
         let (report, started) = oneshot::channel();
         self.node.boot(move |runtime| async move {
-            match Broker::start(runtime, settings, 1024).await {
+            match start_broker(runtime, settings, 1024).await {
                 Ok(broker) => {
                     let (stop, stopped) = oneshot::channel();
                     let _ = report.send(Ok(stop));

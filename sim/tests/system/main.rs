@@ -1,8 +1,8 @@
 //! System tests: one or three complete brokers in the simulated world, each driven through a specific
 //! situation.
 //!
-//! They are a separate test binary so that they link the broker code that is already compiled into the
-//! simulator's library. As unit tests they would compile it a second time, which takes minutes.
+//! They link the broker code that is already compiled into the simulator's library, through `start_broker`.
+//! Unit tests, or a call of the generic `Broker::start`, would compile it a second time, which takes minutes.
 
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -36,7 +36,8 @@ mod unregistered;
 mod whole_runs;
 
 use model::config::BrokerSettings;
-use server::{Broker, Stopped};
+use server::Stopped;
 use tidemark_sim::harness::CONTROLLER_PORT;
 use tidemark_sim::runtime::SimRuntime;
+use tidemark_sim::system::start_broker;
 use tidemark_sim::{disk, harness, net, random, runtime, scenario, system, trace};

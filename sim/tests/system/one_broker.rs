@@ -57,7 +57,7 @@ where
         let (broker, node) = (world.node("b1"), world.node("client"));
         let addr = SocketAddr::new(broker.ip(), 9092);
         broker.boot(move |runtime| async move {
-            Broker::start(runtime, settings(listen(addr)), 1024).await.unwrap().stopped().await;
+            start_broker(runtime, settings(listen(addr)), 1024).await.unwrap().stopped().await;
         });
         let mut client = None;
         node.boot(|runtime| {
@@ -80,7 +80,7 @@ impl Fixture {
     async fn starts(&self) -> bool {
         let listen = vec![("listeners", format!("PLAINTEXT://{}", self.addr))];
         self.broker.boot(move |runtime| async move {
-            if let Ok(broker) = Broker::start(runtime, settings(listen), 1024).await {
+            if let Ok(broker) = start_broker(runtime, settings(listen), 1024).await {
                 broker.stopped().await;
             }
         });
@@ -386,7 +386,7 @@ fn single_node_startup_waits_only_for_its_disk() {
             let (sender, result) = tokio::sync::oneshot::channel();
             broker.boot(move |runtime| async move {
                 let began = runtime.now();
-                let broker = Broker::start(runtime.clone(), settings(listen), 1024).await.unwrap();
+                let broker = start_broker(runtime.clone(), settings(listen), 1024).await.unwrap();
                 sender.send(runtime.now().since(began)).unwrap();
                 broker.stopped().await;
             });

@@ -91,7 +91,7 @@ impl Fixture {
         self.nodes[node].boot(move |runtime| async move {
             let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            let broker = Broker::start(runtime.clone(), settings, 1024).await.unwrap();
+            let broker = start_broker(runtime.clone(), settings, 1024).await.unwrap();
             let Some(seconds) = seconds else {
                 broker.stopped().await;
                 return;

@@ -35,7 +35,7 @@ fn boot(nodes: &[NodeHandle], at: usize) -> watch::Sender<bool> {
     nodes[at].boot(move |runtime| async move {
         let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-        let broker = Broker::start(runtime, settings, 1024).await.unwrap();
+        let broker = start_broker(runtime, settings, 1024).await.unwrap();
         tokio::select! { biased;
             why = broker.stopped() => panic!("the broker stopped unexpectedly: {why:?}"),
             _ = stop_requested.wait_for(|stop_requested| *stop_requested) => {}

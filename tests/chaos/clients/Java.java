@@ -144,8 +144,8 @@ public final class Java {
     }
 
     /**
-     * The lines of one file, sorted by time; sim/src/history.rs tells their form. Each is written out at once: a program
-     * that is killed leaves what it saw.
+     * The lines of one file, sorted by time; sim/checkers/src/history.rs tells their form. Each is written out at once:
+     * a program that is killed leaves what it saw.
      */
     private static final class History implements AutoCloseable {
         private final OutputStream file;

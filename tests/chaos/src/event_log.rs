@@ -1,5 +1,5 @@
-//! Records this program's part of the history: its actions on nodes and topics. `sim/src/history.rs` defines
-//! the format.
+//! Records this program's part of the history: its actions on nodes and topics. `sim/checkers/src/history.rs`
+//! defines the format.
 
 use crate::tools::path_error;
 use rustix::time::{ClockId, clock_gettime};

@@ -1,7 +1,7 @@
 //! Merges history files line by line in time order, and renumbers operations so they are unique across files.
 //!
-//! `sim/src/history.rs` defines the format. The merge reads only the time, the client and the operation
-//! number.
+//! `sim/checkers/src/history.rs` defines the format. The merge reads only the time, the client and the
+//! operation number.
 
 use crate::tools::path_error;
 use serde::{Deserialize, Serialize};

@@ -4,8 +4,11 @@ use crate::workspace::{self, Package};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The package that reads the files in `scenarios`.
+/// The package of the simulator's binary.
 pub(super) const SIMULATOR: &str = "tidemark-sim";
+
+/// The lowest package that reads the files in `scenarios`. The other readers depend on it.
+const SCENARIO_READER: &str = "tidemark-sim-checkers";
 
 /// Files that configure the build of every package.
 const BUILD_SETTINGS: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml"];
@@ -18,7 +21,7 @@ pub(super) fn packages<'a>(all: &'a [Package], changed: &[String]) -> BTreeSet<&
             return all.iter().map(|package| package.name.as_str()).collect();
         }
         if path.starts_with("scenarios/") && !path.starts_with("scenarios/mutants/") {
-            affected.insert(SIMULATOR);
+            affected.insert(SCENARIO_READER);
         }
         affected.extend(workspace::owner(all, Path::new(path)).map(|package| package.name.as_str()));
     }

@@ -12,7 +12,8 @@ fn affected(changed: &[&str]) -> String {
         ..Package::default()
     };
     let all = [
-        package(SIMULATOR, "sim", &["server"], &[]),
+        package(SIMULATOR, "sim", &["server", SCENARIO_READER], &[]),
+        package(SCENARIO_READER, "sim/checkers", &[], &[]),
         package("server", "broker/server", &["log"], &[]),
         package("log", "broker/log", &[], &["runtime-tokio"]),
         package("runtime", "broker/runtime", &[], &[]),
@@ -41,7 +42,7 @@ fn file_belongs_to_the_innermost_package() {
 
 #[test]
 fn files_outside_packages_select_their_readers() {
-    assert_eq!(affected(&["scenarios/slow_disk.toml"]), SIMULATOR);
-    assert_eq!(affected(&["Cargo.lock"]).split(' ').count(), 7);
+    assert_eq!(affected(&["scenarios/slow_disk.toml"]), "tidemark-sim tidemark-sim-checkers");
+    assert_eq!(affected(&["Cargo.lock"]).split(' ').count(), 8);
     assert_eq!(affected(&["README.md", "tests/conformance/SUITES.md", "scenarios/mutants/x.toml"]), "");
 }

@@ -26,6 +26,7 @@ fn upward_dependency_is_rejected() {
     assert!(rejected("tidemark-raft", json!({"name": "tidemark-log", "kind": null})));
     assert!(rejected("tidemark-replica", json!({"name": "tidemark-protocol", "kind": null})));
     assert!(rejected("tidemark-log", json!({"name": "tidemark-server", "kind": null})));
+    assert!(rejected("tidemark-sim-harness", json!({"name": "tidemark-server", "kind": null})));
     assert!(rejected("tidemark-server", json!({"name": "tidemark-sim", "kind": null})));
     assert!(rejected("xtask", json!({"name": "tidemark-model", "kind": null})));
     assert!(!rejected("tidemark-server", json!({"name": "tidemark-log", "kind": null})));

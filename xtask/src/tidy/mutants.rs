@@ -48,10 +48,10 @@ fn problems(mutant: &Mutant, keys: Keys, texts: &BTreeMap<&str, &str>) -> Vec<St
     }
     let file_name = format!("/{}.rs", mutant.invariant);
     let has_checker =
-        texts.keys().any(|path| path.starts_with("sim/src/checkers/") && path.ends_with(&file_name));
+        texts.keys().any(|path| path.starts_with("sim/checkers/src/checkers/") && path.ends_with(&file_name));
     // Some bugs trigger one of the broker's assertions before a checker sees their effect.
     if !has_checker && mutant.invariant != "panic" {
-        problems.push(format!("sim/src/checkers{file_name} does not exist"));
+        problems.push(format!("sim/checkers/src/checkers{file_name} does not exist"));
     }
     problems
 }

@@ -10,7 +10,7 @@ fn flagged(mutant: &str, source: &str) -> Vec<String> {
     let files = [
         file("broker/x.rs", source),
         file("scenarios/storm.toml", ""),
-        file("sim/src/checkers/acked.rs", ""),
+        file("sim/checkers/src/checkers/acked.rs", ""),
         file("scenarios/mutants/m.toml", mutant),
     ];
     check(&files).into_iter().map(|violation| format!("{}: {}", violation.path, violation.why)).collect()
@@ -42,7 +42,7 @@ fn missing_scenario_or_checker_is_reported() {
     let missing = MUTANT.replace("storm", "calm").replace("\"acked\"", "\"I1\"");
     let expected = [
         "scenarios/mutants/m.toml: scenarios/calm.toml does not exist",
-        "scenarios/mutants/m.toml: sim/src/checkers/I1.rs does not exist",
+        "scenarios/mutants/m.toml: sim/checkers/src/checkers/I1.rs does not exist",
     ];
     assert_eq!(flagged(&missing, "a.sync();"), expected);
     assert_eq!(flagged("colour = \"red\"\n", "").len(), 1);

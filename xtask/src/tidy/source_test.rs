@@ -72,12 +72,12 @@ fn tests_live_in_sibling_files() {
         NONE
     );
     assert_eq!(
-        flagged_in("sim/src/checkers/mod.rs", tests_in_sibling_files, "#[cfg(test)]\nmod forge;\n"),
+        flagged_in("sim/checkers/src/checkers/mod.rs", tests_in_sibling_files, "#[cfg(test)]\nmod forge;\n"),
         NONE
     );
     assert_eq!(
         flagged_in(
-            "sim/src/net.rs",
+            "sim/runtime/src/net.rs",
             tests_in_sibling_files,
             "#[cfg(test)]\nfn len() {}\n#[test]\nfn x() {}\n"
         ),
@@ -92,7 +92,7 @@ fn only_adapters_lift_the_bans() {
     assert_eq!(flagged(bans_enabled, lifted), [1]);
     assert_eq!(flagged_in("broker/server/src/lib.rs", bans_enabled, lifted), [1]);
     assert_eq!(flagged_in("broker/runtime-tokio/src/lib.rs", bans_enabled, lifted), NONE);
-    assert_eq!(flagged_in("sim/src/disk.rs", bans_enabled, lifted), NONE);
+    assert_eq!(flagged_in("sim/runtime/src/disk.rs", bans_enabled, lifted), NONE);
     assert_eq!(flagged_in("broker/records/src/message_test.rs", bans_enabled, lifted), NONE);
     assert_eq!(
         flagged(bans_enabled, concat!("#[expect(clippy::", "disallowed_types, reason = \"x\")]")),

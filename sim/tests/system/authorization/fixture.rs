@@ -5,7 +5,7 @@
 
 use super::requests::{self, Names};
 use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
-use crate::{Broker, BrokerSettings, CONTROLLER_PORT};
+use crate::{BrokerSettings, CONTROLLER_PORT, start_broker};
 use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::security::AclOperation::{self, All, ClusterAction, Create, Describe};
@@ -174,7 +174,7 @@ impl Fixture {
         .map(|(key, value)| (key.to_owned(), value.to_owned()));
         self.nodes[node].boot(move |runtime| async move {
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            Broker::start(runtime, settings, 1024).await.unwrap().stopped().await;
+            start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
         });
     }
 

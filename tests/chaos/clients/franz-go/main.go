@@ -93,8 +93,8 @@ func main() {
 	}
 }
 
-// history is the lines of one file, sorted by time; sim/src/history.rs tells their form. Each is written out at once: a
-// program that is killed leaves what it saw.
+// history is the lines of one file, sorted by time; sim/checkers/src/history.rs tells their form. Each is written out
+// at once: a program that is killed leaves what it saw.
 type history struct {
 	sync.Mutex
 	file       *os.File

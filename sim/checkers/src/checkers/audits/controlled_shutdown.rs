@@ -1,0 +1,83 @@
+//! Invariant I47: before a broker of a healthy cluster shuts down, the controller removes it from every ISR
+//! that has another member. It then leads no such partition, and no commit waits for it.
+
+use super::{Audited, Observation};
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Operation, Report, Seen};
+use crate::history::Call;
+use model::{BrokerId, PartitionEpoch, PartitionKey};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of the `controlled_shutdown` checker.
+#[derive(Default)]
+pub struct ControlledShutdown {
+    /// The latest ISR that a leader has applied.
+    in_sync: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
+    /// Topics whose deletion was requested. A broker that was killed meanwhile reports no removal.
+    deleted: BTreeSet<String>,
+    /// The broker that is shutting down, and the partitions whose ISR still has it.
+    stopping: Option<(BrokerId, BTreeSet<PartitionKey>)>,
+}
+
+impl Checker for ControlledShutdown {
+    fn name(&self) -> &'static str {
+        "controlled_shutdown"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I47"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Audited(Audited { what: Observation::ShutdownRequested(id), .. }) => {
+                let id = BrokerId(*id);
+                let exists = |key| context.topic(key).is_none_or(|topic| !self.deleted.contains(topic));
+                let shared = self
+                    .in_sync
+                    .iter()
+                    .filter(|(key, (_, isr))| isr.len() > 1 && isr.contains(&id) && exists(**key));
+                self.stopping = Some((id, shared.map(|(partition, _)| *partition).collect()));
+            }
+            Seen::Invoked(Operation { call: Call::DeleteTopic { topic }, .. }) => {
+                _ = self.deleted.insert(topic.clone())
+            }
+            Seen::Event { event, .. } => self.event(event, context, report),
+            _ => {}
+        }
+    }
+}
+
+impl ControlledShutdown {
+    fn event(&mut self, event: &Event, context: &Context, report: &mut Report) {
+        match event {
+            Event::InSync { partition, partition_epoch, members, .. }
+                if self.in_sync.get(partition).is_none_or(|(known, _)| known <= partition_epoch) =>
+            {
+                self.in_sync.insert(*partition, (*partition_epoch, members.clone()));
+            }
+            // The topic may have been deleted.
+            Event::Left { partition } => _ = self.in_sync.remove(partition),
+            Event::IsrWritten { partition, members, .. } => {
+                if let Some((id, left)) = &mut self.stopping
+                    && !members.contains(id)
+                {
+                    left.remove(partition);
+                }
+            }
+            Event::Stopped { broker } => {
+                let left = self.stopping.take().filter(|(id, _)| id == broker);
+                if let Some(partition) = left.as_ref().and_then(|(_, left)| left.first()) {
+                    let name = context.name(*partition);
+                    report.violation(format!("{name}: broker {broker} shut down while it was in the ISR"));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "controlled_shutdown_test.rs"]
+mod tests;

@@ -1,0 +1,79 @@
+//! The checkers of what [auditors](crate::scenario::Audit) and the harness observe: the contents of responses
+//! that the history does not record, and the times at which the broker acts.
+
+pub(crate) mod controlled_shutdown;
+pub mod fetch_sessions;
+pub(crate) mod fetch_waits;
+pub mod group_timeouts;
+pub mod lookups;
+pub(crate) mod offset_expiry;
+pub(crate) mod overdue;
+pub(crate) mod producer_ids;
+pub mod quotas;
+pub(crate) mod responses;
+pub(crate) mod same_state;
+
+use model::{Offset, PartitionKey};
+
+/// An observation of an auditor or of the harness. All times are true nanoseconds.
+#[derive(Clone, Debug)]
+pub struct Audited<'a> {
+    /// The observer's name.
+    #[doc(hidden)]
+    pub client: &'a str,
+    /// When the observed request, or the first of several, was sent.
+    #[doc(hidden)]
+    pub began: u64,
+    #[doc(hidden)]
+    pub what: Observation,
+}
+
+/// The contents of an observation.
+#[derive(Clone, Debug)]
+pub enum Observation {
+    /// A leader responded to an offset lookup.
+    Lookup(lookups::Lookup),
+    /// A fetch was sent that waits for one byte at these offsets.
+    FetchSent(Vec<(PartitionKey, Offset)>),
+    /// A fetch in a session got its response.
+    Fetched(fetch_sessions::SessionFetch),
+    /// A healthy member stopped waiting for the removal of a misbehaving member.
+    Rebalance(group_timeouts::Rebalance),
+    /// A client sent requests back to back under a quota, and one more after it removed the quota.
+    QuotaUse(quotas::QuotaUse),
+    /// InitProducerId returned this ID.
+    ProducerId(i64),
+    /// A producer's only batch was acknowledged. `expired` is whether its timestamp is older than
+    /// `producer.id.expiration.ms`.
+    ProducerWrote { id: i64, expired: bool },
+    /// DescribeProducers returned these IDs for the observer's own partition.
+    Producers(Vec<i64>),
+    /// A group's only commit was acknowledged. Without a retention time, the broker's applies.
+    OffsetCommitted { group: String, retention_ms: Option<u64> },
+    /// OffsetFetch told whether a group has an offset.
+    OffsetFetched { group: String, found: bool },
+    /// The harness asked a broker to shut down while all others were running.
+    ShutdownRequested(i32),
+    /// The harness has cut the link from this voter to the quorum leader, or with `None` restored it.
+    LinkCut(Option<i32>),
+    /// The quorum leader lost its leadership while only this voter could not reach it.
+    LeaderReplaced { leader: i32, voter: i32 },
+    /// The harness stopped waiting for the work that this text describes.
+    Overdue(String),
+    /// A response differs from the one that an auditor's model predicts, as this text describes.
+    Unexpected(String),
+    /// The state of the idle cluster differs between brokers or across a restart, as this text describes.
+    StateDiffers(String),
+    /// A client of the transactional topics has sent or received something.
+    Transactional(super::transactions::Observed),
+    /// A security client has sent or received something, or a security record was committed.
+    Security(super::security::observed::Observed),
+    /// The schema registry has responded.
+    Registry(super::registry::Observed),
+    /// The harness or an operator has observed the voters of a dynamic quorum.
+    Voters(super::quorum::voter_sets::Observed),
+    /// This member of a consumer, share or streams group has sent or received something.
+    Membership(String, super::membership::Observed),
+    /// A client of the share group has fetched, acknowledged or reset records.
+    Share(super::share::Observed),
+}

@@ -1,0 +1,98 @@
+//! I1, checked from broker events: in a durable topic, a leader commits and acknowledges only records that
+//! its current incarnation has fsynced.
+//!
+//! Followers are exempt, because one that is catching up may learn the high watermark before it has fsynced
+//! that far. This checker reports immediately what `acked_durable` finds only if power is lost at the right
+//! moment. It trusts the broker's events; `acked_durable` catches a broker whose events are wrong.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use crate::history::Note;
+use model::{Offset, PartitionKey};
+use runtime::{Acks, Event};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of the `acked_synced` checker.
+#[derive(Default)]
+pub struct AckedSynced {
+    /// Per broker and partition: the durable end offset reported by the current incarnation.
+    synced: BTreeMap<(i32, PartitionKey), Offset>,
+    /// The partitions that each broker leads.
+    leads: BTreeSet<(i32, PartitionKey)>,
+    /// Possible violations in topics whose name, and therefore durability, is not known yet.
+    pending: BTreeMap<PartitionKey, String>,
+}
+
+impl Checker for AckedSynced {
+    fn name(&self) -> &'static str {
+        "acked_synced"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I1"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                self.synced.retain(|(id, _), _| id != broker);
+                self.leads.retain(|(id, _)| id != broker);
+            }
+            Seen::Event { broker, event } => self.event(*broker, event, context, report),
+            _ => {}
+        }
+    }
+}
+
+impl AckedSynced {
+    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+        let (partition, end, what) = match event {
+            Event::Synced { partition, end } => {
+                let synced = self.synced.entry((broker, *partition)).or_default();
+                *synced = (*synced).max(end.0);
+                return;
+            }
+            Event::BecameLeader { partition, .. } => {
+                self.leads.insert((broker, *partition));
+                return;
+            }
+            Event::BecameFollower { partition, .. } => {
+                self.leads.remove(&(broker, *partition));
+                return;
+            }
+            Event::HighWatermark { partition, to } if self.leads.contains(&(broker, *partition)) => {
+                (*partition, *to, "advanced the high watermark to")
+            }
+            Event::Acknowledged { partition, end, acks: Acks::Leader | Acks::All, .. } => {
+                (*partition, *end, "acknowledged records below")
+            }
+            _ => return,
+        };
+        let synced = self.synced.get(&(broker, partition)).copied().unwrap_or_default();
+        if end > synced {
+            let text = || {
+                let name = context.name(partition);
+                format!(
+                    "{name}: broker {broker} {what} {end}, but has fsynced only up to {synced} since \
+                     it started"
+                )
+            };
+            match context.durable_by_id(partition) {
+                Some(true) => report.violation(text()),
+                Some(false) => {}
+                None => {
+                    self.pending.entry(partition).or_insert_with(text);
+                }
+            }
+        }
+        if let Some(true) = context.durable_by_id(partition)
+            && let Some(text) = self.pending.remove(&partition)
+        {
+            report.violation(text);
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "acked_synced_test.rs"]
+mod tests;

@@ -1,0 +1,45 @@
+//! Invariant I27: a broker's log directory fails only if its disk does. On a full disk, operations are
+//! rejected or wait, and the process keeps running.
+//!
+//! The check applies only to scenarios without disk failures or ignored fsyncs. In the others, it is unknown
+//! which errors a broker has seen.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use runtime::{Event, OfflineReason};
+
+/// The state of the `sound_disks` checker.
+pub struct SoundDisks {
+    /// Whether the scenario is free of disk failures.
+    sound: bool,
+}
+
+impl SoundDisks {
+    /// `sound`: see [`Scenario::has_sound_disks`](crate::scenario::Scenario::has_sound_disks).
+    pub fn new(sound: bool) -> SoundDisks {
+        SoundDisks { sound }
+    }
+}
+
+impl Checker for SoundDisks {
+    fn name(&self) -> &'static str {
+        "sound_disks"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I27"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        let Seen::Event { broker, event: Event::Fenced(why) } = seen else { return };
+        if self.sound && !matches!(why, OfflineReason::MetadataFailed | OfflineReason::Displaced) {
+            report.violation(format!(
+                "the log directory of broker {broker} failed ({why:?}), but its disk is healthy"
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "sound_disks_test.rs"]
+mod tests;

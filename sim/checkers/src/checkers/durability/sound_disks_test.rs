@@ -1,0 +1,25 @@
+//! Tests that `sound_disks` reports a log directory failure on a healthy disk, unless the cause is not the
+//! disk.
+
+use crate::checkers::Seen;
+use crate::checkers::support::history_builder::HistoryBuilder;
+use runtime::{Event, OfflineReason};
+
+#[test]
+fn log_dir_failure_on_healthy_disk_is_reported() {
+    for (sound, fence, fires) in [
+        (true, OfflineReason::SyncFailed, &["sound_disks"][..]),
+        (true, OfflineReason::WriteFailed, &["sound_disks"]),
+        (true, OfflineReason::Unreadable, &["sound_disks"]),
+        (true, OfflineReason::Damaged, &["sound_disks"]),
+        (true, OfflineReason::MetadataFailed, &[]),
+        (true, OfflineReason::Displaced, &[]),
+        (false, OfflineReason::SyncFailed, &[]),
+        (false, OfflineReason::WriteFailed, &[]),
+    ] {
+        let event = Event::Fenced(fence);
+        HistoryBuilder::on_disks(sound)
+            .seen(&Seen::Event { broker: 1, event: &event })
+            .assert_violations(fires);
+    }
+}

@@ -1,0 +1,57 @@
+//! Invariant I32: a broker that is cut off stops acting in its role.
+//!
+//! A quorum leader that no majority of the voters can reach resigns within a time limit. A fenced partition
+//! leader acknowledges no produce with acks=all, and a fenced coordinator no offset commit, if its own ISR
+//! has a healthy broker: that broker no longer fetches from it. As in Kafka, it may acknowledge if its whole
+//! ISR is cut off with it, and it may go on serving reads and acks=1.
+
+use super::Finding;
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use model::{BrokerId, PartitionKey};
+use runtime::Event;
+use std::collections::BTreeMap;
+
+/// The state of the `cut_off` checker.
+#[derive(Default)]
+pub struct CutOff {
+    /// The ISR that each broker applied last as a partition's leader.
+    in_sync: BTreeMap<(i32, PartitionKey), Vec<BrokerId>>,
+}
+
+impl Checker for CutOff {
+    fn name(&self) -> &'static str {
+        "cut_off"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I32"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Event { broker, event: Event::InSync { partition, members, .. } } => {
+                self.in_sync.insert((*broker, *partition), members.clone());
+            }
+            Seen::Liveness(Finding::StillLeads { broker, epoch, for_ms }) => report.violation(format!(
+                "broker {broker} still leads the metadata quorum in epoch {epoch}, although no majority of \
+                 the voters has reached it for {for_ms} ms"
+            )),
+            Seen::Liveness(Finding::Acknowledged { broker, partition, request, healthy }) => {
+                let mut members = self.in_sync.get(&(*broker, *partition)).into_iter().flatten();
+                if let Some(member) = members.find(|member| healthy.contains(&member.0)) {
+                    report.violation(format!(
+                        "{}: broker {broker} acknowledged {request} while it was cut off from its in-sync \
+                         replica {member}",
+                        context.name(*partition)
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "cut_off_test.rs"]
+mod tests;

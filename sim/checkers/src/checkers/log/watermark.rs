@@ -1,0 +1,131 @@
+//! Invariant I9: no record at or above the high watermark is served, and the high watermark that a client
+//! sees never decreases.
+//!
+//! Checked both in the history and in broker events. Within one incarnation, a broker's high watermark never
+//! decreases and no response exceeds it. In a page-cache topic, a power loss may discard committed records
+//! and lower the high watermark, even on followers that did not lose power. A new leader may at first report
+//! a lower value than its predecessors (KIP-207), so in replicated topics a consumer's values are compared
+//! only between two seeks.
+
+use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::history::{Call, Note, Reply};
+use model::{Offset, PartitionKey};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of the `watermark` checker.
+#[derive(Default)]
+pub struct Watermark {
+    /// Per client and partition: the highest high watermark received, and its era.
+    received: BTreeMap<(String, TopicPartition), (i64, u32)>,
+    /// Clients and partitions of replicated topics for which an `Assign` was seen.
+    assigned: BTreeSet<(String, TopicPartition)>,
+    /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
+    own: BTreeMap<(i32, PartitionKey), (Offset, u32)>,
+}
+
+impl Checker for Watermark {
+    fn name(&self) -> &'static str {
+        "watermark"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I9"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Invoked(operation) => {
+                let Call::Assign { topic, partition, .. } = &operation.call else { return };
+                if context.replicated(topic) {
+                    let key = (operation.client.clone(), (topic.clone(), *partition));
+                    self.received.remove(&key);
+                    self.assigned.insert(key);
+                }
+            }
+            Seen::Done(
+                operation,
+                Outcome::Ok(Reply::Fetched { high_watermark: high_watermark @ 0.., records, .. }),
+            ) => {
+                let Call::Fetch { topic, partition, .. } = &operation.call else { return };
+                if let Some((offset, _)) = records.last().filter(|(offset, _)| offset >= high_watermark) {
+                    report.violation(format!(
+                        "{topic}-{partition}: {} got offset {offset} at high watermark {high_watermark}",
+                        operation.client
+                    ));
+                }
+                // A recreated replica starts with a low high watermark and returns it to clients that still
+                // fetch from it.
+                let place = (topic.clone(), *partition);
+                if !context.binding(operation, topic) || context.moved(topic) || context.was_recreated(&place)
+                {
+                    return;
+                }
+                let era = context.era(topic);
+                let key = (operation.client.clone(), place);
+                if context.replicated(topic) && !self.assigned.contains(&key) {
+                    return;
+                }
+                let received = self.received.entry(key).or_insert((*high_watermark, era));
+                if received.0 > *high_watermark && received.1 == era {
+                    report.violation(format!(
+                        "{topic}-{partition}: {} got high watermark {} and then {high_watermark}",
+                        operation.client, received.0
+                    ));
+                }
+                *received = (*high_watermark, era);
+            }
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                self.own.retain(|(id, _), _| id != broker);
+            }
+            Seen::Event { broker, event } => self.event(*broker, event, context, report),
+            _ => {}
+        }
+    }
+}
+
+impl Watermark {
+    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+        match event {
+            Event::HighWatermark { partition, to } => {
+                let era = context.era_by_id(*partition).unwrap_or_default();
+                let own = self.own.entry((broker, *partition)).or_insert((*to, era));
+                if own.0 > *to && own.1 == era {
+                    report.violation(format!(
+                        "{}: broker {broker} moved its high watermark from {} back to {to}",
+                        context.name(*partition),
+                        own.0
+                    ));
+                }
+                *own = (*to, era);
+            }
+            // A later replica on this broker starts from scratch.
+            Event::Left { partition } => _ = self.own.remove(&(broker, *partition)),
+            // Committed records are truncated only after a page cache loss; `in_sync` checks that.
+            Event::Truncated { partition, end } if context.may_lose_committed(*partition) => {
+                if let Some((own, _)) = self.own.get_mut(&(broker, *partition)) {
+                    *own = (*own).min(end.0);
+                }
+            }
+            Event::Served { partition, from, to, high_watermark } => {
+                // A follower that has just started has emitted no high watermark yet and uses its
+                // checkpointed one.
+                let era = context.era_by_id(*partition).unwrap_or_default();
+                let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
+                if to > high_watermark || *high_watermark > own {
+                    report.violation(format!(
+                        "{}: broker {broker} served offsets {from} to {to} with high watermark \
+                         {high_watermark}; its last reported high watermark is {own}",
+                        context.name(*partition)
+                    ));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "watermark_test.rs"]
+mod tests;

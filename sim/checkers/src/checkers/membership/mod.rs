@@ -1,0 +1,54 @@
+//! The checkers of the groups whose coordinator assigns through heartbeats.
+
+pub(crate) mod member_commits;
+pub(crate) mod one_owner;
+
+use super::Seen;
+use super::audits::{Audited, Observation};
+use std::collections::BTreeSet;
+
+/// A topic and a partition index. Each group has its own topics.
+pub type Partition = (String, i32);
+pub type Partitions = BTreeSet<Partition>;
+
+/// What a member has sent or received. It has one request at a time, and its ID is unique among all groups.
+#[derive(Clone, Debug)]
+pub enum Observed {
+    /// A heartbeat is about to be sent. The member has given up all partitions but `owned`.
+    Sending { owned: Partitions },
+    /// The heartbeat got no response, so it may reach the coordinator at any later time.
+    Lost,
+    /// The heartbeat has succeeded. `assigned` is `None` if the response has no assignment.
+    /// `epochs_restart` is whether the group's epochs start again when it converts without members.
+    Accepted { instance: Option<String>, epoch: i32, epochs_restart: bool, assigned: Option<Partitions> },
+    /// The coordinator has rejected the member's ID or epoch, although it has sent its heartbeats in time
+    /// since the observation began.
+    Fenced,
+    /// The member has got a response that no fault explains, as this text describes.
+    Invalid(String),
+    /// An OffsetCommit has ended. Each has an offset of its own.
+    Commit { epoch: i32, partition: Partition, offset: i64, result: CommitResult },
+    /// The healthy cluster has returned a committed offset, or -1.
+    Fetched { partition: Partition, offset: i64 },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CommitResult {
+    Acknowledged,
+    Rejected,
+    Unknown,
+}
+
+/// The member ID, the time of the request and the contents of an observation.
+fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, u64, &'a Observed)> {
+    match seen {
+        Seen::Audited(Audited { began, what: Observation::Membership(member, observed), .. }) => {
+            Some((member, *began, observed))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

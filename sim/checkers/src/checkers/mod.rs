@@ -1,0 +1,536 @@
+//! The invariant checkers, one per file. Each receives all observations in order.
+//!
+//! A checker is a pure fold: it takes an observation, updates its state and reports violations. It never
+//! stops the run or hides another checker's violations. [`Checkers`] pairs invocations with completions for
+//! all of them, and maintains the shared [`Context`], such as which topics are durable and how many power
+//! losses have occurred.
+//!
+//! `docs/simulator/invariants.md` lists the invariants by number.
+
+#[doc(hidden)]
+pub mod audits;
+pub(crate) mod context;
+pub(crate) mod durability;
+pub(crate) mod groups;
+pub(crate) mod liveness;
+pub(crate) mod log;
+#[doc(hidden)]
+pub mod membership;
+#[doc(hidden)]
+pub mod quorum;
+#[doc(hidden)]
+pub mod registry;
+pub(crate) mod replication;
+#[doc(hidden)]
+pub mod security;
+#[doc(hidden)]
+pub mod share;
+#[doc(hidden)]
+pub mod support;
+#[doc(hidden)]
+pub mod transactions;
+
+pub use audits::Audited;
+pub use context::{Context, TopicPartition};
+pub use durability::recovered::{InconsistentFile, Replayed};
+pub use liveness::Finding;
+pub use liveness::bounded::Usage;
+pub use liveness::isolation::Probed;
+pub use log::sequences::Sequenced;
+pub use quorum::committed::Batch;
+pub use quorum::metadata::{Metadata, Snapshot};
+pub use support::allowed_starts::Stored;
+
+#[doc(hidden)]
+pub use crate::deprecated::checkers::*;
+use crate::history::{Call, Entry, Note, Reply, Step, Value};
+use durability::{acked_durable, acked_offset, acked_synced, definite_error, recovered, sound_disks};
+use groups::{committed_offsets, owners, passed_over};
+use liveness::{bounded, cut_off, isolation, majority_progress, quiet};
+use log::{in_range, log_starts, one_log, one_record, order, polls, sequences, tombstones, watermark};
+use model::{Offset, PartitionKey, TopicId};
+use quorum::{
+    committed, configs, image, one_topic, one_vote, only_the_dead, quorum_epochs, snapshot_below,
+    stable_leadership, stale_epochs,
+};
+use replication::{complete_leader, in_sync, log_matching, one_leader, partition_epochs, settled};
+use runtime::{Event, OfflineReason};
+use std::collections::BTreeMap;
+use support::allowed_starts::AllowedStarts;
+
+/// Checks one invariant.
+pub trait Checker: Send {
+    /// The checker's file name, which identifies it in reports and mutants.
+    fn name(&self) -> &'static str;
+    /// The invariant's ID, such as `I1`.
+    fn invariant(&self) -> &'static str;
+    /// Processes one observation.
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report);
+}
+
+/// An observation that is passed to the checkers.
+#[derive(Debug)]
+pub enum Seen<'a> {
+    /// A client started an operation.
+    Invoked(&'a Operation),
+    /// A client's operation completed. Some operations never complete.
+    Done(&'a Operation, Outcome<'a>),
+    /// A broker fault or lifecycle change, or the start of a phase.
+    Note(&'a Note),
+    /// A client learned a topic ID that no client had seen before.
+    Topic {
+        /// Topic ID.
+        id: TopicId,
+        /// Topic name.
+        name: &'a str,
+    },
+    /// A broker emitted an event.
+    Event {
+        /// Broker ID.
+        broker: i32,
+        /// The event.
+        event: &'a Event,
+    },
+    /// The contents of a broker's disk just before the broker starts, as read by the simulator's own parser.
+    Replayed {
+        /// Broker ID.
+        broker: i32,
+        /// The log of each partition.
+        logs: &'a BTreeMap<PartitionKey, Replayed>,
+        /// The cluster metadata on the disk.
+        metadata: &'a Metadata,
+    },
+    /// A broker has just reported that a metadata snapshot is durable.
+    Snapshotted {
+        /// Broker ID.
+        broker: i32,
+        /// The cluster metadata now on its disk.
+        metadata: &'a Metadata,
+    },
+    /// A broker has just advanced a log start offset.
+    Trimmed {
+        /// Broker ID.
+        broker: i32,
+        /// The partition.
+        partition: PartitionKey,
+        /// The new log start offset.
+        start: Offset,
+        /// The batches on disk, including those below `start` that are not deleted yet.
+        stored: &'a [Stored],
+        /// The latest time that the broker's wall clock has shown, in milliseconds since the epoch.
+        now_ms: i64,
+    },
+    /// Each file on a broker's disk was compared with its expected contents.
+    Scrubbed {
+        /// Broker ID.
+        broker: i32,
+        /// The files that differ.
+        rubbish: &'a [InconsistentFile],
+    },
+    /// The cluster did not recover in time after all faults had healed.
+    Stuck {
+        /// A description of the step that did not complete.
+        what: &'a str,
+    },
+    /// A sample of a broker's resource usage.
+    Usage {
+        /// Broker ID.
+        broker: i32,
+        /// The sample.
+        usage: &'a Usage,
+    },
+    /// A probe's request has ended.
+    Probed(&'a Probed<'a>),
+    /// An auditor or the harness has observed something that the history does not record.
+    Audited(&'a Audited<'a>),
+    /// The harness found something in the liveness phase.
+    Liveness(&'a Finding<'a>),
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug)]
+pub enum Outcome<'a> {
+    /// The operation succeeded.
+    Ok(&'a Reply),
+    /// The operation definitely had no effect.
+    Fail(&'a str),
+    /// The outcome is unknown.
+    Info(&'a str),
+}
+
+/// An operation that a client started.
+#[derive(Clone, Debug)]
+pub struct Operation {
+    /// The client's name.
+    pub client: String,
+    /// The operation ID in the history.
+    pub id: u64,
+    /// The request.
+    pub call: Call,
+    /// The [era](Context::era) of its topic when the operation started.
+    pub era: u32,
+}
+
+impl Operation {
+    /// The produced values; empty for other operations.
+    pub fn values(&self) -> &[Value] {
+        match &self.call {
+            Call::Produce { values, .. } => values,
+            _ => &[],
+        }
+    }
+}
+
+/// A violation of an invariant.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Violation {
+    /// The invariant's ID, such as `I1`.
+    pub invariant: String,
+    /// The checker's name.
+    pub checker: String,
+    /// Time of detection, in nanoseconds.
+    pub time: u64,
+    /// A description of the violation.
+    pub what: String,
+}
+
+/// Collects violations, keeping the first few of each checker.
+#[derive(Debug, Default)]
+pub struct Report {
+    violations: Vec<Violation>,
+    /// The current checker's new violations, not yet labelled with its name.
+    pending: Vec<String>,
+    now: u64,
+}
+
+/// Maximum violations kept per checker. Later ones are usually consequences of the first.
+const VIOLATIONS_PER_CHECKER_MAX: usize = 5;
+
+impl Report {
+    /// Reports a violation for the current checker.
+    pub fn violation(&mut self, what: impl Into<String>) {
+        self.pending.push(what.into());
+    }
+
+    /// Labels the pending violations with the checker that has just run.
+    fn attribute(&mut self, invariant: &str, checker: &str) {
+        for what in self.pending.drain(..) {
+            if self.violations.iter().filter(|v| v.checker == checker).count() < VIOLATIONS_PER_CHECKER_MAX {
+                self.violations.push(Violation {
+                    invariant: invariant.to_string(),
+                    checker: checker.to_string(),
+                    time: self.now,
+                    what,
+                });
+            }
+        }
+    }
+
+    /// The violations, in order of detection.
+    pub fn violations(&self) -> &[Violation] {
+        &self.violations
+    }
+}
+
+/// Facts about the scenario that the checkers need in advance.
+#[derive(Clone, Copy, Debug)]
+pub struct Expected {
+    /// Each broker's resource limits.
+    pub budget: Usage,
+    /// Number of voters in the metadata quorum.
+    pub voters: usize,
+    /// See [`Scenario::is_calm`](crate::scenario::Scenario::is_calm).
+    pub calm: bool,
+    /// See [`Scenario::has_sound_disks`](crate::scenario::Scenario::has_sound_disks).
+    pub sound: bool,
+}
+
+/// A registered checker.
+struct RegisteredChecker {
+    checker: Box<dyn Checker>,
+    /// Whether the checker receives broker events, which are most of all observations.
+    wants_events: bool,
+}
+
+/// Registers a checker that receives broker events.
+fn with_events(checker: impl Checker + 'static) -> RegisteredChecker {
+    RegisteredChecker { checker: Box::new(checker), wants_events: true }
+}
+
+/// Registers a checker that does not receive broker events.
+fn without_events(checker: impl Checker + 'static) -> RegisteredChecker {
+    RegisteredChecker { checker: Box::new(checker), wants_events: false }
+}
+
+/// All checkers of one run or one history.
+pub struct Checkers {
+    checkers: Vec<RegisteredChecker>,
+    open: BTreeMap<u64, Operation>,
+    context: Context,
+    report: Report,
+}
+
+impl Checkers {
+    /// The checkers that need only a history.
+    pub fn of_history() -> Checkers {
+        Checkers::of_clients(false)
+    }
+
+    /// The checkers of client operations. `calm` is whether every live broker is always reachable.
+    fn of_clients(calm: bool) -> Checkers {
+        let mut checkers = Checkers::with(vec![
+            without_events(acked_durable::AckedDurable::default()),
+            without_events(tombstones::Tombstones::default()),
+            without_events(one_record::OneRecord::default()),
+            without_events(acked_offset::AckedOffset::default()),
+            without_events(order::Order::default()),
+            with_events(watermark::Watermark::default()),
+            without_events(polls::Polls::default()),
+            without_events(in_range::InRange::default()),
+            without_events(one_log::OneLog::default()),
+            without_events(owners::Owners::default()),
+            without_events(passed_over::PassedOver::default()),
+            without_events(committed_offsets::CommittedOffsets::new(calm)),
+            with_events(definite_error::DefiniteError::default()),
+            without_events(configs::Configs::default()),
+        ]);
+        checkers.context.starts = AllowedStarts::trusting_brokers();
+        checkers
+    }
+
+    /// The checkers of client operations, plus those that inspect broker events and disks.
+    pub fn of_simulation(expected: &Expected) -> Checkers {
+        let Expected { budget, voters, calm, sound } = *expected;
+        let mut all = Checkers::of_clients(calm);
+        all.context.starts = AllowedStarts::default();
+        all.checkers.extend([
+            with_events(acked_synced::AckedSynced::default()),
+            without_events(log_matching::LogMatching::default()),
+            with_events(complete_leader::CompleteLeader::default()),
+            with_events(in_sync::InSync::default()),
+            with_events(log_starts::LogStarts::default()),
+            with_events(one_leader::OneLeader::default()),
+            with_events(one_vote::OneVote::default()),
+            without_events(one_topic::OneTopic::default()),
+            with_events(committed::Committed::new(voters)),
+            with_events(quorum::voter_sets::VoterSets::default()),
+            with_events(quorum_epochs::QuorumEpochs::default()),
+            with_events(snapshot_below::SnapshotBelow::default()),
+            without_events(image::Image::default()),
+            with_events(stale_epochs::StaleEpochs::default()),
+            with_events(partition_epochs::PartitionEpochs::default()),
+            without_events(sequences::Sequences),
+            with_events(only_the_dead::OnlyTheDead::new(calm)),
+            with_events(recovered::Recovered::default()),
+            without_events(quiet::Quiet),
+            without_events(majority_progress::MajorityProgress),
+            with_events(cut_off::CutOff::default()),
+            without_events(isolation::Isolation),
+            with_events(settled::Settled::default()),
+            with_events(sound_disks::SoundDisks::new(sound)),
+            with_events(stable_leadership::StableLeadership::default()),
+            without_events(bounded::Bounded::new(budget)),
+            without_events(audits::lookups::Lookups::default()),
+            without_events(audits::fetch_sessions::FetchSessions),
+            with_events(audits::fetch_waits::FetchWaits::default()),
+            without_events(audits::group_timeouts::GroupTimeouts),
+            without_events(audits::quotas::Quotas),
+            without_events(audits::producer_ids::ProducerIds::default()),
+            without_events(audits::offset_expiry::OffsetExpiry::default()),
+            with_events(audits::controlled_shutdown::ControlledShutdown::default()),
+            without_events(audits::overdue::Overdue),
+            without_events(audits::responses::Responses),
+            without_events(audits::same_state::SameState),
+            without_events(quorum::controller_rules::ControllerRules::default()),
+            without_events(transactions::committed_reads::CommittedReads),
+            without_events(transactions::atomicity::Atomicity),
+            without_events(transactions::acked_commits::AckedCommits),
+            without_events(transactions::stable_offsets::StableOffsets::default()),
+            without_events(transactions::fencing::Fencing::default()),
+            without_events(transactions::exactly_once::ExactlyOnce::default()),
+            without_events(transactions::unique_records::UniqueRecords),
+            without_events(transactions::read_cycles::ReadCycles::default()),
+            with_events(transactions::producer_errors::ProducerErrors::default()),
+            with_events(transactions::decided_markers::DecidedMarkers::default()),
+            without_events(security::authorization::Authorization),
+            without_events(security::authentication::Authentication),
+            without_events(security::security_changes::SecurityChanges::default()),
+            without_events(security::security_progress::SecurityProgress),
+            without_events(registry::schema_ids::SchemaIds::default()),
+            without_events(registry::subject_versions::SubjectVersions::default()),
+            without_events(membership::one_owner::OneOwner::default()),
+            without_events(membership::member_commits::MemberCommits::default()),
+            without_events(share::share_deliveries::ShareDeliveries::default()),
+            with_events(share::share_locks::ShareLocks::default()),
+        ]);
+        all
+    }
+
+    fn with(checkers: Vec<RegisteredChecker>) -> Checkers {
+        Checkers { checkers, open: BTreeMap::new(), context: Context::default(), report: Report::default() }
+    }
+
+    /// A single checker, which receives every observation.
+    #[cfg(test)]
+    fn only(checker: impl Checker + 'static) -> Checkers {
+        Checkers::with(vec![with_events(checker)])
+    }
+
+    /// Permits the losses that `unclean.leader.election.enable=true` permits.
+    pub fn allow_unclean_elections(&mut self) {
+        self.context.unclean = Some(Default::default());
+    }
+
+    /// The violations found so far.
+    pub fn violations(&self) -> &[Violation] {
+        self.report.violations()
+    }
+
+    /// The conditions that decide whether time limits apply.
+    #[doc(hidden)]
+    pub fn conditions(&mut self) -> &mut support::conditions::Conditions {
+        &mut self.context.conditions
+    }
+
+    /// The latest committed ACLs, credentials and tokens, if the run tracks them.
+    #[doc(hidden)]
+    pub fn committed_security(&self) -> &security::state::SecurityState {
+        self.context.security.latest()
+    }
+
+    /// Registers the name of a topic ID.
+    pub fn learn(&mut self, id: TopicId, name: &str) {
+        if self.context.names.insert(id, name.to_string()).is_none() {
+            self.see(&Seen::Topic { id, name });
+        }
+    }
+
+    /// Processes one history entry.
+    pub fn entry(&mut self, entry: &Entry) {
+        self.context.now = entry.time;
+        match &entry.step {
+            Step::Invoke { call } => {
+                if let Call::CreateTopic { topic, durable, replicas, min_insync, .. } = call {
+                    self.context.durable.entry(topic.clone()).or_insert(*durable);
+                    if *replicas > 1 {
+                        self.context.replicated.entry(topic.clone()).or_insert(*min_insync as usize);
+                    }
+                }
+                if let Call::MovePartition { topic, .. } = call {
+                    self.context.mark_reassigned(topic);
+                }
+                self.context.starts.invoked(call);
+                let operation = Operation {
+                    client: entry.client.clone(),
+                    id: entry.op,
+                    call: call.clone(),
+                    era: call.topic().map_or(0, |topic| self.context.era(topic)),
+                };
+                self.see(&Seen::Invoked(&operation));
+                self.open.insert(entry.op, operation);
+            }
+            Step::Ok { reply } => self.done(entry.op, Outcome::Ok(reply)),
+            Step::Fail { error } => self.done(entry.op, Outcome::Fail(error)),
+            Step::Info { error } => self.done(entry.op, Outcome::Info(error)),
+            Step::Note { note } => {
+                if let Note::PowerLost { broker } = note {
+                    self.context.power_losses += 1;
+                    self.context.cache_lost(*broker);
+                }
+                if let Note::Killed { .. } | Note::PowerLost { .. } | Note::Stopped { .. } = note {
+                    self.context.conditions.fault();
+                }
+                self.see(&Seen::Note(note));
+            }
+        }
+    }
+
+    /// Completes an operation. A completion without an invocation is an error in the history, not in the
+    /// broker, and is ignored.
+    fn done(&mut self, op: u64, outcome: Outcome<'_>) {
+        if let Some(operation) = self.open.remove(&op) {
+            if let Outcome::Ok(reply) = outcome {
+                self.context.starts.on_response(&operation.call, reply);
+            }
+            self.see(&Seen::Done(&operation, outcome));
+        }
+    }
+
+    /// Processes an observation, made at `now`, that is not a history entry.
+    pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
+        self.context.now = now;
+        let context = &mut self.context;
+        if let (Some(unclean), Seen::Event { broker, event }) = (&mut context.unclean, seen) {
+            unclean.observe(*broker, event);
+        }
+        if let Some((_, _, observed)) = transactions::observed(seen) {
+            context.transactions.observe(now, observed, &context.starts);
+        }
+        let place = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
+            names.get(&key.topic).map(|name| (name.clone(), key.index.0))
+        };
+        match seen {
+            Seen::Event {
+                broker,
+                event: Event::InSync { partition, epoch, partition_epoch, members },
+                ..
+            } => {
+                let members = members.iter().map(|id| id.0);
+                context.exposure.in_sync(*partition, (*broker, *epoch), *partition_epoch, members);
+            }
+            Seen::Event {
+                broker,
+                event:
+                    Event::Fenced(
+                        OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable,
+                    ),
+            } => {
+                context.cache_lost(*broker);
+            }
+            Seen::Event { event: Event::IsrWritten { partition, partition_epoch, .. }, .. } => {
+                context.exposure.decided(*partition, *partition_epoch);
+            }
+            Seen::Event { event: Event::Recovered { partition, start, .. }, .. } => {
+                if let Some(place) = place(&context.names, partition) {
+                    context.starts.on_recovered(place, *start);
+                }
+            }
+            Seen::Event {
+                event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
+                ..
+            } if epoch.0 > 0 => context.conditions.leader_changed(now),
+            Seen::Event { event: Event::Left { partition }, .. } => {
+                context.left.extend(place(&context.names, partition));
+            }
+            Seen::Trimmed { partition, start, stored, now_ms, .. } => {
+                if let Some(place) = place(&context.names, partition) {
+                    context.starts.on_start_advanced(place, *start, stored, *now_ms);
+                }
+            }
+            _ => {}
+        }
+        self.see(seen);
+    }
+
+    fn see(&mut self, seen: &Seen<'_>) {
+        self.report.now = self.context.now;
+        if self.context.conditions.tracks_security {
+            self.context.security.observe(self.context.now, seen);
+        }
+        let is_event = matches!(seen, Seen::Event { .. });
+        for RegisteredChecker { checker, wants_events } in &mut self.checkers {
+            if is_event && !*wants_events {
+                continue;
+            }
+            checker.see(seen, &self.context, &mut self.report);
+            // Get the checker's name only when needed: the calls cost more than most checks.
+            if !self.report.pending.is_empty() {
+                self.report.attribute(checker.invariant(), checker.name());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

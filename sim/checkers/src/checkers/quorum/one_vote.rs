@@ -1,0 +1,40 @@
+//! Invariant I14: a voter votes for at most one candidate per epoch, even across restarts.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use model::{BrokerId, LeaderEpoch, PartitionKey};
+use runtime::Event;
+use std::collections::BTreeMap;
+
+/// The state of the `one_vote` checker.
+#[derive(Default)]
+pub struct OneVote {
+    votes: BTreeMap<(PartitionKey, LeaderEpoch, i32), BrokerId>,
+}
+
+impl Checker for OneVote {
+    fn name(&self) -> &'static str {
+        "one_vote"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I14"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Seen::Event { broker, event: Event::Voted { partition, epoch, candidate } } = seen else {
+            return;
+        };
+        let first = self.votes.entry((*partition, *epoch, *broker)).or_insert(*candidate);
+        if first != candidate {
+            report.violation(format!(
+                "{}: broker {broker} voted for {candidate} in epoch {epoch} after voting for {first}",
+                context.name(*partition)
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "one_vote_test.rs"]
+mod tests;

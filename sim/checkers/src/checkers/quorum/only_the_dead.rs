@@ -1,0 +1,84 @@
+//! Invariant I25: the active controller does not fence a broker whose process is running.
+//!
+//! A refused connection always means that no process is listening. Missed heartbeats may have other causes,
+//! except in calm scenarios, where the only faults are process exits and broken connections. A process that
+//! is shutting down may refuse connections before it exits, so a fencing is checked after a grace period.
+
+use crate::checkers::audits::{Audited, Observation};
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use crate::history::Note;
+use model::BrokerEpoch;
+use runtime::{Event, FencingReason};
+use std::collections::BTreeMap;
+
+/// Grace period, in nanoseconds, in which a process that refuses connections may finish its requests and
+/// close its logs.
+const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
+
+/// The state of the `only_the_dead` checker.
+pub struct OnlyTheDead {
+    /// Whether a broker can be unresponsive only because its process is dead.
+    calm: bool,
+    /// The broker whose link to the active controller the harness has cut.
+    cut_off: Option<i32>,
+    /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
+    serving: BTreeMap<i32, BrokerEpoch>,
+    /// Running brokers that were fenced, with the time and the reason.
+    fenced: BTreeMap<i32, (u64, FencingReason)>,
+}
+
+impl OnlyTheDead {
+    pub(crate) fn new(calm: bool) -> OnlyTheDead {
+        OnlyTheDead { calm, cut_off: None, serving: BTreeMap::new(), fenced: BTreeMap::new() }
+    }
+
+    fn check(&mut self, now: u64, report: &mut Report) {
+        self.fenced.retain(|broker, (at, sign)| {
+            let in_grace_period = now <= *at + SHUTDOWN_GRACE_NANOS;
+            if !in_grace_period {
+                report.violation(format!(
+                    "broker {broker} was fenced ({sign:?}) at {at} ns but is still running"
+                ));
+            }
+            in_grace_period
+        });
+    }
+}
+
+impl Checker for OnlyTheDead {
+    fn name(&self) -> &'static str {
+        "only_the_dead"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I25"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Event { event: Event::Started { broker, epoch }, .. } => {
+                self.serving.insert(broker.0, *epoch);
+            }
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                self.serving.remove(broker);
+                self.fenced.remove(broker);
+            }
+            Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
+                let is_conclusive =
+                    *sign == FencingReason::Refused || (self.calm && self.cut_off != Some(broker.0));
+                let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
+                if is_conclusive && serves {
+                    self.fenced.entry(broker.0).or_insert((context.now, *sign));
+                }
+            }
+            Seen::Audited(Audited { what: Observation::LinkCut(voter), .. }) => self.cut_off = *voter,
+            _ => {}
+        }
+        self.check(context.now, report);
+    }
+}
+
+#[cfg(test)]
+#[path = "only_the_dead_test.rs"]
+mod tests;

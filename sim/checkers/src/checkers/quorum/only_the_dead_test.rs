@@ -1,0 +1,63 @@
+//! Tests that `only_the_dead` reports the fencing of a live broker, but not of a dead or stopping one.
+
+use crate::checkers::Seen;
+use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::history::Note;
+use model::{BrokerEpoch, BrokerId};
+use runtime::{Event, FencingReason};
+
+fn serves_as(builder: HistoryBuilder, epoch: i64) -> HistoryBuilder {
+    let event = Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(epoch) };
+    builder.seen(&Seen::Event { broker: 1, event: &event })
+}
+
+fn serves(builder: HistoryBuilder) -> HistoryBuilder {
+    serves_as(builder, 7)
+}
+
+fn fenced(builder: HistoryBuilder, sign: FencingReason) -> HistoryBuilder {
+    let event = Event::BrokerFenced { broker: BrokerId(1), epoch: BrokerEpoch(7), sign };
+    builder.seen(&Seen::Event { broker: 2, event: &event })
+}
+
+/// Advances past the grace period and triggers the check.
+fn after_grace_period(builder: HistoryBuilder) -> HistoryBuilder {
+    builder.later(20).note(Note::Killed { broker: 3 })
+}
+
+#[test]
+fn fencing_live_broker_is_reported() {
+    for (calm, sign, fires) in [
+        (true, FencingReason::Refused, &["only_the_dead"][..]),
+        (true, FencingReason::Unanswered, &["only_the_dead"]),
+        (true, FencingReason::Silent, &["only_the_dead"]),
+        (false, FencingReason::Refused, &["only_the_dead"]),
+        (false, FencingReason::Unanswered, &[]),
+        (false, FencingReason::Silent, &[]),
+    ] {
+        after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).later(5), sign))
+            .assert_violations(fires);
+    }
+}
+
+#[test]
+fn fencing_dead_or_stopping_broker_passes() {
+    let serving = || serves(HistoryBuilder::topic(true)).later(5);
+    let dead = || serving().note(Note::Killed { broker: 1 });
+    after_grace_period(fenced(dead(), FencingReason::Refused)).assert_violations(&[]);
+    after_grace_period(fenced(serving(), FencingReason::Refused).later(3).note(Note::Stopped { broker: 1 }))
+        .assert_violations(&[]);
+    after_grace_period(fenced(serves_as(dead(), 8).later(5), FencingReason::Refused)).assert_violations(&[]);
+    after_grace_period(fenced(serving().power_lost(), FencingReason::Silent)).assert_violations(&[]);
+    after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused))
+        .assert_violations(&["only_the_dead"]);
+}
+
+#[test]
+fn only_the_broker_with_a_cut_link_may_be_fenced() {
+    use crate::checkers::audits::Observation::LinkCut;
+    for (cut, fires) in [(Some(1), &[][..]), (Some(3), &["only_the_dead"]), (None, &["only_the_dead"])] {
+        let builder = serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut));
+        after_grace_period(fenced(builder, FencingReason::Unanswered)).assert_violations(fires);
+    }
+}

@@ -1,0 +1,185 @@
+//! Invariant I52: a quorum whose voters change never has two disjoint majorities (KIP-853).
+//!
+//! * Each voter set in a log differs from the previous one by at most one voter.
+//! * A leader appends a new set only when the previous set and a record of its own epoch are committed.
+//! * A leader was elected by a majority of the latest set in its log.
+//! * A snapshot has the set that was committed at its end.
+//! * An acknowledged change is committed, and the idle cluster describes the latest committed set.
+//!
+//! `committed` checks that each commit has a majority of the voter set.
+
+use super::committed::METADATA;
+use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
+use crate::checkers::audits::{Audited, Observation};
+use crate::checkers::{Checker, Context, Report, Seen};
+use model::{LeaderEpoch, Offset};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What the harness or an operator has observed about the voters.
+#[derive(Clone, Debug)]
+pub enum Observed {
+    /// A node's files, after one of its events.
+    Files(i32, VoterFiles),
+    /// AddRaftVoter or RemoveRaftVoter has succeeded.
+    Changed { replica: Replica, added: bool },
+    /// DescribeQuorum has returned these voters, and no change was in progress.
+    Described(Voters),
+}
+
+/// The state of the `voter_sets` checker.
+#[derive(Default)]
+pub(crate) struct VoterSets {
+    nodes: BTreeMap<i32, Node>,
+    /// The replicas that have voted for each candidate of each epoch.
+    votes: BTreeMap<(LeaderEpoch, i32), BTreeSet<Replica>>,
+    /// The committed sets by offset, each with the time of its commit.
+    committed: BTreeMap<Offset, (Voters, u64)>,
+    high_watermark: Offset,
+}
+
+#[derive(Default)]
+struct Node {
+    files: VoterFiles,
+    /// The epoch that the node has just won. Its files follow.
+    elected: Option<LeaderEpoch>,
+    leadership: Option<Leadership>,
+}
+
+#[derive(Default)]
+struct Leadership {
+    /// The offset of the epoch's first record.
+    start: Option<Offset>,
+    high_watermark: Offset,
+}
+
+impl Checker for VoterSets {
+    fn name(&self) -> &'static str {
+        "voter_sets"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I52"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Event { broker, event } => self.event(*broker, event, context.now),
+            Seen::Audited(Audited { began, what: Observation::Voters(observed), .. }) => match observed {
+                Observed::Files(broker, files) => self.files(*broker, files, report),
+                Observed::Changed { replica, added } => self.check_change(*replica, *added, *began, report),
+                Observed::Described(voters) => self.check_description(voters, report),
+            },
+            _ => {}
+        }
+    }
+}
+
+impl VoterSets {
+    fn event(&mut self, broker: i32, event: &Event, now: u64) {
+        // A static quorum has no nodes here.
+        let Some(node) = self.nodes.get_mut(&broker) else { return };
+        match event {
+            Event::Voted { partition: METADATA, epoch, candidate } => {
+                let replica = node.files.directory.map(|directory| (broker, directory));
+                self.votes.entry((*epoch, candidate.0)).or_default().extend(replica);
+            }
+            Event::BecameLeader { partition: METADATA, epoch } => {
+                (node.elected, node.leadership) = (Some(*epoch), Some(Leadership::default()));
+            }
+            Event::BecameFollower { partition: METADATA, .. }
+            | Event::Recovered { partition: METADATA, .. } => node.leadership = None,
+            Event::Appended { partition: METADATA, base, .. } => {
+                if let Some(leadership) = &mut node.leadership {
+                    leadership.start.get_or_insert(*base);
+                }
+            }
+            Event::HighWatermark { partition: METADATA, to } => {
+                if let Some(leadership) = &mut node.leadership {
+                    leadership.high_watermark = *to;
+                }
+                if *to > self.high_watermark {
+                    let sets = node.files.log.range(self.high_watermark..*to);
+                    self.committed.extend(sets.map(|(offset, voters)| (*offset, (voters.clone(), now))));
+                    self.high_watermark = *to;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn files(&mut self, broker: i32, files: &VoterFiles, report: &mut Report) {
+        // A process may have died between persisting a vote and reporting it.
+        if let Some((vote, directory)) = files.vote.zip(files.directory) {
+            self.votes.entry(vote).or_default().insert((broker, directory));
+        }
+        if let Some((end, voters)) = files.snapshot.as_ref().filter(|(end, _)| *end > Offset::ZERO)
+            && self.committed.range(..end).next_back().is_none_or(|(_, (committed, _))| committed != voters)
+        {
+            report.violation(format!(
+                "broker {broker}: snapshot {end} has the voters {}, which were not committed there",
+                list(voters)
+            ));
+        }
+        let node = self.nodes.entry(broker).or_default();
+        for (offset, voters) in files.log.iter().filter(|(at, set)| node.files.log.get(at) != Some(set)) {
+            let Some(previous) = files.below(*offset).filter(|previous| *previous != voters) else {
+                continue;
+            };
+            let change = format!("the voters {} to {} at offset {offset}", list(previous), list(voters));
+            if previous.symmetric_difference(voters).count() > 1 {
+                report.violation(format!("the log of broker {broker} changes {change} in one step"));
+            }
+            if let Some(Leadership { start, high_watermark }) = node.leadership
+                && (start.is_none_or(|start| start >= high_watermark)
+                    || files.log.range(..offset).any(|(earlier, _)| *earlier >= high_watermark))
+            {
+                report.violation(format!(
+                    "broker {broker} changed {change} before it had committed the previous set and a record \
+                     of its epoch: its high watermark is {high_watermark}"
+                ));
+            }
+        }
+        if let Some(epoch) = node.elected.take() {
+            let votes = self.votes.entry((epoch, broker)).or_default();
+            let voters = files.latest().cloned().unwrap_or_default();
+            if !is_majority(votes, &voters) {
+                report.violation(format!(
+                    "broker {broker} became leader of epoch {epoch} with the votes of {}, but its voters are {}",
+                    list(votes),
+                    list(&voters)
+                ));
+            }
+        }
+        node.files = files.clone();
+    }
+
+    /// A set that was the latest committed one at some time during the request must reflect the change.
+    fn check_change(&self, replica: Replica, added: bool, began: u64, report: &mut Report) {
+        for (voters, committed_at) in self.committed.values().rev() {
+            if voters.contains(&replica) == added {
+                return;
+            }
+            if *committed_at < began {
+                break;
+            }
+        }
+        let change = if added { "addition" } else { "removal" };
+        report.violation(format!("the {change} of voter {} was acknowledged, but not committed", replica.0));
+    }
+
+    fn check_description(&self, voters: &Voters, report: &mut Report) {
+        let committed = self.committed.values().next_back().map(|(set, _)| set.clone()).unwrap_or_default();
+        if committed != *voters {
+            report.violation(format!(
+                "DescribeQuorum returned the voters {}, but {} are committed",
+                list(voters),
+                list(&committed)
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "voter_sets_test.rs"]
+mod tests;

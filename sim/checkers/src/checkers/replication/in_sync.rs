@@ -1,0 +1,289 @@
+//! Invariant I13: every ISR member has all committed records, and has fsynced them if the topic is durable.
+//!
+//! Leaders report the ISR and the high watermark; each replica reports its log end offset and durable end
+//! offset. A broker that lost power or its disk is exempt, because it leaves the ISR before it returns.
+//!
+//! The check runs when a leader advances the high watermark, when an ISR member truncates its log, and when a
+//! leader reports the ISR. The last case covers everything ever committed, even if that leader does not know
+//! of it yet.
+//!
+//! The controller elects from the ISR that it has written, and the leader may learn of that ISR late. So
+//! records that the leader commits in the meantime must also be on the replicas that the controller has
+//! added.
+//!
+//! A replica that has quarantined its log and restarts from an empty one must not be in that ISR. Reports
+//! from earlier epochs refer to its old log.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use crate::history::Note;
+use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A replica's reported log end offset and durable end offset.
+#[derive(Clone, Copy, Default)]
+struct ReplicaOffsets {
+    log: Offset,
+    synced: Offset,
+}
+
+/// The state of the `in_sync` checker.
+#[derive(Default)]
+pub struct InSync {
+    replicas: BTreeMap<(i32, PartitionKey), ReplicaOffsets>,
+    members: BTreeMap<PartitionKey, LeaderIsr>,
+    written: BTreeMap<PartitionKey, ControllerIsr>,
+    /// The highest offset that any leader has committed, and its era.
+    committed: BTreeMap<PartitionKey, (Offset, u32)>,
+    /// Replicas whose logs were removed or quarantined.
+    left: BTreeSet<(i32, PartitionKey)>,
+    /// Replicas that have been recreated since, and the leader epoch in which they were.
+    recreated: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    /// Brokers that have lost fsynced data, because their disk ignored fsyncs or was replaced.
+    lost_synced_data: BTreeSet<i32>,
+}
+
+/// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
+struct LeaderIsr {
+    epoch: LeaderEpoch,
+    partition_epoch: PartitionEpoch,
+    leader: i32,
+    members: BTreeSet<i32>,
+    /// Members that have lost data, although the leader does not know it yet.
+    lost_data: BTreeSet<i32>,
+}
+
+/// The ISR as written by the controller.
+struct ControllerIsr {
+    epoch: LeaderEpoch,
+    partition_epoch: PartitionEpoch,
+    /// The members, excluding those that have since lost data and must leave the ISR.
+    members: BTreeSet<i32>,
+}
+
+impl Checker for InSync {
+    fn name(&self) -> &'static str {
+        "in_sync"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I13"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {
+            self.lost_synced_data.insert(*broker);
+        }
+        match seen {
+            Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
+                self.replicas.retain(|(id, _), _| id != broker);
+                for isr in self.members.values_mut().filter(|isr| isr.members.contains(broker)) {
+                    isr.lost_data.insert(*broker);
+                }
+                for written in self.written.values_mut() {
+                    written.members.remove(broker);
+                }
+            }
+            Seen::Event { broker, event } => self.event(*broker, event, context, report),
+            _ => {}
+        }
+    }
+}
+
+impl InSync {
+    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+        match event {
+            Event::Recovered { partition, end, .. } => {
+                self.replicas
+                    .insert((broker, *partition), ReplicaOffsets { log: end.0, synced: Offset::ZERO });
+            }
+            Event::BecameFollower { partition, epoch, .. } | Event::BecameLeader { partition, epoch }
+                if self.left.remove(&(broker, *partition)) =>
+            {
+                self.check_recreated(broker, *partition, *epoch, context, report);
+            }
+            Event::Appended { partition, end, .. } => {
+                self.replicas.entry((broker, *partition)).or_default().log = end.0;
+            }
+            Event::Left { partition } => {
+                self.replicas.remove(&(broker, *partition));
+                self.left.insert((broker, *partition));
+            }
+            Event::Truncated { partition, end } => {
+                let ends = self.replicas.entry((broker, *partition)).or_default();
+                *ends = ReplicaOffsets { log: end.0, synced: ends.synced.min(end.0) };
+                self.check_truncation(broker, *partition, end.0, context, report);
+            }
+            Event::Synced { partition, end } => {
+                self.replicas.entry((broker, *partition)).or_default().synced = end.0;
+            }
+            Event::InSync { partition, epoch, partition_epoch, members } => {
+                let before = self.members.get(partition);
+                if before.is_some_and(|before| before.epoch > *epoch) {
+                    return;
+                }
+                let members = ids(members);
+                let mut lost_data = before.map(|before| &before.lost_data & &members).unwrap_or_default();
+                // The leader's log is authoritative; `complete_leader` checks it.
+                lost_data.remove(&broker);
+                let (epoch, partition_epoch) = (*epoch, *partition_epoch);
+                let isr = LeaderIsr { epoch, partition_epoch, leader: broker, members, lost_data };
+                self.check_isr(*partition, &isr, context, report);
+                self.members.insert(*partition, isr);
+            }
+            Event::IsrWritten { partition, epoch, partition_epoch, members } => {
+                let known = self.written.get(partition);
+                if known.is_none_or(|known| known.partition_epoch < *partition_epoch) {
+                    let (epoch, partition_epoch, members) = (*epoch, *partition_epoch, ids(members));
+                    self.written.insert(*partition, ControllerIsr { epoch, partition_epoch, members });
+                }
+            }
+            Event::HighWatermark { partition, to } => {
+                self.committed(broker, *partition, *to, context, report)
+            }
+            _ => {}
+        }
+    }
+
+    /// The highest offset committed by any leader in the current era.
+    fn committed_offset(&self, partition: PartitionKey, context: &Context) -> Offset {
+        let era = context.era_by_id(partition);
+        let known = self.committed.get(&partition).filter(|(_, known_era)| Some(*known_era) == era);
+        known.map_or(Offset::ZERO, |(to, _)| *to)
+    }
+
+    /// A replica's durable end offset if `durable`, otherwise its log end offset; `None` if it has reported
+    /// nothing.
+    fn end_offset(&self, broker: i32, partition: PartitionKey, durable: bool) -> Option<Offset> {
+        let ends = self.replicas.get(&(broker, partition))?;
+        Some(if durable { ends.synced } else { ends.log })
+    }
+
+    /// Checks a replica that was recreated after its log was removed.
+    fn check_recreated(
+        &mut self,
+        broker: i32,
+        partition: PartitionKey,
+        epoch: LeaderEpoch,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        self.recreated.insert((broker, partition), epoch);
+        let bound = self.committed_offset(partition, context);
+        let end = self.end_offset(broker, partition, false).unwrap_or_default();
+        let written = self.written.get(&partition).filter(|written| written.epoch >= epoch);
+        if end < bound && written.is_some_and(|written| written.members.contains(&broker)) {
+            report.violation(format!(
+                "{}: ISR member {broker} recreated its log with end offset {end}, but records up to \
+                 {bound} were committed",
+                context.name(partition)
+            ));
+        }
+    }
+
+    /// Whether a report from `epoch` refers to the replica's current log.
+    fn refers_to_current_log(&self, broker: i32, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
+        self.recreated.get(&(broker, partition)).is_none_or(|recreated_in| *recreated_in <= epoch)
+    }
+
+    /// Checks the ISR that a leader reports.
+    fn check_isr(&self, partition: PartitionKey, isr: &LeaderIsr, context: &Context, report: &mut Report) {
+        let Some(durable) = context.durable_by_id(partition) else { return };
+        let bound = self.committed_offset(partition, context);
+        let is_current = |member: &&i32| self.refers_to_current_log(**member, partition, isr.epoch);
+        for member in isr.members.difference(&isr.lost_data).filter(is_current) {
+            if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
+                report.violation(format!(
+                    "{}: leader {} has broker {member} in the ISR, which has {}up to {has}, but \
+                     records up to {bound} were committed",
+                    context.name(partition),
+                    isr.leader,
+                    if durable { "synced " } else { "" }
+                ));
+            }
+        }
+    }
+
+    /// Checks a truncation.
+    fn check_truncation(
+        &self,
+        broker: i32,
+        partition: PartitionKey,
+        end: Offset,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let Some(isr) = self.members.get(&partition) else { return };
+        if !self.refers_to_current_log(broker, partition, isr.epoch) {
+            return;
+        }
+        let bound = self.committed_offset(partition, context);
+        if end < bound && isr.members.contains(&broker) && !isr.lost_data.contains(&broker) {
+            report.violation(format!(
+                "{}: ISR member {broker} truncated its log to {end}, but records up to {bound} were \
+                 committed",
+                context.name(partition)
+            ));
+        }
+    }
+
+    /// Checks a new high watermark.
+    fn committed(
+        &mut self,
+        broker: i32,
+        partition: PartitionKey,
+        to: Offset,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let (Some(isr), Some(durable)) = (self.members.get(&partition), context.durable_by_id(partition))
+        else {
+            return;
+        };
+        if isr.leader != broker {
+            return;
+        }
+        // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
+        let counts = |member: &&i32| {
+            self.refers_to_current_log(**member, partition, isr.epoch)
+                && (durable && !self.lost_synced_data.contains(*member) || !isr.lost_data.contains(*member))
+        };
+        for member in isr.members.iter().filter(counts) {
+            let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
+                continue;
+            };
+            report.violation(format!(
+                "{}: broker {broker} committed up to {to}, but ISR member {member} has {}up to {has}",
+                context.name(partition),
+                if durable { "synced " } else { "" }
+            ));
+        }
+        let newer = |written: &&ControllerIsr| {
+            written.epoch == isr.epoch && written.partition_epoch > isr.partition_epoch
+        };
+        let written = self.written.get(&partition).filter(newer);
+        for member in written.iter().flat_map(|written| written.members.difference(&isr.members)) {
+            let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
+                continue;
+            };
+            report.violation(format!(
+                "{}: broker {broker} committed up to {to}, but broker {member}, which the controller \
+                 added to the ISR, has {}up to {has}",
+                context.name(partition),
+                if durable { "synced " } else { "" }
+            ));
+        }
+        let era = context.era_by_id(partition).unwrap_or_default();
+        let committed = self.committed.entry(partition).or_insert((to, era));
+        *committed = if committed.1 == era { (committed.0.max(to), era) } else { (to, era) };
+    }
+}
+
+fn ids(members: &[BrokerId]) -> BTreeSet<i32> {
+    members.iter().map(|id| id.0).collect()
+}
+
+#[cfg(test)]
+#[path = "in_sync_test.rs"]
+mod tests;

@@ -1,0 +1,56 @@
+//! Invariant I11: an epoch has at most one leader, and the epochs in which a broker leads only increase.
+//!
+//! The metadata quorum's leader starts every leadership in a new epoch, even after a restart (KAFKA-10527). A
+//! partition's leader may resume the same epoch after a restart, but no other broker may lead in it. A broker
+//! may learn that it won an election when another broker already leads a later epoch.
+
+use crate::checkers::context::Context;
+use crate::checkers::{Checker, Report, Seen};
+use model::{LeaderEpoch, PartitionKey, TopicId, Uuid};
+use runtime::Event;
+use std::collections::BTreeMap;
+
+/// The state of the `one_leader` checker.
+#[derive(Default)]
+pub struct OneLeader {
+    /// The leader of each epoch.
+    leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
+    /// The latest epoch that each broker has led in.
+    latest: BTreeMap<(PartitionKey, i32), LeaderEpoch>,
+}
+
+impl Checker for OneLeader {
+    fn name(&self) -> &'static str {
+        "one_leader"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I11"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        let Seen::Event { broker, event: Event::BecameLeader { partition, epoch } } = seen else { return };
+        let quorum = partition.topic == TopicId(Uuid::METADATA_TOPIC);
+        let name = context.name(*partition);
+        if let Some(leader) = self.leaders.insert((*partition, *epoch), *broker)
+            && (quorum || leader != *broker)
+        {
+            report.violation(format!(
+                "{name}: broker {broker} became leader in epoch {epoch}, which broker {leader} has \
+                 already led"
+            ));
+        }
+        let latest = self.latest.entry((*partition, *broker)).or_insert(*epoch);
+        if *latest > *epoch {
+            report.violation(format!(
+                "{name}: broker {broker} became leader in epoch {epoch} after leading the later epoch \
+                 {latest}"
+            ));
+        }
+        *latest = (*latest).max(*epoch);
+    }
+}
+
+#[cfg(test)]
+#[path = "one_leader_test.rs"]
+mod tests;

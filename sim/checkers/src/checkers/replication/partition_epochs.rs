@@ -1,0 +1,91 @@
+//! I20 for partitions: a leader writes only in its own epoch, and followers have only batches that the
+//! epoch's leader wrote.
+//!
+//! A replica that has learned of a later epoch stops appending as leader of an earlier one. Each replicated
+//! batch must have been written by the leader of its epoch, as shown by that leader's event or, if it died
+//! between the write and the event, by its disk. `stale_epochs` checks the metadata log.
+
+use crate::checkers::context::Context;
+use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::{Checker, Report, Seen};
+use crate::history::Note;
+use model::{LeaderEpoch, Offset, PartitionKey};
+use runtime::Event;
+use std::collections::BTreeMap;
+
+/// The state of the `partition_epochs` checker.
+#[derive(Default)]
+pub struct PartitionEpochs {
+    /// The partitions that each broker leads, with the epoch.
+    leading: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    /// The leader of each epoch.
+    leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
+    /// The highest end offset written in each epoch.
+    written: BTreeMap<(PartitionKey, LeaderEpoch), Offset>,
+}
+
+impl Checker for PartitionEpochs {
+    fn name(&self) -> &'static str {
+        "partition_epochs"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I20"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Event { event: Event::BecameLeader { partition: METADATA, .. }, .. } => {}
+            Seen::Event { event: Event::Appended { partition: METADATA, .. }, .. } => {}
+            Seen::Event { broker, event: Event::BecameLeader { partition, epoch } } => {
+                self.leading.insert((*broker, *partition), *epoch);
+                self.leaders.entry((*partition, *epoch)).or_insert(*broker);
+            }
+            Seen::Event { broker, event: Event::BecameFollower { partition, .. } } => {
+                self.leading.remove(&(*broker, *partition));
+            }
+            Seen::Event { broker, event: Event::Appended { partition, epoch, end, .. } } => {
+                let name = || context.name(*partition);
+                match self.leading.get(&(*broker, *partition)) {
+                    Some(leads) if leads == epoch => self.wrote(*partition, *epoch, end.0),
+                    Some(leads) => report.violation(format!(
+                        "{}: broker {broker} is leader in epoch {leads} but appended in epoch {epoch}",
+                        name()
+                    )),
+                    None if self.written.get(&(*partition, *epoch)) >= Some(&end.0) => {}
+                    None => report.violation(format!(
+                        "{}: broker {broker} replicated up to {end} in epoch {epoch}, but the end \
+                         offset written in that epoch is {:?} (leader {:?})",
+                        name(),
+                        self.written.get(&(*partition, *epoch)),
+                        self.leaders.get(&(*partition, *epoch)),
+                    )),
+                }
+            }
+            Seen::Replayed { broker, logs, .. } => {
+                for (key, log) in *logs {
+                    for batch in &log.batches {
+                        if self.leaders.get(&(*key, batch.epoch)) == Some(broker) {
+                            self.wrote(*key, batch.epoch, batch.end);
+                        }
+                    }
+                }
+            }
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                self.leading.retain(|(id, _), _| id != broker);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl PartitionEpochs {
+    fn wrote(&mut self, partition: PartitionKey, epoch: LeaderEpoch, end: Offset) {
+        let written = self.written.entry((partition, epoch)).or_insert(end);
+        *written = (*written).max(end);
+    }
+}
+
+#[cfg(test)]
+#[path = "partition_epochs_test.rs"]
+mod tests;

@@ -1,0 +1,109 @@
+//! Invariant I23: after a period with no faults and no requests, every leader has committed all records in
+//! its log.
+//!
+//! An ISR member that stops making progress blocks the high watermark. A consumer that reads up to the high
+//! watermark cannot detect this, and neither can the leader until `replica.lag.time.max.ms` has passed. The
+//! checker also reports a replica that compacts up to the same offset twice, which indicates an endless loop.
+
+use crate::checkers::context::Context;
+use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::{Checker, Report, Seen};
+use crate::history::{Call, Note};
+use model::{LeaderEpoch, Offset, PartitionKey};
+use runtime::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of the `settled` checker.
+#[derive(Default)]
+pub struct Settled {
+    /// Each replica's log end offset.
+    ends: BTreeMap<(i32, PartitionKey), Offset>,
+    leaders: BTreeMap<PartitionKey, Leader>,
+    /// The offset up to which the current process last compacted each replica.
+    cleaned: BTreeMap<(i32, PartitionKey), Offset>,
+    /// Topics whose deletion was requested. Their remaining records may never be committed.
+    deleted: BTreeSet<String>,
+}
+
+/// The latest leader and its high watermark.
+struct Leader {
+    epoch: LeaderEpoch,
+    broker: i32,
+    committed: Offset,
+}
+
+impl Checker for Settled {
+    fn name(&self) -> &'static str {
+        "settled"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I23"
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        match seen {
+            Seen::Event { broker, event: Event::Cleaned { partition, to } }
+                if self.cleaned.insert((*broker, *partition), *to) == Some(*to) =>
+            {
+                let name = context.name(*partition);
+                report.violation(format!("{name}: broker {broker} compacted the log up to {to} twice"));
+            }
+            Seen::Event { broker, event } => self.event(*broker, event),
+            Seen::Invoked(operation) => {
+                if let Call::DeleteTopic { topic } = &operation.call {
+                    self.deleted.insert(topic.clone());
+                }
+            }
+            Seen::Note(Note::RestEnds) => self.check(context, report),
+            _ => {}
+        }
+    }
+}
+
+impl Settled {
+    fn event(&mut self, broker: i32, event: &Event) {
+        if let Event::Recovered { partition, .. } | Event::Truncated { partition, .. } = event {
+            self.cleaned.remove(&(broker, *partition));
+        }
+        match event {
+            Event::Recovered { partition, end, .. }
+            | Event::Appended { partition, end, .. }
+            | Event::Truncated { partition, end } => {
+                self.ends.insert((broker, *partition), end.0);
+            }
+            Event::BecameLeader { partition, epoch } if *partition != METADATA => {
+                let known = self.leaders.get(partition);
+                if known.is_none_or(|known| known.epoch < *epoch) {
+                    let leader = Leader { epoch: *epoch, broker, committed: Offset::ZERO };
+                    self.leaders.insert(*partition, leader);
+                }
+            }
+            Event::HighWatermark { partition, to } => {
+                if let Some(leader) = self.leaders.get_mut(partition).filter(|leader| leader.broker == broker)
+                {
+                    leader.committed = *to;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn check(&self, context: &Context, report: &mut Report) {
+        for (partition, Leader { broker, committed, .. }) in &self.leaders {
+            let end = self.ends.get(&(*broker, *partition)).copied().unwrap_or_default();
+            let is_deleted = context.topic(*partition).is_some_and(|topic| self.deleted.contains(topic));
+            if *committed < end && !is_deleted {
+                report.violation(format!(
+                    "{}: leader {broker} has log end offset {end}, but its high watermark is stuck at \
+                     {committed}",
+                    context.name(*partition)
+                ));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "settled_test.rs"]
+mod tests;

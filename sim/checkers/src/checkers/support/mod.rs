@@ -1,0 +1,10 @@
+//! State and test helpers that several checkers share.
+
+pub(crate) mod allowed_starts;
+pub mod conditions;
+pub(crate) mod dense;
+#[cfg(test)]
+pub(crate) mod history_builder;
+pub(crate) mod page_cache_loss;
+pub(crate) mod read_back;
+pub(crate) mod unclean_elections;

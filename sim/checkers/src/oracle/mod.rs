@@ -1,0 +1,14 @@
+//! An independent reader of the on-disk formats. It shares no code with the broker's log, so both would have
+//! to be wrong to hide a bug.
+
+#[doc(hidden)]
+pub mod cleanup;
+pub mod data_dir;
+mod journal;
+#[doc(hidden)]
+pub mod metadata;
+#[doc(hidden)]
+pub mod producers;
+mod transactions;
+#[doc(hidden)]
+pub mod voters;

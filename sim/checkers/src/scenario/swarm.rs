@@ -1,0 +1,200 @@
+//! The swarm: a distribution in which each seed has its own mix of workloads, configs and faults.
+//!
+//! The files in `scenarios/swarm` define *features*. A feature is a fragment of a scenario file, with the
+//! percentage of seeds that have it. A seed selects features, merges their fragments into a [`Distribution`],
+//! and samples that. Leaving most features out of each run finds more bugs than enabling all of them, because
+//! one feature often hides the state that another needs.
+
+use super::Scenario;
+use super::distribution::{Distribution, PERCENT, Range};
+use super::swarm_faults;
+use serde::Deserialize;
+use sim_runtime::random::Stream;
+use std::collections::BTreeMap;
+use toml::{Table, Value};
+
+/// The name by which commands select the swarm.
+pub const SWARM: &str = "swarm";
+
+/// The features of all files.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Swarm {
+    #[serde(rename = "feature")]
+    features: BTreeMap<String, Feature>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Feature {
+    /// The percentage of seeds that select it, before `needs` and `excludes` apply.
+    percent: u32,
+    /// Features without which this one is dropped. Its fragment overrides theirs.
+    #[serde(default)]
+    needs: Vec<String>,
+    /// Features that cannot be combined with this one. The seed decides which of the two is dropped.
+    #[serde(default)]
+    excludes: Vec<String>,
+    /// The fragment. Tables are merged, `faults` are appended, and other values are replaced.
+    #[serde(default)]
+    set: Table,
+}
+
+impl Swarm {
+    /// Parses the files, given as name and text, and checks every feature.
+    pub fn from_files(files: &[(String, String)]) -> Result<Swarm, String> {
+        let mut swarm = Swarm::default();
+        for (file, text) in files {
+            let part: Swarm = toml::from_str(text).map_err(|error| format!("{file}: {error}"))?;
+            for (name, feature) in part.features {
+                if swarm.features.insert(name.clone(), feature).is_some() {
+                    return Err(format!("{file}: feature {name} is defined twice"));
+                }
+            }
+        }
+        for (name, feature) in &swarm.features {
+            if feature.percent > 100 {
+                return Err(format!("feature {name} has a percent above 100"));
+            }
+            let mut others = feature.needs.iter().chain(&feature.excludes);
+            if let Some(unknown) = others.find(|other| !swarm.features.contains_key(*other)) {
+                return Err(format!("feature {name} refers to the unknown feature {unknown}"));
+            }
+        }
+        for name in swarm.features.keys() {
+            swarm.depth(name, 0).ok_or_else(|| format!("the needs of feature {name} form a cycle"))?;
+            let alone = swarm.compose(0, &[name]).map_err(|why| format!("feature {name}: {why}"))?;
+            if let Some(config) = alone.unknown_configs().next() {
+                return Err(format!("feature {name}: brokers have no config {config}"));
+            }
+        }
+        Ok(swarm)
+    }
+
+    /// The names of all features that a seed can select.
+    pub fn feature_names(&self) -> impl Iterator<Item = &str> {
+        self.features.iter().filter(|(_, feature)| feature.percent > 0).map(|(name, _)| name.as_str())
+    }
+
+    /// Removes a feature, and so every feature that needs it.
+    pub fn disable(&mut self, name: &str) -> Result<(), String> {
+        self.set_percent(name, 0)
+    }
+
+    /// Lets every seed select a feature. Its needs and conflicts may still drop it.
+    pub fn enable(&mut self, name: &str) -> Result<(), String> {
+        self.set_percent(name, 100)
+    }
+
+    fn set_percent(&mut self, name: &str, percent: u32) -> Result<(), String> {
+        let feature =
+            self.features.get_mut(name).ok_or_else(|| format!("the swarm has no feature {name}"))?;
+        feature.percent = percent;
+        Ok(())
+    }
+
+    /// The features of a seed, each after those that it needs.
+    pub fn features<'a>(&'a self, seed: u64) -> Vec<&'a str> {
+        // One stream per feature, so that a new feature leaves the others of a seed unchanged.
+        let draw = |(name, feature): (&'a String, &Feature)| {
+            let mut stream = Stream::new(seed, &format!("swarm/{name}"));
+            stream.chance(feature.percent * PERCENT).then(|| (name.as_str(), stream.next_u64()))
+        };
+        let drawn: BTreeMap<&str, u64> = self.features.iter().filter_map(draw).collect();
+        let mut by_priority: Vec<&str> = drawn.keys().copied().collect();
+        by_priority.sort_by_key(|name| drawn[name]);
+        let excludes = |a: &str, b: &str| self.features[a].excludes.iter().any(|other| other == b);
+        let mut selected: Vec<&str> = Vec::new();
+        for name in by_priority {
+            let with_needs = self.with_needs(name);
+            let is_possible = |name: &&str| {
+                let mut others = selected.iter().chain(&with_needs);
+                drawn.contains_key(name)
+                    && !others.any(|other| excludes(name, other) || excludes(other, name))
+            };
+            if with_needs.iter().all(is_possible) {
+                selected.extend(with_needs);
+            }
+        }
+        selected.sort_by_cached_key(|name| (self.depth(name, 0), drawn[name], *name));
+        selected.dedup();
+        selected
+    }
+
+    /// A feature and all that it needs, directly or not. It may list one twice.
+    fn with_needs<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
+        self.features[name].needs.iter().flat_map(|need| self.with_needs(need)).chain([name]).collect()
+    }
+
+    /// The scenario of a seed. It depends only on the features and the seed.
+    pub fn sample(&self, seed: u64) -> Result<Scenario, String> {
+        let features = self.features(seed);
+        let scenario = self.compose(seed, &features).and_then(|distribution| distribution.try_sample(seed));
+        scenario.map_err(|why| format!("swarm seed {seed} ({}): {why}", features.join(", ")))
+    }
+
+    /// The length of the longest chain of needs from `name`, or `None` for a cycle. `base` comes before all.
+    fn depth(&self, name: &str, visited: usize) -> Option<usize> {
+        if visited > self.features.len() {
+            return None;
+        }
+        let least = usize::from(name != "base");
+        self.features[name]
+            .needs
+            .iter()
+            .try_fold(least, |depth, need| Some(depth.max(self.depth(need, visited + 1)? + 1)))
+    }
+
+    fn compose(&self, seed: u64, features: &[&str]) -> Result<Distribution, String> {
+        let mut file = Table::new();
+        file.insert("name".into(), SWARM.into());
+        file.insert("claim".into(), "No mix of features violates an invariant.".into());
+        for name in features {
+            let mut fragment = self.features[*name].set.clone();
+            sample_configs(&mut fragment, &mut Stream::new(seed, &format!("swarm/{name}/configs")))?;
+            merge(&mut file, fragment);
+        }
+        if let Some(Value::Array(faults)) = file.get_mut("faults") {
+            swarm_faults::vary(faults, &mut Stream::new(seed, "swarm/triggers"));
+        }
+        Distribution::from_toml(&file.to_string())
+    }
+}
+
+fn merge(into: &mut Table, fragment: Table) {
+    for (key, value) in fragment {
+        match (into.get_mut(&key), value) {
+            (Some(Value::Table(old)), Value::Table(new)) => merge(old, new),
+            (Some(Value::Array(old)), Value::Array(new)) if key == "faults" => old.extend(new),
+            (_, value) => _ = into.insert(key, value),
+        }
+    }
+}
+
+/// Replaces each list in a `configs` table by a sample: log-uniform for `[low, high]`, otherwise one item.
+fn sample_configs(table: &mut Table, stream: &mut Stream) -> Result<(), String> {
+    for (key, value) in table {
+        let Value::Table(inner) = value else { continue };
+        if key != "configs" {
+            sample_configs(inner, stream)?;
+            continue;
+        }
+        for (config, value) in inner {
+            let Value::Array(items) = value else { continue };
+            *value = match items[..] {
+                [Value::Integer(low @ 0..), Value::Integer(high)] if low <= high => {
+                    Range(low as u64, high as u64).sample_log(stream).to_string().into()
+                }
+                _ if !items.is_empty() && items.iter().all(Value::is_str) => {
+                    items[stream.index(items.len())].clone()
+                }
+                _ => return Err(format!("{config} must be a string, a list of strings or [low, high]")),
+            };
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+#[path = "swarm_test.rs"]
+mod tests;

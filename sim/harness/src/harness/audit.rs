@@ -1,0 +1,119 @@
+//! The audit phase, in which the cluster has recovered from all faults and time limits apply.
+//!
+//! The harness waits for the cluster's periodic work, and runs the scenario's auditors once more. A scenario
+//! without auditors, or with permanent packet loss, has no such phase.
+
+use super::Run;
+use crate::workload::{self, Client};
+use model::time::Duration;
+use sim_checkers::checkers::audits::{Audited, Observation};
+use sim_checkers::oracle::cleanup::Rules;
+use sim_checkers::oracle::data_dir;
+use sim_checkers::scenario::{Audit, ClientKind, ClientSpec};
+use sim_runtime::runtime::NodeHandle;
+
+/// How long the auditors start new requests.
+const AUDIT_MS: u64 = 12_000;
+/// Time limit for periodic work.
+const WAIT_MS: u64 = 60_000;
+/// The longest interval of periodic work that the harness waits for.
+const INTERVAL_MAX_MS: i64 = 15_000;
+/// Interval between the harness's checks.
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+const MS: u64 = 1_000_000;
+
+impl Run {
+    pub(super) async fn audit(&self) {
+        let auditors = self.scenario.clients.iter().zip(&self.clients).filter_map(second_run);
+        let auditors: Vec<(ClientSpec, &NodeHandle)> = auditors.collect();
+        if auditors.is_empty() || self.scenario.net.link.loss_ppm > 0 {
+            return;
+        }
+        self.world.note("starting the audit phase");
+        if self.scenario.audits(Audit::Cleanup) {
+            self.wait_for_cleanup().await;
+        }
+        self.wait_for_cluster().await;
+        self.recorder.recovered();
+        let context = self.client_context(self.world.now_nanos() + AUDIT_MS * MS);
+        for (spec, node) in auditors {
+            let context = context.clone();
+            node.boot(move |runtime| workload::run(spec, context, runtime));
+        }
+        self.stop_clients(context.until).await;
+        // The last requests of auditors that were killed must take effect before the cluster is described.
+        self.world.sleep(CHECK_EVERY).await;
+    }
+
+    /// Waits until retention and compaction have no work left on any broker.
+    async fn wait_for_cleanup(&self) {
+        let began = self.world.now_nanos();
+        let now_ms = self.scenario.has_steady_clocks().then(|| self.harness.clock().wall_ms());
+        let (configs, reconfigured) = (&self.scenario.knobs.configs, self.recorder.tuned());
+        let topics = self.scenario.topology.topics.iter().filter(|topic| !reconfigured.contains(&topic.name));
+        let rules: Vec<(&str, Rules)> = topics
+            .map(|topic| (topic.name.as_str(), Rules::of(&topic.configs, configs, INTERVAL_MAX_MS, now_ms)))
+            .collect();
+        for broker in &self.brokers {
+            let undone = || {
+                let cleaned = |partition| self.recorder.cleaned(broker.id, partition);
+                data_dir::summaries(&broker.files(), cleaned).iter().find_map(|log| {
+                    let (topic, _) = log.dir.rsplit_once('-')?;
+                    let (_, rules) = rules.iter().find(|(name, _)| *name == topic)?;
+                    Some(format!("on broker {}, in {}, {}", broker.id, log.dir, rules.undone(log)?))
+                })
+            };
+            while let Some(what) = undone() {
+                if self.world.now_nanos() > began + WAIT_MS * MS {
+                    let what = Observation::Overdue(what);
+                    return self.recorder.audited(&Audited { client: "harness", began, what });
+                }
+                self.world.sleep(CHECK_EVERY).await;
+            }
+        }
+    }
+
+    /// Waits until the preferred replicas lead, and until the members of the fault phase have been removed.
+    async fn wait_for_cluster(&self) {
+        let began = self.world.now_nanos();
+        let configs = &self.scenario.knobs.configs;
+        let interval_s = configs.get("leader.imbalance.check.interval.seconds").and_then(|s| s.parse().ok());
+        let is_automatic = interval_s.is_some_and(|s: i64| 1_000 * s <= INTERVAL_MAX_MS)
+            && configs.get("auto.leader.rebalance.enable").is_none_or(|enabled| enabled == "true");
+        let (elects, has_groups) =
+            (self.scenario.audits(Audit::Elections), self.scenario.audits(Audit::Rebalances));
+        let context = self.client_context(u64::MAX);
+        self.harness.boot(move |runtime| async move {
+            let (world, recorder) = (context.world.clone(), context.hub.clone());
+            let mut client = Client::of_harness("auditor", context, runtime);
+            loop {
+                let mut undone = None;
+                if elects {
+                    undone = workload::misplaced_leader(&mut client).await;
+                    if undone.is_some() && !is_automatic {
+                        workload::elect_preferred(&mut client).await;
+                    }
+                }
+                if has_groups && undone.is_none() {
+                    undone = workload::group_with_members(&mut client).await;
+                }
+                let Some(what) = undone else { return };
+                if world.now_nanos() > began + WAIT_MS * MS {
+                    return recorder.audited(&Audited {
+                        client: "harness",
+                        began,
+                        what: Observation::Overdue(what),
+                    });
+                }
+                client.rest_ms(CHECK_EVERY.as_millis() as u64).await;
+            }
+        });
+        self.harness.ended().await;
+    }
+}
+
+/// An auditor as it runs in the audit phase; `None` for other clients.
+fn second_run<'a>((spec, node): (&ClientSpec, &'a NodeHandle)) -> Option<(ClientSpec, &'a NodeHandle)> {
+    let ClientKind::Auditor { audit, number } = spec.kind else { return None };
+    Some((ClientSpec { kind: ClientKind::Auditor { audit, number: number + 1 }, ..spec.clone() }, node))
+}

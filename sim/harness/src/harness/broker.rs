@@ -1,0 +1,381 @@
+//! Supervises broker processes: starts, stops and restarts each one as an init system would.
+
+use crate::recorder::{MachineInspector, Recorder};
+use model::PartitionKey;
+use model::time::Duration;
+use sim_checkers::checkers::Usage;
+use sim_checkers::history::Note;
+use sim_checkers::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub_at, stored, unproven};
+use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
+use sim_checkers::oracle::voters::{self, META_PROPERTIES};
+use sim_checkers::ports::PORT;
+use sim_checkers::scenario::BrokerParams;
+use sim_runtime::runtime::{NodeHandle, SimRuntime, World};
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::{Notify, watch};
+
+/// The file that marks a clean shutdown.
+const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
+/// Delay before restarting a process that exited by itself.
+const RESTART_MS: u64 = 500;
+/// Shutdown timeout, after which the process is killed.
+const STOP_MS: u64 = 30_000;
+
+/// A broker's file descriptor limit, the default on most systems. It is raised if the scenario's budget
+/// exceeds a quarter of it.
+const DESCRIPTORS_MAX: u64 = 1024;
+
+/// The inputs of a broker process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BrokerSpec {
+    /// Broker ID.
+    pub id: i32,
+    /// Listen address.
+    pub listen: SocketAddr,
+    /// Broker configs, with Kafka's keys.
+    pub configs: BTreeMap<String, String>,
+    /// How to format an empty data directory before startup; `None` leaves that to the broker.
+    pub format: Option<Format>,
+    /// The file descriptor limit.
+    pub descriptors_max: u64,
+}
+
+/// How a data directory is formatted, as by `tidemark format`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// For a node of a new cluster.
+    New,
+    /// For a node whose disk was replaced.
+    Replacement,
+}
+
+/// The system under test: the main function of a broker process, which runs until it is stopped or exits.
+pub type Main = fn(SimRuntime, BrokerSpec, Stop) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
+
+/// Signals a process to shut down cleanly.
+#[derive(Clone)]
+pub struct Stop(watch::Receiver<bool>);
+
+impl Stop {
+    /// Completes when a shutdown is requested.
+    pub async fn requested(&mut self) {
+        if self.0.wait_for(|requested| *requested).await.is_err() {
+            // The sender was dropped, so no shutdown will be requested.
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+/// One broker and its machine.
+#[derive(Clone)]
+pub struct Broker {
+    /// Broker ID.
+    pub id: i32,
+    /// Its machine.
+    pub node: NodeHandle,
+    inner: Arc<Inner>,
+}
+
+struct Inner {
+    world: World,
+    recorder: Arc<Recorder>,
+    spec: BrokerSpec,
+    main: Main,
+    state: Mutex<State>,
+    changed: Notify,
+}
+
+struct State {
+    /// Earliest start time, in true nanoseconds; `None` keeps the broker down.
+    up_at: Option<u64>,
+    /// Downtime after the shutdown that is in progress.
+    down_ms: Option<u64>,
+    /// Faults that count as healed at the next start.
+    heals: Vec<String>,
+    /// Whether the disk was replaced.
+    wiped: bool,
+    /// Whether power was lost while the disk ignored fsyncs.
+    disk_lied: bool,
+    /// Whether the last process exited with an error.
+    exited_with_error: bool,
+    stop: Option<watch::Sender<bool>>,
+}
+
+impl Broker {
+    /// A broker on a machine of its own, not started yet.
+    pub fn new(
+        world: &World,
+        recorder: &Arc<Recorder>,
+        id: i32,
+        node: NodeHandle,
+        params: &BrokerParams,
+        budget: &Usage,
+        main: Main,
+    ) -> Broker {
+        let (metadata_node, records_node, log_node) = (node.clone(), node.clone(), node.clone());
+        let voters_node = node.clone();
+        let inspector = MachineInspector {
+            metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
+            metadata_records: Arc::new(move |offsets| {
+                records_at(&files(&records_node, |path| is_metadata(path) && path.ends_with(".log")), offsets)
+            }),
+            log: Arc::new(move |partition| {
+                (stored(&log_of(&log_node, partition)), log_node.clock().latest_wall_ms())
+            }),
+            voter_files: Arc::new(move || {
+                voters::read(&files(&voters_node, |path| {
+                    path.starts_with(METADATA_DIR) || path == META_PROPERTIES
+                }))
+            }),
+        };
+        recorder.name_broker(node.id(), id, inspector);
+        let format = params.formatted.then_some(Format::New);
+        let listen = SocketAddr::new(node.ip(), PORT);
+        let descriptors_max = DESCRIPTORS_MAX.max(4 * budget.descriptors);
+        let spec = BrokerSpec { id, listen, configs: params.configs.clone(), format, descriptors_max };
+        let state = State {
+            up_at: None,
+            down_ms: None,
+            heals: Vec::new(),
+            wiped: false,
+            disk_lied: false,
+            exited_with_error: false,
+            stop: None,
+        };
+        let inner = Inner {
+            world: world.clone(),
+            recorder: recorder.clone(),
+            spec,
+            main,
+            state: Mutex::new(state),
+            changed: Notify::new(),
+        };
+        let broker = Broker { id, node, inner: Arc::new(inner) };
+        let supervised = broker.clone();
+        world.spawn(async move { supervised.supervise().await });
+        broker
+    }
+
+    /// The listen address.
+    pub fn addr(&self) -> SocketAddr {
+        self.inner.spec.listen
+    }
+
+    /// Starts the broker now, skipping any remaining downtime.
+    pub fn start(&self) {
+        self.lock().up_at = Some(0);
+        self.inner.changed.notify_one();
+    }
+
+    /// Kills the process and restarts it after `down_ms`, which heals `fault`. If bit rot is enabled, flips a
+    /// bit in between.
+    pub fn kill(&self, down_ms: u64, fault: &str) {
+        self.down(Some(down_ms), Some(fault));
+        self.node.kill();
+        if self.node.disk().params().rots {
+            self.node.disk().rot(&unproven(&self.files()));
+        }
+    }
+
+    /// Cuts the power and restarts the broker after `down_ms`, which heals `fault`.
+    pub fn power_loss(&self, down_ms: u64, fault: &str) {
+        self.down(Some(down_ms), Some(fault));
+        self.node.power_loss();
+        if self.node.disk().params().lies {
+            self.inner.recorder.note(Note::DiskLied { broker: self.id });
+            self.lock().disk_lied = true;
+        }
+    }
+
+    /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since exited with
+    /// an error.
+    fn replace_lying_disk(&self) {
+        let mut state = self.lock();
+        if std::mem::take(&mut state.exited_with_error) && std::mem::take(&mut state.disk_lied) {
+            self.node.disk().wipe();
+            state.wiped = true;
+            drop(state);
+            self.inner.recorder.note(Note::Wiped { broker: self.id });
+        }
+    }
+
+    /// Cuts the power, wipes the disk and restarts the broker after `down_ms`, which heals `fault`.
+    pub fn wipe(&self, down_ms: u64, fault: &str) {
+        self.power_loss(down_ms, fault);
+        self.node.disk().wipe();
+        self.lock().wiped = true;
+        self.inner.recorder.note(Note::Wiped { broker: self.id });
+    }
+
+    /// Cuts the power until `start` is called.
+    pub fn power_off(&self) {
+        self.down(None, None);
+        self.node.power_loss();
+    }
+
+    /// Requests a shutdown and restarts the broker `down_ms` after it exits, which heals `fault`.
+    pub fn stop(&self, down_ms: u64, fault: &str) {
+        self.request_stop(Some(down_ms), Some(fault));
+    }
+
+    /// Shuts the process down without a restart and waits for it. Returns false if it had to be killed.
+    pub async fn stopped(&self) -> bool {
+        self.request_stop(None, None);
+        let incarnation = self.node.incarnation();
+        let limit = self.inner.world.now_nanos() + STOP_MS * 1_000_000;
+        while self.node.is_up() && self.inner.world.now_nanos() < limit {
+            self.inner.world.sleep(Duration::from_millis(10)).await;
+        }
+        let stopped = !self.node.is_up() && self.node.incarnation() == incarnation;
+        self.node.kill();
+        stopped
+    }
+
+    /// The files as a process would read them now.
+    pub fn files(&self) -> Files {
+        files(&self.node, |_| true)
+    }
+
+    /// Schedules a downtime of `down_ms`, or until `start` if `None`.
+    fn down(&self, down_ms: Option<u64>, fault: Option<&str>) {
+        let now = self.inner.world.now_nanos();
+        let mut state = self.lock();
+        let until = down_ms.map(|ms| now + ms * 1_000_000);
+        state.up_at = match (state.up_at, until) {
+            (Some(planned), Some(until)) => Some(planned.max(until)),
+            _ => None,
+        };
+        state.heals.extend(fault.map(str::to_string));
+    }
+
+    fn request_stop(&self, down_ms: Option<u64>, fault: Option<&str>) {
+        let mut state = self.lock();
+        state.heals.extend(fault.map(str::to_string));
+        state.down_ms = down_ms;
+        if down_ms.is_none() {
+            state.up_at = None;
+        }
+        if let Some(stop) = &state.stop {
+            // The process may have just exited.
+            let _ = stop.send(true);
+        }
+        drop(state);
+        let (broker, incarnation) = (self.clone(), self.node.incarnation());
+        self.inner.world.spawn(async move {
+            broker.inner.world.sleep(Duration::from_millis(STOP_MS)).await;
+            if broker.node.is_up() && broker.node.incarnation() == incarnation {
+                broker
+                    .inner
+                    .recorder
+                    .remark(format!("b{} did not shut down in time and was killed", broker.id));
+                broker.node.kill();
+            }
+        });
+    }
+
+    /// Restarts the process whenever it is down and its downtime is over.
+    async fn supervise(&self) {
+        loop {
+            self.node.ended().await;
+            self.schedule_restart();
+            loop {
+                let (up_at, now) = (self.lock().up_at, self.inner.world.now_nanos());
+                match up_at {
+                    Some(at) if at <= now => break,
+                    Some(at) => {
+                        tokio::select! {
+                            biased;
+                            () = self.inner.changed.notified() => {}
+                            () = self.inner.world.sleep_until(at) => {}
+                        }
+                    }
+                    None => self.inner.changed.notified().await,
+                }
+            }
+            self.boot();
+        }
+    }
+
+    /// Schedules the restart of a process that has ended.
+    fn schedule_restart(&self) {
+        let now = self.inner.world.now_nanos();
+        let mut state = self.lock();
+        state.stop = None;
+        let down_ms = state.down_ms.take().unwrap_or(RESTART_MS);
+        // Keep `None` and future times, which were set by the fault that stopped the process.
+        if state.up_at.is_some_and(|at| at <= now && self.node.incarnation() > 0) {
+            state.up_at = Some(now + down_ms * 1_000_000);
+        }
+    }
+
+    fn boot(&self) {
+        self.replace_lying_disk();
+        let files = self.files();
+        if files.contains_key(CLEAN_SHUTDOWN) {
+            // After a clean shutdown, every file must be consistent.
+            self.inner.recorder.scrubbed(self.id, &scrub_at(&files, self.node.clock().wall_ms()));
+        }
+        self.inner.recorder.replayed(self.id, &replay(&files));
+        let (stop, stop_requested) = watch::channel(false);
+        let (heals, wiped) = {
+            let mut state = self.lock();
+            state.stop = Some(stop);
+            (std::mem::take(&mut state.heals), state.wiped)
+        };
+        let Inner { spec, main, recorder, .. } = &*self.inner;
+        let (mut spec, main, broker) = (spec.clone(), *main, self.clone());
+        if wiped && spec.format.is_some() {
+            spec.format = Some(Format::Replacement);
+        }
+        self.node.boot(move |runtime| async move {
+            if let Err(why) = main(runtime, spec, Stop(stop_requested)).await {
+                broker.inner.recorder.remark(format!("b{} exited with an error: {why}", broker.id));
+                broker.lock().exited_with_error = true;
+            }
+        });
+        for fault in heals {
+            recorder.healed(&fault);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.inner.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The live contents of a machine's files whose paths match `wanted`.
+fn files(node: &NodeHandle, wanted: impl Fn(&str) -> bool) -> Files {
+    let snapshot = node.disk().live();
+    let paths: Vec<String> = snapshot.files().map(|(path, _)| path.to_string_lossy().into_owned()).collect();
+    let read = |path: String| {
+        let bytes = snapshot.read(path.as_ref()).unwrap_or_default();
+        (path, bytes)
+    };
+    paths.into_iter().filter(|path| wanted(path)).map(read).collect()
+}
+
+/// The segments of a partition's log as a process would read them now.
+fn log_of(node: &NodeHandle, partition: PartitionKey) -> Files {
+    let snapshot = node.disk().live();
+    let own = |path: &Path| {
+        let name = path.parent().and_then(Path::to_str).unwrap_or_default();
+        name.ends_with(&format!("-{}", partition.index))
+            && snapshot
+                .read(&path.with_file_name("partition.metadata"))
+                .is_some_and(|text| is_of(&text, partition.topic))
+    };
+    let segments =
+        snapshot.files().map(|(path, _)| path).filter(|path| path.extension() == Some("log".as_ref()));
+    let read = |path: &Path| Some((path.to_string_lossy().into_owned(), snapshot.read(path)?));
+    segments.filter(|path| own(path)).filter_map(read).collect()
+}
+
+/// Whether a file is needed to read the cluster metadata.
+fn is_metadata(path: &str) -> bool {
+    path.starts_with(METADATA_DIR) || path == LOG_STARTS
+}

@@ -1,0 +1,409 @@
+//! Injects and heals faults.
+//!
+//! Disk, clock and link faults may overlap. The effective parameters are always recomputed from the healthy
+//! ones plus all active faults, so faults can heal in any order.
+
+use super::broker::Broker;
+use crate::recorder::Recorder;
+use model::time::Duration;
+use sim_checkers::scenario::partition::{Endpoint, Partition};
+use sim_checkers::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
+use sim_runtime::disk::DiskParams;
+use sim_runtime::net::{LinkParams, Traffic};
+use sim_runtime::runtime::{NodeHandle, NodeId, World};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Limit on the sum of overlapping drifts: a clock runs at 0.5 to 1.5 times the true rate.
+const DRIFT_PPM_MAX: i32 = 500_000;
+
+/// The fault injector.
+pub struct Chaos {
+    world: World,
+    recorder: Arc<Recorder>,
+    brokers: Vec<Broker>,
+    /// The machines of the clients.
+    clients: Vec<NodeHandle>,
+    disk: DiskParams,
+    link: LinkParams,
+    active: Mutex<BTreeMap<String, ActiveFault>>,
+    /// What each active partition blocks, by the name of its fault.
+    partitions: Mutex<BTreeMap<String, Vec<Blocked>>>,
+    /// Whether all faults have been healed and injection has ended.
+    finished: AtomicBool,
+}
+
+/// A sender, a receiver, and the traffic between them that is blocked.
+type Blocked = (NodeId, NodeId, Traffic);
+
+/// An active disk, clock or link fault, which heals after its duration.
+#[derive(Clone)]
+struct ActiveFault {
+    broker: i32,
+    action: Action,
+    /// For a full-disk fault: the capacity, in bytes.
+    capacity_bytes: u64,
+}
+
+impl ActiveFault {
+    /// Applies the fault's one-time effect, if any: a clock jump or a pending disk failure.
+    fn begin(&self, broker: &Broker) {
+        match &self.action {
+            Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(*by_ms),
+            Action::Fail { next, .. } => broker.node.disk().fail_next(next.clone()),
+            _ => {}
+        }
+    }
+
+    /// Reverts the effect of `begin`.
+    fn end(&self, broker: &Broker) {
+        match &self.action {
+            Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(-by_ms),
+            Action::Fail { next, .. } => broker.node.disk().cancel_failure(next),
+            _ => {}
+        }
+    }
+}
+
+impl Chaos {
+    /// Creates an injector with no active faults. `disk` and `link` are the healthy parameters.
+    pub fn new(
+        world: &World,
+        recorder: &Arc<Recorder>,
+        brokers: &[Broker],
+        clients: Vec<NodeHandle>,
+        disk: DiskParams,
+        link: LinkParams,
+    ) -> Arc<Chaos> {
+        Arc::new(Chaos {
+            world: world.clone(),
+            recorder: recorder.clone(),
+            brokers: brokers.to_vec(),
+            clients,
+            disk,
+            link,
+            active: Mutex::new(BTreeMap::new()),
+            partitions: Mutex::new(BTreeMap::new()),
+            finished: AtomicBool::new(false),
+        })
+    }
+
+    /// Injects a triggered fault, immediately or after its trigger's delay.
+    pub fn due(self: &Arc<Chaos>, fault: Fault) {
+        match fault.trigger {
+            Trigger::Event { after_us, .. } if after_us > 0 => {
+                let chaos = self.clone();
+                self.world.spawn(async move {
+                    chaos.world.sleep(Duration::from_micros(after_us)).await;
+                    chaos.inject(&fault);
+                });
+            }
+            _ => self.inject(&fault),
+        }
+    }
+
+    fn inject(self: &Arc<Chaos>, fault: &Fault) {
+        // A delayed fault may become due after the fault phase has ended.
+        if !self.finished.load(Ordering::Relaxed) {
+            self.apply(fault);
+        }
+    }
+
+    /// Injects a fault now, also after the fault phase. The next `heal` ends it.
+    pub fn apply(self: &Arc<Chaos>, fault: &Fault) {
+        let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
+        let controller = self.recorder.last_controller();
+        let what = match &fault.action {
+            Action::Partition { partition, .. } => {
+                format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
+            }
+            action => format!("{action:?}"),
+        };
+        self.recorder.remark(format!("fault {}: {what} of b{}", fault.name, fault.broker));
+        self.recorder.injected(&fault.name, fault.broker);
+        match &fault.action {
+            Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
+            Action::PowerLoss { down_ms } => broker.power_loss(*down_ms, &fault.name),
+            Action::Wipe { down_ms } => broker.wipe(*down_ms, &fault.name),
+            Action::Stop { down_ms } => broker.stop(*down_ms, &fault.name),
+            Action::Pause { for_ms } => {
+                broker.node.pause();
+                let (chaos, name, node) = (self.clone(), fault.name.clone(), broker.node.clone());
+                let duration = Duration::from_millis(*for_ms);
+                self.world.spawn(async move {
+                    chaos.world.sleep(duration).await;
+                    // After `heal`, a pause belongs to the liveness phase.
+                    if !chaos.finished.load(Ordering::Relaxed) {
+                        node.resume();
+                    }
+                    chaos.recorder.healed(&name);
+                });
+            }
+            Action::Partition { partition, for_ms } => {
+                self.block(&fault.name, &partition.placed(fault.broker, controller));
+                let (chaos, name) = (self.clone(), fault.name.clone());
+                let duration = Duration::from_millis(*for_ms);
+                self.world.spawn(async move {
+                    chaos.world.sleep(duration).await;
+                    chaos.recorder.remark(format!("fault {name} healed"));
+                    let blocked =
+                        chaos.partitions.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
+                    chaos.unblock(blocked.into_iter().flatten());
+                    chaos.recorder.healed(&name);
+                });
+            }
+            Action::Link { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
+                let others = self.clients.iter().map(NodeHandle::id).chain(self.peers_of(broker));
+                self.end_connections(broker, others.collect(), *how);
+                self.recorder.healed(&fault.name);
+            }
+            Action::Peers { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
+                self.end_connections(broker, self.peers_of(broker).collect(), *how);
+                self.recorder.healed(&fault.name);
+            }
+            action @ (Action::Disk { for_ms, .. }
+            | Action::Clock { for_ms, .. }
+            | Action::Fail { for_ms, .. }
+            | Action::Link { for_ms, .. }
+            | Action::Peers { for_ms, .. }) => {
+                let capacity_bytes = match action {
+                    Action::Disk { fault: DiskFault::Full(left), .. } => {
+                        broker.node.disk().used_bytes() + left
+                    }
+                    _ => 0,
+                };
+                let active = ActiveFault { broker: fault.broker, action: action.clone(), capacity_bytes };
+                self.set(&fault.name, Some(active), broker);
+                let (chaos, name, broker) = (self.clone(), fault.name.clone(), broker.clone());
+                let duration = Duration::from_millis(*for_ms);
+                self.world.spawn(async move {
+                    chaos.world.sleep(duration).await;
+                    chaos.recorder.remark(format!("fault {name} healed"));
+                    chaos.set(&name, None, &broker);
+                    chaos.recorder.healed(&name);
+                });
+            }
+        }
+    }
+
+    /// Heals all faults and stops injecting new ones.
+    pub fn heal(&self) {
+        self.finished.store(true, Ordering::Relaxed);
+        let partitions = std::mem::take(&mut *self.partitions.lock().unwrap_or_else(PoisonError::into_inner));
+        self.unblock(partitions.into_values().flatten());
+        let healed = std::mem::take(&mut *self.active.lock().unwrap_or_else(PoisonError::into_inner));
+        for broker in &self.brokers {
+            healed.values().filter(|active| active.broker == broker.id).for_each(|active| active.end(broker));
+            self.apply_active_faults(broker);
+            broker.node.resume();
+            broker.start();
+        }
+    }
+
+    /// Blocks the links of the fault `name`.
+    fn block(&self, name: &str, partition: &Partition) {
+        let mut blocked = Vec::new();
+        for link in &partition.links {
+            for from in self.machines(name, link.from) {
+                let others = self.machines(name, link.to).into_iter().filter(|to| *to != from);
+                blocked.extend(others.map(|to| (from, to, link.traffic)));
+            }
+        }
+        for (from, to, traffic) in &blocked {
+            self.world.net().block_traffic(*from, *to, *traffic);
+        }
+        self.partitions.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_string(), blocked);
+    }
+
+    fn unblock(&self, blocked: impl Iterator<Item = Blocked>) {
+        blocked.for_each(|(from, to, traffic)| self.world.net().unblock_traffic(from, to, traffic));
+    }
+
+    /// The machines at one end of a link of the fault `name`.
+    fn machines(&self, name: &str, endpoint: Endpoint) -> Vec<NodeId> {
+        match endpoint {
+            Endpoint::Broker(id) => self.brokers.iter().filter(|b| b.id == id).map(|b| b.node.id()).collect(),
+            Endpoint::Clients { percent } => {
+                let is_chosen = |client: &&NodeHandle| {
+                    let mut stream = self.world.stream(&format!("partition/{name}/{}", client.name()));
+                    stream.below(100) < u64::from(percent)
+                };
+                self.clients.iter().filter(is_chosen).map(NodeHandle::id).collect()
+            }
+        }
+    }
+
+    fn set(&self, name: &str, active: Option<ActiveFault>, broker: &Broker) {
+        let mut all = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        match active {
+            Some(active) => {
+                active.begin(broker);
+                all.insert(name.to_string(), active);
+            }
+            None => {
+                if let Some(healed) = all.remove(name) {
+                    healed.end(broker);
+                }
+            }
+        };
+        drop(all);
+        self.apply_active_faults(broker);
+    }
+
+    fn peers_of(&self, broker: &Broker) -> impl Iterator<Item = NodeId> + '_ {
+        let own = broker.node.id();
+        self.brokers.iter().map(|other| other.node.id()).filter(move |other| *other != own)
+    }
+
+    fn end_connections(&self, broker: &Broker, others: Vec<NodeId>, how: LinkFault) {
+        let net = self.world.net();
+        for other in others {
+            match how {
+                LinkFault::Reset => net.reset(broker.node.id(), other),
+                _ => net.forget(broker.node.id(), other),
+            };
+        }
+    }
+
+    fn apply_active_faults(&self, broker: &Broker) {
+        let (mut disk, mut drift_ppm) = (self.disk, 0);
+        for ActiveFault { action, capacity_bytes, .. } in self.active_at(broker) {
+            match action {
+                Action::Disk { fault, .. } => apply_disk_fault(&mut disk, fault, capacity_bytes),
+                Action::Clock { fault: ClockFault::Drift(ppm), .. } => drift_ppm += ppm,
+                _ => {}
+            }
+        }
+        broker.node.disk().set_params(disk);
+        broker.node.clock().set_drift_ppm(drift_ppm.clamp(-DRIFT_PPM_MAX, DRIFT_PPM_MAX));
+        let own = self.link_faults(broker);
+        for client in &self.clients {
+            self.set_links(broker.node.id(), client.id(), &own.all);
+        }
+        for other in self.brokers.iter().filter(|other| other.id != broker.id) {
+            let theirs = self.link_faults(other).brokers.mirrored();
+            self.set_links(broker.node.id(), other.node.id(), &own.brokers.with(&theirs, &self.link));
+        }
+    }
+
+    fn active_at(&self, broker: &Broker) -> Vec<ActiveFault> {
+        let all = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        all.values().filter(|active| active.broker == broker.id).cloned().collect()
+    }
+
+    /// The combined faults on a broker's links.
+    fn link_faults(&self, broker: &Broker) -> BrokerLinks {
+        let healthy =
+            Link { inbound: false, outbound: false, params: self.link, delayed_responses: Vec::new() };
+        let mut links = BrokerLinks { all: healthy.clone(), brokers: healthy };
+        for ActiveFault { action, .. } in self.active_at(broker) {
+            match action {
+                Action::Link { fault, .. } => {
+                    links.all.apply_fault(fault);
+                    links.brokers.apply_fault(fault);
+                }
+                Action::Peers { fault, .. } => links.brokers.apply_fault(fault),
+                Action::Disk { .. }
+                | Action::Clock { .. }
+                | Action::Fail { .. }
+                | Action::Kill { .. }
+                | Action::PowerLoss { .. }
+                | Action::Wipe { .. }
+                | Action::Stop { .. }
+                | Action::Pause { .. }
+                | Action::Partition { .. } => {}
+            }
+        }
+        links
+    }
+
+    fn set_links(&self, own: NodeId, other: NodeId, link: &Link) {
+        let net = self.world.net();
+        let params = (link.params != self.link).then_some(link.params);
+        for (from, to, blocked) in [(other, own, link.inbound), (own, other, link.outbound)] {
+            net.set_link(from, to, params);
+            net.set_delayed_responses(from, to, &link.delayed_responses);
+            if blocked { net.block(from, to) } else { net.unblock(from, to) }
+        }
+    }
+}
+
+/// The fault state of a broker's links to clients (`all`) and to other brokers.
+struct BrokerLinks {
+    all: Link,
+    brokers: Link,
+}
+
+/// The fault state of a link, seen from one end.
+#[derive(Clone)]
+struct Link {
+    /// Whether inbound traffic is blocked.
+    inbound: bool,
+    /// Whether outbound traffic is blocked.
+    outbound: bool,
+    params: LinkParams,
+    /// API keys, each with the delay of its responses in milliseconds.
+    delayed_responses: Vec<(i16, u64)>,
+}
+
+impl Link {
+    fn apply_fault(&mut self, fault: LinkFault) {
+        match fault {
+            LinkFault::Cut => (self.inbound, self.outbound) = (true, true),
+            LinkFault::CutInbound => self.inbound = true,
+            LinkFault::CutOutbound => self.outbound = true,
+            LinkFault::Loss(ppm) => self.params.loss_ppm = self.params.loss_ppm.max(ppm),
+            LinkFault::Delay(ms) => {
+                self.params.latency.min_us += ms * 1000;
+                self.params.latency.max_us += ms * 1000;
+                self.params.latency.tail_us += ms * 1000;
+            }
+            LinkFault::DelayResponses { api_key, ms } => self.delayed_responses.push((api_key, ms)),
+            LinkFault::Breaks => self.params.breaks = true,
+            LinkFault::Reset | LinkFault::Forget => {}
+        }
+    }
+
+    /// The same link, seen from the other end.
+    fn mirrored(self) -> Link {
+        Link { inbound: self.outbound, outbound: self.inbound, ..self }
+    }
+
+    /// Adds the faults of the other end. `healthy` is the link's parameters without faults.
+    fn with(&self, other: &Link, healthy: &LinkParams) -> Link {
+        let mut params = self.params;
+        params.loss_ppm = params.loss_ppm.max(other.params.loss_ppm);
+        params.breaks |= other.params.breaks;
+        params.latency.min_us += other.params.latency.min_us - healthy.latency.min_us;
+        params.latency.max_us += other.params.latency.max_us - healthy.latency.max_us;
+        params.latency.tail_us += other.params.latency.tail_us - healthy.latency.tail_us;
+        let delayed_responses = [&self.delayed_responses[..], &other.delayed_responses].concat();
+        Link {
+            inbound: self.inbound || other.inbound,
+            outbound: self.outbound || other.outbound,
+            params,
+            delayed_responses,
+        }
+    }
+}
+
+fn apply_disk_fault(disk: &mut DiskParams, fault: DiskFault, capacity_bytes: u64) {
+    match fault {
+        DiskFault::SyncErrors(ppm) => disk.sync_error_ppm = disk.sync_error_ppm.max(ppm),
+        DiskFault::WriteErrors(ppm) => disk.write_error_ppm = disk.write_error_ppm.max(ppm),
+        DiskFault::ReadErrors(ppm) => disk.read_error_ppm = disk.read_error_ppm.max(ppm),
+        DiskFault::Full(_) => {
+            // A capacity of 0 means unlimited, so use at least 1 for an empty disk.
+            let capacity_bytes = capacity_bytes.max(1);
+            let before = if disk.capacity_bytes == 0 { u64::MAX } else { disk.capacity_bytes };
+            disk.capacity_bytes = before.min(capacity_bytes);
+        }
+        // Use the maximum, not the product: an operation keeps its latency after the fault ends.
+        DiskFault::Slow(times) => disk.slow_percent = disk.slow_percent.max(times.saturating_mul(100)),
+        DiskFault::HungSync => disk.hung_sync = true,
+        DiskFault::HungWrite => disk.hung_write = true,
+        DiskFault::Lies => disk.lies = true,
+        DiskFault::Rots => disk.rots = true,
+    }
+}

@@ -1,0 +1,195 @@
+//! The final check of consumer groups. Two new members must be able to join each group, share its partitions,
+//! read them from the committed offsets to the end, and leave. All earlier members have stopped, some without
+//! leaving the group. Then all of the group's offsets are fetched; those of deleted topics must have been
+//! removed.
+
+use crate::workload::{
+    Client, ClientContext, MemberProgress, Session, cluster, config, consumer_config, durable,
+    fetch_all_committed, group_name,
+};
+use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartition};
+use model::time::Duration;
+use runtime::Runtime;
+use sim_checkers::scenario::{ClientKind, ClientSpec, Scenario};
+use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Number of members that join each group.
+const MEMBERS: usize = 2;
+const LATEST: i64 = -1;
+/// Timeout of one poll.
+const POLL_MS: u64 = 200;
+const LEAVE_MS: u64 = 2_000;
+
+/// The groups that a scenario's clients are members of, or commit for.
+pub fn of(scenario: &Scenario) -> Vec<String> {
+    let group = |client: &ClientSpec| match &client.kind {
+        ClientKind::Member { group, .. } => Some(group_name(*group)),
+        ClientKind::Renewer => Some(client.name.clone()),
+        _ => None,
+    };
+    let mut groups: Vec<String> = scenario.clients.iter().filter_map(group).collect();
+    groups.sort();
+    groups.dedup();
+    groups
+}
+
+/// Progress shared between the members of one group.
+#[derive(Default)]
+struct GroupProgress {
+    /// Each member's position in each of its partitions.
+    next: [BTreeMap<TopicPartition, i64>; MEMBERS],
+    /// Whether the members have read everything. It stays set when the first member leaves and its partitions
+    /// move.
+    done: bool,
+}
+
+/// Runs the check for each group on machine `node`, after read-back `round`. Returns an error if a group does
+/// not finish before `around.until`.
+pub async fn settle(
+    node: &NodeHandle,
+    context: &ClientContext,
+    groups: Vec<String>,
+    round: u32,
+) -> Result<(), String> {
+    let result = Arc::new(Mutex::new(Ok(())));
+    let (into, context) = (result.clone(), context.clone());
+    node.boot(move |runtime| async move {
+        let settle = |group: String| {
+            let (context, own) = (context.clone(), runtime.clone());
+            runtime.spawn("settling", async move {
+                let settled = settle_one(&context, &own, &group, round).await;
+                settled.map_err(|why| format!("{group}: {why}"))
+            })
+        };
+        let settling: Vec<_> = groups.into_iter().map(settle).collect();
+        for group in settling {
+            if let Ok(Err(why)) = group.await {
+                *into.lock().unwrap_or_else(PoisonError::into_inner) = Err(why);
+            }
+        }
+    });
+    node.ended().await;
+    result.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+async fn settle_one(
+    context: &ClientContext,
+    runtime: &SimRuntime,
+    group: &str,
+    round: u32,
+) -> Result<(), String> {
+    let named = |n: usize| {
+        let name = format!("settler-{round}-{group}-{n}");
+        Client::of_harness(&name, context.clone(), runtime.clone())
+    };
+    let ends = ends(&mut named(0)).await?;
+    let progress = Arc::new(Mutex::new(GroupProgress::default()));
+    let mut members = Vec::new();
+    for n in 0..MEMBERS {
+        let (client, group, ends, progress) =
+            (named(n + 1), group.to_string(), ends.clone(), progress.clone());
+        members
+            .push(runtime.spawn("settler", async move { read(client, &group, n, &ends, &progress).await }));
+    }
+    for member in members {
+        member.await.map_err(|_| "a member was stopped")??;
+    }
+    let fetched = fetch_all_committed(&mut named(MEMBERS + 1), group).await;
+    if fetched { Ok(()) } else { Err("cannot fetch the group's committed offsets".to_string()) }
+}
+
+/// The current end offsets of the partitions that groups read.
+async fn ends(client: &mut Client) -> Result<BTreeMap<TopicPartition, i64>, String> {
+    let mut ends = BTreeMap::new();
+    let mut session = Session::open(client).await.ok_or("cannot connect to any broker")?;
+    for spec in durable(client) {
+        for partition in 0..spec.partitions {
+            let end = loop {
+                if session.is_lost(&spec.name, partition) {
+                    break None;
+                }
+                let why = || format!("cannot get the end offset of {}-{partition}", spec.name);
+                session = session.with_leader(client, &spec.name, partition).await.ok_or_else(why)?;
+                if let Some(topic) = session.topic(&spec.name).cloned()
+                    && let Some(end) = session.offset(client, &topic, partition, LATEST).await
+                {
+                    break Some(end);
+                }
+                client.rest_ms(100).await;
+                session = Session::open(client).await.ok_or_else(why)?;
+            };
+            ends.extend(end.map(|end| ((spec.name.clone(), partition), end)));
+        }
+    }
+    Ok(ends)
+}
+
+/// Consumes as member `n` until the members have read everything between them.
+async fn read(
+    client: Client,
+    group: &str,
+    n: usize,
+    ends: &BTreeMap<TopicPartition, i64>,
+    progress: &Mutex<GroupProgress>,
+) -> Result<(), String> {
+    let group_config = GroupConfig {
+        // `range` assigns several small topics to the same member, so it is only a fallback for when another
+        // member supports nothing else.
+        assignors: vec![Assignor::CooperativeSticky, Assignor::Range],
+        session_timeout: Duration::from_secs(6),
+        heartbeat_interval: Duration::from_millis(200),
+        poll_interval_max: Duration::from_secs(6),
+        ..config(&client, group)
+    };
+    let (security, isolation) = (client.security().await, Default::default());
+    let member = Member::start_secured(
+        client.runtime(),
+        cluster(&client),
+        security,
+        consumer_config(),
+        group_config,
+        isolation,
+    );
+    let mut member = member.map_err(|error| error.to_string())?;
+    let mut reading = MemberProgress::new(group);
+    while !is_done(ends, progress) {
+        if client.over() {
+            let positions: Vec<_> =
+                reading.next.iter().map(|((topic, at), next)| format!("{topic}-{at} at {next}")).collect();
+            return Err(format!("{} timed out after reading {}", client.name(), positions.join(", ")));
+        }
+        match member.poll(client.after_ms(POLL_MS)).await {
+            Ok(Polled::Records(records)) => reading.read(&client, records),
+            Ok(Polled::Change(change)) => {
+                if let Change::Revoked(_) = change {
+                    reading.commit(&client, &mut member).await;
+                }
+                reading.change(&client, change);
+            }
+            Err(error) => {
+                reading.fail(&client, &error);
+                return Err(format!("{}: {error}", client.name()));
+            }
+        }
+        progress.lock().unwrap_or_else(PoisonError::into_inner).next[n] = reading.next.clone();
+    }
+    reading.commit(&client, &mut member).await;
+    member.leave(client.after_ms(LEAVE_MS)).await;
+    Ok(())
+}
+
+/// Whether every partition has been read to its end by exactly one member, and every member has a partition.
+fn is_done(ends: &BTreeMap<TopicPartition, i64>, progress: &Mutex<GroupProgress>) -> bool {
+    let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+    let GroupProgress { next, done } = &mut *progress;
+    let shared = ends.len() < MEMBERS || next.iter().all(|positions| !positions.is_empty());
+    let mut places = ends.iter();
+    *done |= shared
+        && places.all(|(place, end)| {
+            let mut readers = next.iter().filter_map(|positions| positions.get(place));
+            readers.next().is_some_and(|next| next >= end) && readers.next().is_none()
+        });
+    *done
+}

@@ -1,0 +1,73 @@
+//! An auditor that deletes a key in a compacted topic of its own, and keeps writing other keys until both the
+//! value and its tombstone are gone.
+
+use super::Client;
+use super::rounds::{OwnLog, Round, Timeout};
+use records::batch::BatchBuilder;
+use runtime::Runtime;
+use sim_checkers::history::Value;
+
+/// Time limit for two cleanings with `delete.retention.ms` between them.
+const CLEANED_MS: u64 = 12_000;
+/// Added to the auditor's producer number for the keys that it never deletes.
+const OTHER_KEYS: u32 = 5_000;
+/// The length of the period in which `Value::tombstone` repeats.
+const PERIOD: u64 = 32;
+
+pub(super) async fn run(mut client: Client, number: u32) {
+    // The next periods of the deleted keys and of the others.
+    let mut periods = (0, 0);
+    while !client.over() {
+        client.next_operation().await;
+        let _ = delete_a_key(&mut client, number, &mut periods).await;
+    }
+}
+
+async fn delete_a_key(client: &mut Client, number: u32, (own, others): &mut (u64, u64)) -> Option<()> {
+    let round = Round::begin(client);
+    let mut log = OwnLog::open(client).await?;
+    let mut other = |remainder| {
+        *others += 1;
+        Value { client: number + OTHER_KEYS, counter: *others * PERIOD + remainder }
+    };
+    *own += 1;
+    let value = Value { client: number, counter: *own * PERIOD + 7 };
+    let pair = [value, value.tombstone().expect("this counter has a key of its own")];
+    // Enough distinct keys between the two may fill the cleaner's offset map.
+    let between = (0..=client.stream.below(40)).map(|_| other(7)).collect();
+    let client = &*client;
+    let from = write(client, round, &mut log, vec![pair[0]], 0).await?;
+    write(client, round, &mut log, between, 0).await?;
+    write(client, round, &mut log, vec![pair[1]], 0).await?;
+    let timeout = Timeout::of_ms(client, CLEANED_MS);
+    loop {
+        // Each batch fills most of a segment, so the log is cleaned again and again.
+        write(client, round, &mut log, vec![other(0)], 1_200).await?;
+        let mut left = match log.read(client, from).await? {
+            Ok(left) => left,
+            Err(code) => return round.expect_success(client, "a fetch from a compacted topic", code),
+        };
+        left.retain(|value| pair.contains(value));
+        if !timeout.waits(client, left.is_empty()).await {
+            return round.expect(
+                client,
+                "the records of a deleted key after 12 s of cleaning",
+                left,
+                Vec::new(),
+            );
+        }
+    }
+}
+
+/// Returns the base offset.
+async fn write(
+    client: &Client,
+    round: Round,
+    log: &mut OwnLog,
+    values: Vec<Value>,
+    len: usize,
+) -> Option<i64> {
+    let batch = log.batch(BatchBuilder::produced(), values, len, client.runtime.wall_ms());
+    let (code, base) = log.produce(client, batch).await?;
+    round.expect_success(client, "a produce to a compacted topic", code).map(|()| base)
+}

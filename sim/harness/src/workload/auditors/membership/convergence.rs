@@ -1,0 +1,155 @@
+//! Members that the harness runs in a healthy cluster, until their assignments cover their subscriptions.
+
+use super::super::Client;
+use super::{Group, Member, Subscription, change_topics, partitions, streams};
+use crate::workload::coordinators;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::membership::{Observed, Partitions};
+
+/// Interval between the heartbeats of a member.
+const INTERVAL_MS: u64 = 200;
+
+/// Lets three members join one after the other, and returns them before they have released anything.
+pub(crate) async fn begin_rebalance(client: &mut Client, group: Group) -> Vec<Member> {
+    let mut members = Vec::new();
+    for n in 1..=3 {
+        let id = format!("{}-{}-{n}", client.name, group.id());
+        let instance = (n == 2).then(|| id.clone());
+        members.push(Member::new(group, id, instance, Subscription::sample(group, &mut client.stream)));
+        if n == 1 {
+            members[0].prefer_classic();
+        }
+        for _ in 0..client.stream.between(1, 6) {
+            for member in &mut members {
+                member.heartbeat(client).await;
+            }
+            client.rest_ms(INTERVAL_MS).await;
+        }
+    }
+    members.iter_mut().for_each(Member::disconnect);
+    members
+}
+
+/// Runs the members until the group is stable, and reports its offsets. With `makes_changes`, the members at
+/// first release nothing, and the group must also become stable after a topic has changed, after a member has
+/// died, and after one has left. The error says what is missing.
+pub(crate) async fn converge(
+    client: &mut Client,
+    group: Group,
+    mut members: Vec<Member>,
+    makes_changes: bool,
+) -> Result<(), String> {
+    if makes_changes && group != Group::Share {
+        await_removals(client, &mut members).await?;
+    }
+    settle(client, group, &mut members).await?;
+    if makes_changes {
+        change_topics(client, group).await;
+        settle(client, group, &mut members).await?;
+        members.pop();
+        settle(client, group, &mut members).await?;
+        members.remove(1).leave(client, false).await;
+        settle(client, group, &mut members).await?;
+    }
+    for member in &mut members {
+        member.leave(client, false).await;
+    }
+    while group != Group::Share && report_offsets(client, group).await.is_none() {
+        if client.over() {
+            return Err("it does not return its offsets".into());
+        }
+        client.rest_ms(INTERVAL_MS).await;
+    }
+    Ok(())
+}
+
+/// Sends heartbeats until the coordinator has removed each member that has partitions to release.
+async fn await_removals(client: &mut Client, members: &mut [Member]) -> Result<(), String> {
+    let mut late = Vec::from_iter(0..members.len());
+    loop {
+        for member in &mut *members {
+            member.heartbeat(client).await;
+        }
+        late.retain(|at| members[*at].owned != members[*at].assigned);
+        let Some(first) = late.first() else { return Ok(()) };
+        if client.over() {
+            return Err(format!("{} stays beyond its rebalance timeout", members[*first].id()));
+        }
+        client.rest_ms(2 * INTERVAL_MS).await;
+    }
+}
+
+async fn settle(client: &mut Client, group: Group, members: &mut [Member]) -> Result<(), String> {
+    let standbys = client.recorder().conditions(|run| run.config("group.streams.num.standby.replicas", 0));
+    let mut why = "no broker responds".to_owned();
+    while !client.over() {
+        let mut failed = None;
+        for member in &mut *members {
+            member.release();
+            if !member.heartbeat(client).await {
+                failed = Some(format!("the heartbeats of {} fail", member.id()));
+            }
+        }
+        if let Some(all) = partitions(client, group).await {
+            let of_kind = || match group {
+                Group::Streams => streams::defect(members, &all, standbys as usize),
+                Group::Share => idle_subscriber(members, &all),
+                Group::Consumer | Group::Mixed => None,
+            };
+            let defect = failed.or_else(of_kind).or_else(|| wrong_owners(group, members, &all));
+            let Some(defect) = defect.or_else(|| differing_epochs(members)) else { return Ok(()) };
+            why = defect;
+        }
+        client.rest_ms(INTERVAL_MS).await;
+    }
+    Err(why)
+}
+
+/// Describes a partition that does not have exactly one owner among its subscribers. In a share group, it
+/// may have several.
+fn wrong_owners(group: Group, members: &[Member], all: &Partitions) -> Option<String> {
+    all.iter()
+        .chain(members.iter().flat_map(|member| &member.owned))
+        .filter(|it| !streams::is_standby(it))
+        .find_map(|partition| {
+            let is_subscriber = |member: &Member| member.subscription.includes(&partition.0);
+            let owners: Vec<&Member> =
+                members.iter().filter(|member| member.owned.contains(partition)).collect();
+            let is_settled = match owners[..] {
+                [] => !members.iter().any(is_subscriber),
+                [_, _, ..] if group != Group::Share => false,
+                _ => {
+                    all.contains(partition)
+                        && owners.iter().all(|it| is_subscriber(it) && it.assigned.contains(partition))
+                }
+            };
+            let owners: Vec<&str> = owners.into_iter().map(Member::id).collect();
+            (!is_settled).then(|| format!("{partition:?} has the owners {owners:?}"))
+        })
+}
+
+/// Describes a member of a share group that has no partition of a subscribed topic.
+fn idle_subscriber(members: &[Member], all: &Partitions) -> Option<String> {
+    all.iter().find_map(|(topic, _)| {
+        let mut subscribers = members.iter().filter(|member| member.subscription.includes(topic));
+        let idle = subscribers.find(|member| member.assigned.iter().all(|(name, _)| name != topic))?;
+        Some(format!("{} has no partition of {topic}", idle.id()))
+    })
+}
+
+fn differing_epochs(members: &[Member]) -> Option<String> {
+    let epochs = Vec::from_iter(members.iter().map(|member| member.epoch));
+    epochs.iter().any(|epoch| *epoch != epochs[0]).then(|| format!("its members have the epochs {epochs:?}"))
+}
+
+async fn report_offsets(client: &mut Client, group: Group) -> Option<()> {
+    let (all, began) = (partitions(client, group).await?, client.true_now());
+    let mut session = coordinators::session(client, group.id()).await?;
+    let offsets = coordinators::fetch_all(client, &mut session, group.id()).await?;
+    for partition in all {
+        let found = offsets.iter().find(|(topic, index, _)| (topic, *index) == (&partition.0, partition.1));
+        let fetched = Observed::Fetched { partition, offset: found.map_or(-1, |(.., offset)| *offset) };
+        client.observed(began, Observation::Membership(client.name.clone(), fetched));
+    }
+    Some(())
+}

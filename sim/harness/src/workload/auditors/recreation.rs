@@ -1,0 +1,43 @@
+//! An auditor that creates a replicated topic, writes to it, deletes it and starts again with the same name.
+//! A new topic must be empty on every replica, also on one that was down in between.
+//!
+//! The history identifies a partition by its name, so it does not get these records, and the read-back skips
+//! the topic. The checkers of broker events use the topic ID.
+
+use super::rounds::{OwnLog, Round, verdict};
+use super::{Client, REQUEST_MS, Session, batch_of, call};
+use crate::workload::topic_admin::{self, Created};
+use client::single;
+use model::PartitionIndex;
+use records::batch::BatchBuilder;
+use runtime::Runtime;
+use sim_checkers::history::Value;
+use sim_checkers::scenario::TopicSpec;
+
+pub(super) async fn run(mut client: Client, number: u32) {
+    let replicas = client.brokers().min(3) as i16;
+    let spec = TopicSpec { replicas, ..TopicSpec::plain(&client.name, 1, true) };
+    while let Some(mut session) = Session::open(&mut client).await {
+        let round = Round::begin(&client);
+        if topic_admin::create(&client, &mut session, &spec).await == Created::Yes {
+            client.next_operation().await;
+            let _ = write(&mut client, round, number).await;
+        }
+        client.next_operation().await;
+        topic_admin::delete(&client, &mut session, &spec.name).await;
+    }
+}
+
+async fn write(client: &mut Client, round: Round, number: u32) -> Option<()> {
+    let mut log = OwnLog::open(client).await?;
+    for offset in 0..4 {
+        let value = Value { client: number, counter: offset };
+        let batch = batch_of(BatchBuilder::produced(), &log.topic, value, 0, client.runtime.wall_ms());
+        let request = single::produce(&log.topic, PartitionIndex(0), -1, REQUEST_MS as i32, batch);
+        let response = call(client, &mut log.session, 0, &request).await?;
+        let produced = single::produced(&response)?;
+        round.expect_success(client, "a produce to a new topic", verdict(produced.error_code)?)?;
+        round.expect(client, "an offset in a new topic", produced.base_offset, offset as i64)?;
+    }
+    Some(())
+}

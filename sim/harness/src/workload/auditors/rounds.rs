@@ -1,0 +1,180 @@
+//! What the auditors with a model share: expectations, and a producer and consumer for a topic of their own.
+//!
+//! Such an auditor works in *rounds*. Each round starts from a known state, and knows from Kafka's rules what
+//! every response must be. A missing response or a retriable error ends the round without a verdict.
+
+use super::{Client, REQUEST_MS, Session, call, leader_session};
+use crate::workload::code;
+use bytes::Bytes;
+use client::single::{self, FetchLimits, Topic};
+use model::{Offset, PartitionIndex, Timestamp};
+use protocol::ErrorCode;
+use records::batch::BatchBuilder;
+use runtime::Runtime;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::history::{COMPACTED, Call, Reply, Value};
+use std::fmt::Debug;
+
+/// Interval between attempts while a change takes effect.
+const RETRY_MS: u64 = 250;
+const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
+
+/// The error code of a response, unless it only says that the client must try again or elsewhere.
+pub(super) fn verdict(code: i16) -> Option<ErrorCode> {
+    use ErrorCode::*;
+    let code = ErrorCode::from_code(code);
+    let is_transient = matches!(
+        code,
+        NotLeaderOrFollower
+            | RequestTimedOut
+            | NotEnoughReplicas
+            | NotEnoughReplicasAfterAppend
+            | NotCoordinator
+            | CoordinatorLoadInProgress
+            | CoordinatorNotAvailable
+            | NotController
+    );
+    (!is_transient).then_some(code)
+}
+
+/// One round of an auditor.
+#[derive(Clone, Copy)]
+pub(super) struct Round {
+    began: u64,
+}
+
+impl Round {
+    /// As [`Round::expect`] for no error. A broker whose metadata lags may not know the topic, which only
+    /// ends the round.
+    pub(super) fn expect_success(self, client: &Client, what: &str, code: ErrorCode) -> Option<()> {
+        let is_unknown = matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
+        if is_unknown { None } else { self.expect(client, what, code, ErrorCode::None) }
+    }
+
+    pub(super) fn begin(client: &Client) -> Round {
+        Round { began: client.true_now() }
+    }
+
+    /// Reports a result that differs from the model's, and then returns `None`.
+    pub(super) fn expect<T: PartialEq + Debug>(
+        self,
+        client: &Client,
+        what: &str,
+        found: T,
+        expected: T,
+    ) -> Option<()> {
+        if found == expected {
+            return Some(());
+        }
+        client.observed(
+            self.began,
+            Observation::Unexpected(format!("{what}: {found:?} instead of {expected:?}")),
+        );
+        None
+    }
+}
+
+/// The time that a change has to take effect.
+pub(super) struct Timeout(model::time::Instant);
+
+impl Timeout {
+    pub(super) fn of_ms(client: &Client, ms: u64) -> Timeout {
+        Timeout(client.after_ms(ms))
+    }
+
+    /// Sleeps and returns true if the caller should look again, because the result is not `done` yet.
+    pub(super) async fn waits(&self, client: &Client, done: bool) -> bool {
+        let waits = !done && client.runtime.now() < self.0;
+        if waits {
+            client.runtime.sleep_until(client.after_ms(RETRY_MS)).await;
+        }
+        waits
+    }
+}
+
+/// A batch that can be sent more than once.
+#[derive(Clone)]
+pub(super) struct Batch {
+    values: Vec<Value>,
+    bytes: Bytes,
+}
+
+/// A connection to the leader of the only partition of an auditor's topic.
+pub(super) struct OwnLog {
+    pub(super) session: Session,
+    pub(super) topic: Topic,
+}
+
+impl OwnLog {
+    pub(super) async fn open(client: &mut Client) -> Option<OwnLog> {
+        let name = client.name.clone();
+        leader_session(client, &name, 0).await.map(|(session, topic)| OwnLog { session, topic })
+    }
+
+    /// Builds a batch whose values have at least `len` bytes each.
+    pub(super) fn batch(
+        &self,
+        mut builder: BatchBuilder,
+        values: Vec<Value>,
+        len: usize,
+        timestamp: i64,
+    ) -> Batch {
+        let is_compacted = self.topic.name.starts_with(COMPACTED);
+        for value in &values {
+            let mut bytes = format!("{value} ").into_bytes();
+            bytes.resize(len.max(bytes.len()), b'a');
+            let key = is_compacted.then(|| value.key());
+            let is_tombstone = is_compacted && value.tombstone() == Some(*value);
+            builder.push(
+                Timestamp(timestamp),
+                key.as_ref().map(String::as_bytes),
+                (!is_tombstone).then_some(&bytes),
+            );
+        }
+        Batch { values, bytes: builder.build() }
+    }
+
+    /// Produces with `acks=all` and records the operation. Returns the error code and the base offset.
+    pub(super) async fn produce(
+        &mut self,
+        client: &Client,
+        Batch { values, bytes }: Batch,
+    ) -> Option<(ErrorCode, i64)> {
+        let request = single::produce(&self.topic, PartitionIndex(0), -1, REQUEST_MS as i32, bytes);
+        let op =
+            client.invoke(Call::Produce { topic: self.topic.name.clone(), partition: 0, acks: -1, values });
+        let response = call(client, &mut self.session, 0, &request).await;
+        let produced = response.as_ref().and_then(single::produced);
+        match produced {
+            Some(produced) if produced.error_code == 0 => {
+                client.ok(op, Reply::Produced { base: produced.base_offset })
+            }
+            Some(produced) => client.info(op, code(produced.error_code)),
+            None => client.info(op, "no response"),
+        }
+        Some((verdict(produced?.error_code)?, produced?.base_offset))
+    }
+
+    /// Reads the values from an offset up to the high watermark, or returns the error code.
+    pub(super) async fn read(
+        &mut self,
+        client: &Client,
+        mut from: i64,
+    ) -> Option<Result<Vec<Value>, ErrorCode>> {
+        let mut values = Vec::new();
+        loop {
+            let request = single::fetch(&self.topic, PartitionIndex(0), Offset(from), LIMITS);
+            let response = call(client, &mut self.session, 0, &request).await?;
+            let data = single::fetched(&response)?;
+            if data.error_code != 0 {
+                return verdict(data.error_code).map(Err);
+            }
+            let (records, next) = client.context.batches.read_from(from, data).ok()?;
+            values.extend(records.into_iter().map(|(_, value)| value));
+            if next >= data.high_watermark {
+                return Some(Ok(values));
+            }
+            from = next;
+        }
+    }
+}

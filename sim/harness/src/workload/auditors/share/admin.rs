@@ -1,0 +1,78 @@
+//! The admin requests for the share group: its configs and its start offsets.
+
+use super::super::{Client, Session, call};
+use super::GROUP;
+use crate::workload::coordinators;
+use protocol::ErrorCode;
+use protocol::messages::alter_share_group_offsets::{self as alter, AlterShareGroupOffsetsRequest};
+use protocol::messages::delete_share_group_offsets::{self as delete, DeleteShareGroupOffsetsRequest};
+use protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use sim_checkers::checkers::membership::Partition;
+use std::collections::BTreeMap;
+
+/// `ConfigResource.Type`.
+const GROUP_RESOURCE: i8 = 32;
+/// The first DescribeShareGroupOffsets version with the lag.
+const LAG_FROM: i16 = 1;
+
+/// Makes the group start at the earliest offsets, and sets its isolation level.
+pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Result<(), String> {
+    let isolation = if read_committed { "read_committed" } else { "read_uncommitted" };
+    let configs = [("share.auto.offset.reset", "earliest"), ("share.isolation.level", isolation)].map(
+        |(name, value)| AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) },
+    );
+    let resource = AlterConfigsResource {
+        resource_type: GROUP_RESOURCE,
+        resource_name: GROUP.id().into(),
+        configs: configs.into(),
+    };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    while let Some(mut session) = Session::open(client).await {
+        let response = call(client, &mut session, 0, &request).await;
+        if response.is_some_and(|it| it.responses.iter().any(|result| result.error_code == 0)) {
+            return Ok(());
+        }
+        client.rest_ms(100).await;
+    }
+    Err("its configs cannot be set".into())
+}
+
+/// The start offset and the lag of each partition that has state.
+pub(super) async fn describe(client: &mut Client) -> Option<BTreeMap<Partition, (i64, i64)>> {
+    let mut session = coordinators::session(client, GROUP.id()).await?;
+    let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.id().into(), topics: None }];
+    let mut response =
+        call(client, &mut session, LAG_FROM, &DescribeShareGroupOffsetsRequest { groups }).await?;
+    let mut offsets = BTreeMap::new();
+    for topic in response.groups.pop()?.topics {
+        for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
+            offsets.insert((topic.topic_name.clone(), it.partition_index), (it.start_offset, it.lag));
+        }
+    }
+    Some(offsets)
+}
+
+/// Sets the start offset of a partition. Returns `None` on any error.
+pub(super) async fn reset(client: &mut Client, (topic, index): &Partition, start_offset: i64) -> Option<()> {
+    let mut session = coordinators::session(client, GROUP.id()).await?;
+    let partitions =
+        vec![alter::AlterShareGroupOffsetsRequestPartition { partition_index: *index, start_offset }];
+    let topics = vec![alter::AlterShareGroupOffsetsRequestTopic { topic_name: topic.clone(), partitions }];
+    let request = AlterShareGroupOffsetsRequest { group_id: GROUP.id().into(), topics };
+    let response = call(client, &mut session, 0, &request).await?;
+    (response.responses.first()?.partitions.first()?.error_code == 0).then_some(())
+}
+
+/// Deletes the state of a topic. Returns `None` unless the topic has no state afterwards.
+pub(super) async fn delete(client: &mut Client, topic: &str) -> Option<()> {
+    let mut session = coordinators::session(client, GROUP.id()).await?;
+    let topics = vec![delete::DeleteShareGroupOffsetsRequestTopic { topic_name: topic.into() }];
+    let request = DeleteShareGroupOffsetsRequest { group_id: GROUP.id().into(), topics };
+    let code = call(client, &mut session, 0, &request).await?.responses.first()?.error_code;
+    matches!(ErrorCode::from_code(code), ErrorCode::None | ErrorCode::UnknownTopicOrPartition).then_some(())
+}

@@ -1,0 +1,153 @@
+//! The operator of a dynamic quorum (KIP-853). It adds observers and removes voters, also the leader, and
+//! does not wait until the quorum is healthy.
+
+use super::{Client, REQUEST_MS, Session, call};
+use crate::workload::code;
+use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
+use protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
+};
+use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::quorum::voter_files::{Replica, Voters, list};
+use sim_checkers::checkers::quorum::voter_sets::Observed;
+use sim_checkers::ports::CONTROLLER_PORT;
+use sim_checkers::scenario::security::ADMIN;
+
+/// The first DescribeQuorum version with directory IDs.
+const DIRECTORIES_FROM: i16 = 2;
+/// The first AddRaftVoter version whose response need not wait for the commit.
+const EARLY_RESPONSE_FROM: i16 = 1;
+const RETRY_MS: u64 = 300;
+
+/// A DescribeQuorum response.
+struct Quorum {
+    voters: Voters,
+    /// The observers that are controllers. One may be listed with the ID of a directory that was replaced.
+    spares: Vec<Replica>,
+    /// The voters that have not fetched up to the high watermark.
+    lagging: Vec<Replica>,
+}
+
+pub(super) async fn run(mut client: Client, number: u32) {
+    // An election would suspend the time limits of the audit phase.
+    if number % 2 == 1 || controllers(&client).is_empty() {
+        return;
+    }
+    client.user = ADMIN;
+    while !client.over() {
+        client.next_operation().await;
+        let Some((mut session, quorum)) = describe(&mut client).await else { continue };
+        // Later changes rely on a description that is out of date, so they also test the leader's checks.
+        for _ in 0..client.stream.between(1, 3) {
+            let adds = client.stream.chance(550_000);
+            let choices = if adds { quorum.spares.clone() } else { removable(&client, &quorum) };
+            if let Some(replica) = client.stream.pick(&choices).copied() {
+                let waits = client.stream.chance(700_000);
+                if change(&client, &mut session, replica, adds, waits).await.is_none() {
+                    break;
+                }
+            }
+        }
+    }
+}
+
+/// Reports the voters of a healthy cluster and returns their node IDs, or the step that did not complete.
+/// With `makes_changes`, it first removes the voters that have lost their disks, and adds and removes one.
+pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Result<Vec<i32>, String> {
+    let (mut must_add, mut must_remove) = (makes_changes, makes_changes);
+    let mut waits_for = "a description of the quorum".to_owned();
+    while !client.over() {
+        client.rest_ms(RETRY_MS).await;
+        let began = client.true_now();
+        let Some((mut session, quorum)) = describe(&mut client).await else { continue };
+        let is_lost = |voter: &Replica| client.context.wiped.contains(&voter.0);
+        let lost = quorum.lagging.iter().copied().find(is_lost).filter(|_| makes_changes);
+        let (adds, choices) = match lost {
+            Some(lost) => (false, vec![lost]),
+            None if !quorum.lagging.is_empty() => {
+                waits_for = format!("the voters {} to catch up", list(&Voters::from_iter(quorum.lagging)));
+                continue;
+            }
+            None if must_add && quorum.voters.len() < controllers(&client).len() => (true, quorum.spares),
+            None if must_add || must_remove => (false, removable(&client, &quorum)),
+            None => {
+                let ids = quorum.voters.iter().map(|(id, _)| *id).collect();
+                client.observed(began, Observation::Voters(Observed::Described(quorum.voters)));
+                return Ok(ids);
+            }
+        };
+        let step = if adds { "an addition to" } else { "a removal from" };
+        waits_for = format!("{step} the voters {}", list(&quorum.voters));
+        if let Some(replica) = client.stream.pick(&choices).copied()
+            && change(&client, &mut session, replica, adds, true).await == Some(true)
+        {
+            *(if adds { &mut must_add } else { &mut must_remove }) = false;
+        }
+    }
+    Err(format!("the operator still waits for {waits_for}"))
+}
+
+fn controllers(client: &Client) -> Vec<i32> {
+    client.recorder().conditions(|run| run.dynamic_controllers.clone())
+}
+
+/// The voters that the operator may remove. If a node may lose its disk, two others always stay, so that a
+/// majority survives.
+fn removable(client: &Client, quorum: &Quorum) -> Vec<Replica> {
+    let (ids, wiped) = (&client.context.ids, &client.context.wiped);
+    let kept = ids.iter().filter(|id| !wiped.contains(id)).take(if wiped.is_empty() { 0 } else { 2 });
+    quorum.voters.iter().copied().filter(|(id, _)| kept.clone().all(|kept| kept != id)).collect()
+}
+
+async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
+    let mut session = Session::open(client).await?;
+    let partitions = vec![RequestedPartitionData { partition_index: 0 }];
+    let topics = vec![RequestedTopicData { topic_name: "__cluster_metadata".into(), partitions }];
+    let response = call(client, &mut session, DIRECTORIES_FROM, &DescribeQuorumRequest { topics }).await?;
+    let state = response.topics.first()?.partitions.first().filter(|state| state.error_code == 0)?;
+    let key = |replica: &ReplicaState| (replica.replica_id, replica.replica_directory_id);
+    let (voters, controllers) = (state.current_voters.iter(), controllers(client));
+    let quorum = Quorum {
+        voters: voters.clone().map(key).collect(),
+        spares: state.observers.iter().map(key).filter(|(id, _)| controllers.contains(id)).collect(),
+        lagging: voters.filter(|voter| voter.log_end_offset < state.high_watermark).map(key).collect(),
+    };
+    Some((session, quorum))
+}
+
+/// Adds or removes a voter, and returns whether that succeeded. `waits` is whether the response to an
+/// addition must wait for the commit.
+async fn change(
+    client: &Client,
+    session: &mut Session,
+    replica: Replica,
+    adds: bool,
+    waits: bool,
+) -> Option<bool> {
+    let ((voter_id, voter_directory_id), began) = (replica, client.true_now());
+    let waits = waits || !adds || session.version::<AddRaftVoterRequest>() < EARLY_RESPONSE_FROM;
+    let error_code = if adds {
+        let node = client.context.brokers[client.context.ids.iter().position(|id| *id == voter_id)?];
+        let listener =
+            Listener { name: "CONTROLLER".into(), host: node.ip().to_string(), port: CONTROLLER_PORT };
+        let request = AddRaftVoterRequest {
+            cluster_id: None,
+            timeout_ms: REQUEST_MS as i32,
+            voter_id,
+            voter_directory_id,
+            listeners: vec![listener],
+            ack_when_committed: waits,
+        };
+        call(client, session, 0, &request).await?.error_code
+    } else {
+        let request = RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id };
+        call(client, session, 0, &request).await?.error_code
+    };
+    let verb = if adds { "adds" } else { "removes" };
+    client.recorder().remark(format!("{} {verb} voter {voter_id}: {}", client.name, code(error_code)));
+    if error_code == 0 && waits {
+        client.observed(began, Observation::Voters(Observed::Changed { replica, added: adds }));
+    }
+    Some(error_code == 0)
+}

@@ -1,0 +1,130 @@
+//! Clients that change topic configs during the fault phase, only in ways that preserve the topic's
+//! guarantees. The variant that changes one config once is for handwritten scenarios.
+
+use super::{Client, Session, code};
+use client::CallError;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use runtime::Runtime;
+use sim_checkers::history::{Call, Reply};
+use sim_checkers::scenario::TopicSpec;
+use sim_runtime::random::Stream;
+
+/// `ConfigResource.Type`: a topic.
+const TOPIC: i8 = 2;
+/// `ConfigSource`: a topic-level override.
+const DYNAMIC_TOPIC_CONFIG: i8 = 1;
+/// `AlterConfigOp`.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+/// Request timeout, in milliseconds.
+const REQUEST_TIMEOUT_MS: u64 = 5_000;
+const COMPRESSION_TYPES: [&str; 6] = ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
+
+pub(super) async fn run(mut client: Client) {
+    while let Some(mut session) = Session::open(&mut client).await {
+        while !client.over() {
+            client.next_operation().await;
+            if !tune(&mut client, &mut session).await {
+                break;
+            }
+        }
+    }
+}
+
+/// Changes one config `at_ms` after the client starts, retrying until it succeeds.
+pub(super) async fn set_once(
+    mut client: Client,
+    topic: &str,
+    config: &str,
+    value: Option<String>,
+    at_ms: u64,
+) {
+    client.runtime.sleep_until(client.after_ms(at_ms)).await;
+    while let Some(mut session) = Session::open(&mut client).await {
+        if set(&client, &mut session, topic, config, value.clone()).await == Ok(true) {
+            return;
+        }
+        client.rest_ms(100).await;
+    }
+}
+
+/// Picks a random config and a valid value.
+fn choice(stream: &mut Stream, topic: &TopicSpec) -> (&'static str, String) {
+    // A durable topic fsyncs every acknowledged record, so it must lose nothing at any `min.insync.replicas`.
+    if topic.durable && topic.replicas > 1 && stream.chance(400_000) {
+        return ("min.insync.replicas", stream.between(1, topic.replicas as u64).to_string());
+    }
+    match stream.below(5) {
+        0 => ("internal.segment.bytes", stream.between(2_000, 200_000).to_string()),
+        1 => ("segment.ms", stream.between(200, 20_000).to_string()),
+        2 => ("index.interval.bytes", stream.between(0, 4096).to_string()),
+        3 => ("max.message.bytes", stream.between(500_000, 2_000_000).to_string()),
+        _ => ("compression.type", COMPRESSION_TYPES[stream.index(COMPRESSION_TYPES.len())].to_owned()),
+    }
+}
+
+/// Changes a random config. Returns whether the connection is still usable.
+async fn tune(client: &mut Client, session: &mut Session) -> bool {
+    let Some(topic) = client.stream.pick(&client.context.topics).cloned() else { return true };
+    let (name, value) = choice(&mut client.stream, &topic);
+    let value = Some(value).filter(|_| client.stream.chance(800_000));
+    set(client, session, &topic.name, name, value).await.is_ok()
+}
+
+/// Sets or removes a topic config and records the operation. Returns whether it succeeded, or an error if the
+/// connection failed.
+async fn set(
+    client: &Client,
+    session: &mut Session,
+    topic: &str,
+    name: &str,
+    value: Option<String>,
+) -> Result<bool, CallError> {
+    let config = AlterableConfig {
+        name: name.to_owned(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.clone(),
+    };
+    let (topic, name) = (topic.to_owned(), name.to_owned());
+    let op = client.invoke(Call::SetConfig { topic: topic.clone(), name, value });
+    let resource = AlterConfigsResource { resource_type: TOPIC, resource_name: topic, configs: vec![config] };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    let version = session.version::<IncrementalAlterConfigsRequest>();
+    let outcome = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let response = outcome.inspect_err(|error| client.info(op, error.to_string()))?;
+    let result = response.responses.first().map(|result| result.error_code);
+    match result {
+        Some(0) => client.ok(op, Reply::Done),
+        _ => client.info(op, result.map_or("nothing told".into(), code)),
+    }
+    Ok(result == Some(0))
+}
+
+/// Describes a topic's config overrides and records the operation. Returns whether it succeeded.
+pub(crate) async fn describe_configs(client: &Client, session: &mut Session, topic: &str) -> bool {
+    let op = client.invoke(Call::Configs { topic: topic.to_owned() });
+    let resource = DescribeConfigsResource {
+        resource_type: TOPIC,
+        resource_name: topic.to_owned(),
+        configuration_keys: None,
+    };
+    let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
+    let version = session.version::<DescribeConfigsRequest>();
+    match session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await {
+        Ok(response) => match response.results.into_iter().next() {
+            Some(result) if result.error_code == 0 => {
+                let own =
+                    result.configs.into_iter().filter(|config| config.config_source == DYNAMIC_TOPIC_CONFIG);
+                let configs = own.filter_map(|config| Some((config.name, config.value?))).collect();
+                client.ok(op, Reply::Configs { configs });
+                return true;
+            }
+            result => client.info(op, result.map_or("nothing told".into(), |result| code(result.error_code))),
+        },
+        Err(error) => client.info(op, error.to_string()),
+    }
+    false
+}

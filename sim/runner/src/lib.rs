@@ -1,0 +1,12 @@
+//! The simulator's commands: runs in worker processes, hunts, shrinking and reports.
+//!
+//! Programs use this crate through `tidemark-sim`.
+
+// The simulator itself runs outside the simulation, so it uses real threads, files and time.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
+mod report;
+mod runner;
+
+#[doc(hidden)]
+pub use runner::main;

@@ -1,0 +1,144 @@
+//! The commands of the simulator's binary, which `cargo xtask simulate` builds and calls.
+
+use super::arguments::{Arguments, Command};
+use super::many::{self, Plan, Totals};
+use super::source::Source;
+use super::{all, coverage, history, hunt, regressions, replay, report, results, shrink, traces, worker};
+use clap::Parser;
+use sim_checkers::scenario::swarm::SWARM;
+use sim_harness::harness::Main;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+/// Runs the command that the process's arguments name. `broker` is the system under test.
+#[doc(hidden)]
+pub fn main(broker: Main) -> ExitCode {
+    let result = match Command::try_parse() {
+        Ok(Command::Run(arguments)) => run(arguments, broker),
+        Ok(Command::Print(arguments)) => print(arguments),
+        Ok(Command::Shrink(arguments)) => run_shrink(arguments),
+        Ok(Command::Report(output)) => report::write_report(&output),
+        Ok(Command::Trace(output)) => report::write_trace(&output),
+        Ok(Command::Diff(comparison)) => report::compare(&comparison),
+        Ok(Command::TraceWorker) => traces::serve(broker),
+        Ok(Command::CheckHistory { file }) => history::check(&file),
+        Ok(Command::Hunt(arguments)) => hunt::run(&arguments),
+        Ok(Command::Merge { files }) => results::merge(&files),
+        Ok(Command::Worker) => worker::serve(broker),
+        Err(help) if !help.use_stderr() => help.exit(),
+        // Invalid arguments exit with 1 like every other failure, not with clap's 2.
+        Err(error) => Err(error.to_string().trim_end().to_string()),
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(why) => {
+            eprintln!("{why}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(arguments: Arguments, broker: Main) -> Result<(), String> {
+    if arguments.name.ends_with(".json") {
+        return replay::run(&regressions::read(Path::new(&arguments.name))?, broker, arguments.whole);
+    }
+    if let Some(seed) = arguments.seed {
+        return replay::run(&Source::named(&arguments.name)?.sample(seed)?, broker, arguments.whole);
+    }
+    let all = match arguments.name.as_str() {
+        "all" => all()?.into_iter().map(Source::from).chain([Source::named(SWARM)?]).collect(),
+        "regressions" => Vec::new(),
+        name => vec![Source::named(name)?],
+    };
+    let mut failed = 0;
+    for source in &all {
+        let (name, plan) = (source.name(), plan(&arguments));
+        let sum = many::run(source, &plan)?;
+        failed += sum.failed.len();
+        println!("{}", summary(name, &sum));
+        if arguments.ledger {
+            coverage::record(name, &sum)?;
+        }
+    }
+    if matches!(arguments.name.as_str(), "all" | "regressions") {
+        failed += regressions::run(arguments.twice)?;
+    }
+    if failed > 0 { Err(format!("{failed} seeds failed")) } else { Ok(()) }
+}
+
+fn plan(arguments: &Arguments) -> Plan {
+    let from = arguments.from;
+    let seeds = match (arguments.seeds, arguments.minutes) {
+        (Some((from, to)), _) => from..to,
+        (None, Some(_)) => from..u64::MAX,
+        (None, None) => from..from + 10,
+    };
+    let cores = std::thread::available_parallelism().map_or(1, |n| n.get());
+    Plan {
+        seeds,
+        minutes: arguments.minutes,
+        jobs: arguments.jobs.unwrap_or(cores),
+        twice: arguments.twice,
+        hashes: arguments.hashes,
+        until: arguments.invariants.clone(),
+        until_failure: arguments.until_failure,
+        keep: PathBuf::from(&arguments.keep),
+    }
+}
+
+fn summary(name: &str, sum: &Totals) -> String {
+    let (ok, fail, info) = sum.operations;
+    let (cpu_s, sim_s) = (sum.cpu_nanos as f64 / 1e9, sum.sim_nanos as f64 / 1e9);
+    format!(
+        "{name}: {} seeds in {:.1} s ({:.1} seeds/s), {:.2} core-minutes; {sim_s:.0} simulated s, \
+         {:.1} per core-second; {} operations ({ok} ok, {fail} fail, {info} info); peak {} MB, {} \
+         descriptors, {} tasks, {} MB on disk; {} failed",
+        sum.seeds,
+        sum.wall_s,
+        sum.seeds as f64 / sum.wall_s.max(1e-9),
+        cpu_s / 60.0,
+        sim_s / cpu_s.max(1e-9),
+        ok + fail + info,
+        sum.peak.memory_bytes >> 20,
+        sum.peak.descriptors,
+        sum.peak.tasks,
+        sum.peak.disk_bytes >> 20,
+        sum.failed.len(),
+    )
+}
+
+fn print(arguments: Arguments) -> Result<(), String> {
+    let scenario = if arguments.name.ends_with(".json") {
+        regressions::read(Path::new(&arguments.name))?
+    } else {
+        Source::named(&arguments.name)?.sample(arguments.seed.ok_or("missing --seed S")?)?
+    };
+    println!("{}", scenario.to_json());
+    Ok(())
+}
+
+fn run_shrink(arguments: Arguments) -> Result<(), String> {
+    let (scenario, stem) = match arguments.name.strip_suffix(".json") {
+        Some(path) => {
+            let stem = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
+            (regressions::read(Path::new(&arguments.name))?, format!("{stem}_shrunk"))
+        }
+        None => {
+            let seed = arguments.seed.ok_or("missing --seed S")?;
+            (Source::named(&arguments.name)?.sample(seed)?, format!("{}_{seed}", arguments.name))
+        }
+    };
+    let ([] | [_]) = &arguments.invariants[..] else {
+        return Err("shrink accepts at most one --invariant".to_string());
+    };
+    shrink::run(&shrink::Task {
+        scenario,
+        invariant: arguments.invariants.first().cloned(),
+        attempts: arguments.attempts.unwrap_or(shrink::ATTEMPTS),
+        minutes: arguments.minutes.unwrap_or(shrink::MINUTES),
+        name: arguments.file_name.unwrap_or(stem),
+        description: arguments.description,
+        dir: None,
+    })
+    .map(drop)
+}

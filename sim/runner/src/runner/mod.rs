@@ -1,0 +1,78 @@
+//! Runs scenarios outside of any simulation: one seed, or many in child processes.
+
+mod arguments;
+mod command;
+mod coverage;
+mod history;
+mod hunt;
+mod many;
+mod one;
+mod regressions;
+mod replay;
+mod report;
+mod results;
+mod schedule;
+mod shrink;
+mod source;
+mod traces;
+mod worker;
+
+pub use command::main;
+
+use sim_checkers::scenario::distribution::Distribution;
+use std::path::{Path, PathBuf};
+
+/// The project's `scenarios` folder.
+fn scenarios_dir() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios")
+}
+
+/// The distribution with this name or former name.
+fn distribution(name: &str) -> Result<Distribution, String> {
+    read(name).or_else(|error| {
+        let mut all = names().into_iter().filter_map(|name| read(&name).ok());
+        all.find(|distribution| distribution.former_name.as_deref() == Some(name)).ok_or(error)
+    })
+}
+
+/// Reads `scenarios/{name}.toml`.
+fn read(name: &str) -> Result<Distribution, String> {
+    let path = scenarios_dir().join(format!("{name}.toml"));
+    let text = std::fs::read_to_string(&path)
+        .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;
+    let distribution = Distribution::from_toml(&text).map_err(|e| format!("{}: {e}", path.display()))?;
+    for config in distribution.unknown_configs() {
+        eprintln!("warning: {}: brokers have no config {config:?}, so it has no effect", path.display());
+    }
+    if distribution.name != name {
+        return Err(format!(
+            "{} has name = {}, which does not match its file name",
+            path.display(),
+            distribution.name
+        ));
+    }
+    Ok(distribution)
+}
+
+/// The distributions that `all` runs: those not marked as heavy.
+fn all() -> Result<Vec<Distribution>, String> {
+    let mut all = names().iter().map(|name| distribution(name)).collect::<Result<Vec<_>, _>>()?;
+    all.retain(|distribution| !distribution.heavy);
+    Ok(all)
+}
+
+/// The names of all distributions, sorted.
+fn names() -> Vec<String> {
+    let Ok(entries) = std::fs::read_dir(scenarios_dir()) else { return Vec::new() };
+    let mut names: Vec<String> = entries
+        .filter_map(|entry| Some(entry.ok()?.path()))
+        .filter(|path| path.extension().is_some_and(|e| e == "toml"))
+        .filter_map(|path| Some(path.file_stem()?.to_str()?.to_string()))
+        .collect();
+    names.sort();
+    names
+}
+
+#[cfg(test)]
+#[path = "runner_test.rs"]
+mod tests;

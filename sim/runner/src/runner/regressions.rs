@@ -1,0 +1,83 @@
+//! Runs the regressions: concrete scenarios that once exposed a bug.
+//!
+//! Each file in `scenarios/regressions` is a scenario in JSON, preceded by `//` lines that describe the bug.
+//! A scenario is stored instead of a seed because a seed's meaning changes with its distribution. A
+//! regression reproduces its bug only while the code runs in roughly the same order, so `cargo xtask mutants`
+//! reintroduces the bug and checks that it is still found.
+
+use super::one::{SeedResult, panicked};
+use super::worker::Worker;
+use sim_checkers::scenario::Scenario;
+use std::path::{Path, PathBuf};
+
+/// Reads a scenario from a file, skipping its description.
+pub fn read(path: &Path) -> Result<Scenario, String> {
+    let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
+    Scenario::from_json(strip_description(text.trim_start_matches('\u{feff}')))
+        .map_err(|e| format!("{}: {e}", path.display()))
+}
+
+/// The text after the leading `//` lines.
+fn strip_description(text: &str) -> &str {
+    let description_len: usize =
+        text.split_inclusive('\n').take_while(|line| line.starts_with("//")).map(str::len).sum();
+    &text[description_len..]
+}
+
+/// The project's regressions, sorted by name.
+pub fn files() -> Vec<PathBuf> {
+    let Ok(entries) = std::fs::read_dir(super::scenarios_dir().join("regressions")) else {
+        return Vec::new();
+    };
+    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
+    paths.sort();
+    paths
+}
+
+/// Runs each regression in a fresh process and, with `twice`, again in one shared process. Returns the number
+/// of failures.
+pub fn run(twice: bool) -> Result<usize, String> {
+    let (mut fresh, mut lasting) = (Worker::fresh(), Worker::long_lived());
+    let paths = files();
+    let mut failed = 0;
+    for path in &paths {
+        let scenario = read(path)?;
+        let mut result = fresh.run(&scenario)?;
+        if twice {
+            let again = lasting.run(&scenario)?;
+            if again.hash != result.hash {
+                let what = format!(
+                    "nondeterministic run: hashes {} and {} differ between two processes",
+                    result.hash, again.hash
+                );
+                result.violations.push(panicked(what));
+            }
+        }
+        let problems = problems(&scenario, &result);
+        if !problems.is_empty() {
+            failed += 1;
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            println!("FAILED regressions/{name}");
+            problems.iter().for_each(|problem| println!("  {problem}"));
+            println!("  replay: cargo xtask simulate scenarios/regressions/{name}");
+        }
+    }
+    println!("regressions: {} scenarios; {failed} failed", paths.len());
+    Ok(failed)
+}
+
+/// The unexpected violations, and the expected ones that did not occur.
+fn problems(scenario: &Scenario, result: &SeedResult) -> Vec<String> {
+    let unexpected = result.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant));
+    let mut problems: Vec<String> = unexpected
+        .map(|v| format!("{} ({}) at {:.6}: {}", v.invariant, v.checker, v.time as f64 / 1e9, v.what))
+        .collect();
+    let fixed = scenario.expected.iter().filter(|id| result.violations.iter().all(|v| v.invariant != **id));
+    problems.extend(fixed.map(|id| format!("{id} is expected to be violated, but it holds")));
+    problems
+}
+
+#[cfg(test)]
+#[path = "regressions_test.rs"]
+mod tests;

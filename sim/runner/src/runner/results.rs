@@ -1,0 +1,119 @@
+//! The results of hunts: totals, the files of JSON lines, and the `merge` command.
+
+use super::one::SeedResult;
+use sim_checkers::scenario::swarm::SWARM;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::PathBuf;
+
+/// The sum of many runs.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    pub(super) runs: u64,
+    swarm_runs: u64,
+    sim_nanos: u128,
+    pub(super) cpu_nanos: u128,
+    pub(super) failures: Vec<SeedResult>,
+    /// Why result files are incomplete in a way that may hide a failure.
+    gaps: Vec<String>,
+}
+
+impl Tally {
+    pub(super) fn add(&mut self, result: SeedResult) {
+        self.runs += 1;
+        self.swarm_runs += u64::from(result.name == SWARM);
+        self.sim_nanos += u128::from(result.sim_nanos);
+        self.cpu_nanos += u128::from(result.cpu_nanos);
+        if !result.violations.is_empty() {
+            self.failures.push(result);
+        }
+    }
+
+    /// The result of a command: an error if a run failed.
+    pub(super) fn verdict(&self) -> Result<(), String> {
+        let failed = format!("{} of {} runs failed", self.failures.len(), self.runs);
+        let reasons: Vec<String> =
+            self.gaps.iter().cloned().chain((!self.failures.is_empty()).then_some(failed)).collect();
+        if reasons.is_empty() { Ok(()) } else { Err(reasons.join("; ")) }
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (hours, cpu_s) = (self.sim_nanos as f64 / 3600e9, self.cpu_nanos as f64 / 1e9);
+        write!(
+            f,
+            "{} runs ({} swarm), {hours:.1} simulated hours in {cpu_s:.0} CPU s, {} failed",
+            self.runs,
+            self.swarm_runs,
+            self.failures.len()
+        )
+    }
+}
+
+/// Prints the failures and the totals of result files.
+pub(super) fn merge(files: &[PathBuf]) -> Result<(), String> {
+    let mut texts = Vec::new();
+    for path in files {
+        let text = std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
+        texts.push((path.display().to_string(), text));
+    }
+    let (tally, warnings) = combine(&texts)?;
+    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    for failure in &tally.failures {
+        failure.print_failure();
+        println!("  replay: cargo xtask simulate {} --seed {}", failure.name.escape_debug(), failure.seed);
+    }
+    if tally.failures.iter().any(|failure| failure.name == SWARM) {
+        println!("after a hunt with --without, replay the JSON file that the hunt kept instead");
+    }
+    println!("{tally}");
+    tally.verdict()
+}
+
+/// Sums up files, given as name and text. A run that several files have counts once. Also returns warnings.
+fn combine(files: &[(String, String)]) -> Result<(Tally, Vec<String>), String> {
+    let (mut tally, mut warnings, mut seen) = (Tally::default(), Vec::new(), BTreeSet::new());
+    let mut seeds = BTreeSet::new();
+    for (file, text) in files {
+        let (before, mut repeated, mut changed) = (tally.runs, 0, 0);
+        let lines = text.trim_start_matches('\u{feff}').split_inclusive('\n').enumerate();
+        for (index, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
+            match serde_json::from_str::<SeedResult>(line) {
+                // The hash is part of the key: two builds may give different results for one seed.
+                Ok(result) if seen.insert((result.name.clone(), result.seed, result.hash.clone())) => {
+                    if !seeds.insert((result.name.clone(), result.seed)) {
+                        changed += 1;
+                    }
+                    tally.add(result)
+                }
+                Ok(_) => repeated += 1,
+                // The hunt was killed while it wrote this line.
+                Err(error) if error.is_eof() && !line.ends_with('\n') => {
+                    if line.contains("\"violations\":[{") {
+                        tally.gaps.push(format!("{file}: the incomplete last line is of a failed run"));
+                    }
+                    warnings.push(format!("{file}: the last line is incomplete"))
+                }
+                Err(error) => return Err(format!("{file}:{}: not the result of a run: {error}", index + 1)),
+            }
+        }
+        if changed > 0 {
+            warnings.push(format!(
+                "{file}: {changed} seeds ran before with another hash; use one build and one set of options"
+            ));
+        }
+        if repeated > 0 {
+            warnings.push(format!(
+                "{file}: {repeated} runs were already counted; give each machine its own --shard"
+            ));
+        } else if tally.runs == before {
+            tally.gaps.push(format!("{file} has no results"));
+        }
+    }
+    Ok((tally, warnings))
+}
+
+#[cfg(test)]
+#[path = "results_test.rs"]
+mod tests;

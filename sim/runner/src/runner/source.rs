@@ -1,0 +1,74 @@
+//! The sources of scenarios that commands accept by name: a file in `scenarios`, or the swarm.
+
+use super::{distribution, scenarios_dir};
+use sim_checkers::scenario::Scenario;
+use sim_checkers::scenario::distribution::Distribution;
+use sim_checkers::scenario::swarm::{SWARM, Swarm};
+
+/// Maps seeds to scenarios.
+pub(super) enum Source {
+    Named(Box<Distribution>),
+    Swarm(Swarm),
+}
+
+impl Source {
+    /// The source with this name.
+    pub(super) fn named(name: &str) -> Result<Source, String> {
+        if name == SWARM { swarm().map(Source::Swarm) } else { Ok(distribution(name)?.into()) }
+    }
+
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Source::Named(distribution) => &distribution.name,
+            Source::Swarm(_) => SWARM,
+        }
+    }
+
+    /// Whether a seed takes minutes of CPU time.
+    pub(super) fn is_heavy(&self) -> bool {
+        matches!(self, Source::Named(distribution) if distribution.heavy)
+    }
+
+    pub(super) fn sample(&self, seed: u64) -> Result<Scenario, String> {
+        match self {
+            Source::Named(distribution) => distribution
+                .try_sample(seed)
+                .map_err(|why| format!("{} seed {seed}: {why}", distribution.name)),
+            Source::Swarm(swarm) => swarm.sample(seed),
+        }
+    }
+
+    /// The features of a swarm seed, as a line for a failure report.
+    pub(super) fn features(&self, seed: u64) -> Option<String> {
+        match self {
+            Source::Named(_) => None,
+            Source::Swarm(swarm) => Some(format!("  features: {}", swarm.features(seed).join(", "))),
+        }
+    }
+}
+
+impl From<Distribution> for Source {
+    fn from(distribution: Distribution) -> Source {
+        Source::Named(Box::new(distribution))
+    }
+}
+
+/// Reads `scenarios/swarm/*.toml`.
+pub(super) fn swarm() -> Result<Swarm, String> {
+    let dir = scenarios_dir().join(SWARM);
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))? {
+        let path = entry.map_err(|error| format!("{}: {error}", dir.display()))?.path();
+        if path.extension().is_some_and(|extension| extension == "toml") {
+            let text =
+                std::fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+            files.push((path.display().to_string(), text));
+        }
+    }
+    files.sort();
+    Swarm::from_files(&files)
+}
+
+#[cfg(test)]
+#[path = "source_test.rs"]
+mod tests;

@@ -1,0 +1,20 @@
+//! The simulator's `Runtime`: madsim's executor with simulated disks, network and clocks.
+//!
+//! Programs use this crate through `tidemark-sim`.
+
+// The simulator itself runs outside the simulation, so it uses real threads, files and time.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
+#[cfg(not(madsim))]
+compile_error!(
+    "the simulator needs `--cfg madsim`: .cargo/config.toml sets it, and an environment RUSTFLAGS (even an empty \
+     one) replaces that. Unset RUSTFLAGS, or build through `cargo xtask`, which appends the flag."
+);
+
+pub mod clock;
+mod deprecated;
+pub mod disk;
+pub mod net;
+pub mod random;
+pub mod runtime;
+pub mod trace;

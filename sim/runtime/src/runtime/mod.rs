@@ -1,0 +1,31 @@
+//! The simulated world: one clock, one network, a disk per machine, and processes that start and die.
+
+#[doc(hidden)]
+pub use crate::deprecated::runtime::*;
+
+mod event_queue;
+mod process;
+mod scheduler;
+mod seed;
+mod sleep;
+mod state;
+mod world;
+
+#[doc(hidden)]
+pub use process::Boxed;
+pub use process::{SimRuntime, SimTask};
+pub use scheduler::Scheduler;
+pub use seed::{Finished, SeedFailure, run_seed};
+pub use world::{ClockControl, NodeHandle, NodeId, World, WorldParams};
+
+pub(crate) use event_queue::{EventQueue, Key};
+pub(crate) use process::Process;
+pub(crate) use state::{ScheduledEvent, State};
+pub(crate) use world::Shared;
+
+#[cfg(test)]
+#[path = "determinism_test.rs"]
+mod determinism;
+#[cfg(test)]
+#[path = "runtime_test.rs"]
+mod tests;

@@ -1,0 +1,8 @@
+//! Runs scenarios outside of any simulation: one seed, or many in child processes.
+
+use std::process::ExitCode;
+
+/// The entry point of the binary.
+pub fn main() -> ExitCode {
+    sim_runner::main(crate::system::broker)
+}
