@@ -1,9 +1,9 @@
 //! The commands of the simulator's binary, which `cargo xtask simulate` builds and calls.
 
 use super::arguments::{Arguments, Command};
-use super::many::{self, Plan, Totals};
+use super::many::{self, Plan, Suite};
 use super::source::Source;
-use super::{all, coverage, history, hunt, regressions, replay, report, results, shrink, traces, worker};
+use super::{all, history, hunt, regressions, replay, report, results, shrink, traces, worker};
 use clap::Parser;
 use sim_checkers::scenario::swarm::SWARM;
 use sim_harness::harness::Main;
@@ -45,25 +45,20 @@ fn run(arguments: Arguments, broker: Main) -> Result<(), String> {
     if let Some(seed) = arguments.seed {
         return replay::run(&Source::named(&arguments.name)?.sample(seed)?, broker, arguments.whole);
     }
-    let all = match arguments.name.as_str() {
-        "all" => all()?.into_iter().map(Source::from).chain([Source::named(SWARM)?]).collect(),
-        "regressions" => Vec::new(),
-        name => vec![Source::named(name)?],
-    };
-    let mut failed = 0;
-    for source in &all {
-        let (name, plan) = (source.name(), plan(&arguments));
-        let sum = many::run(source, &plan)?;
-        failed += sum.failed.len();
-        println!("{}", summary(name, &sum));
-        if arguments.ledger {
-            coverage::record(name, &sum)?;
-        }
-    }
-    if matches!(arguments.name.as_str(), "all" | "regressions") {
-        failed += regressions::run(arguments.twice)?;
-    }
+    let failed = many::run(&suites(&arguments.name)?, &plan(&arguments))?;
     if failed > 0 { Err(format!("{failed} seeds failed")) } else { Ok(()) }
+}
+
+fn suites(name: &str) -> Result<Vec<Suite>, String> {
+    let regressions = || Suite::Regressions(regressions::files());
+    Ok(match name {
+        "all" => {
+            let sources = all()?.into_iter().map(Source::from).chain([Source::named(SWARM)?]);
+            sources.map(Suite::Seeds).chain([regressions()]).collect()
+        }
+        "regressions" => vec![regressions()],
+        name => vec![Suite::Seeds(Source::named(name)?)],
+    })
 }
 
 fn plan(arguments: &Arguments) -> Plan {
@@ -82,29 +77,9 @@ fn plan(arguments: &Arguments) -> Plan {
         hashes: arguments.hashes,
         until: arguments.invariants.clone(),
         until_failure: arguments.until_failure,
+        ledger: arguments.ledger,
         keep: PathBuf::from(&arguments.keep),
     }
-}
-
-fn summary(name: &str, sum: &Totals) -> String {
-    let (ok, fail, info) = sum.operations;
-    let (cpu_s, sim_s) = (sum.cpu_nanos as f64 / 1e9, sum.sim_nanos as f64 / 1e9);
-    format!(
-        "{name}: {} seeds in {:.1} s ({:.1} seeds/s), {:.2} core-minutes; {sim_s:.0} simulated s, \
-         {:.1} per core-second; {} operations ({ok} ok, {fail} fail, {info} info); peak {} MB, {} \
-         descriptors, {} tasks, {} MB on disk; {} failed",
-        sum.seeds,
-        sum.wall_s,
-        sum.seeds as f64 / sum.wall_s.max(1e-9),
-        cpu_s / 60.0,
-        sim_s / cpu_s.max(1e-9),
-        ok + fail + info,
-        sum.peak.memory_bytes >> 20,
-        sum.peak.descriptors,
-        sum.peak.tasks,
-        sum.peak.disk_bytes >> 20,
-        sum.failed.len(),
-    )
 }
 
 fn print(arguments: Arguments) -> Result<(), String> {

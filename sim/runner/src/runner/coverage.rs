@@ -1,6 +1,6 @@
 //! Maintains `scenarios/COVERAGE.md`, which has the last recorded run of each scenario.
 
-use super::many::Totals;
+use super::totals::Totals;
 use sim_checkers::scenario::swarm::SWARM;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;

@@ -140,7 +140,7 @@ impl Hunt<'_> {
             .map_err(|error| format!("cannot write the results: {error}"))?;
         if !result.violations.is_empty() {
             clear_progress();
-            result.print_failure();
+            println!("{}", result.describe_failure());
             source.features(result.seed).inspect(|line| println!("{line}"));
             println!(
                 "  replay: cargo xtask simulate {}",

@@ -1,22 +1,28 @@
-//! Runs many seeds in worker processes and aggregates the results.
+//! Runs the seeds of any number of scenarios, and the regressions, in worker processes.
+//!
+//! Each job is a thread that takes runs from one [`Queue`], so all cores are busy even with one seed per
+//! scenario. A job keeps its long-lived worker for all its runs, so `--twice` also finds state that one
+//! scenario leaks into another.
 
-use super::one::SeedResult;
+use super::one::{SeedResult, panicked};
+use super::queue::{Completed, Queue, RunId};
 use super::source::Source;
+use super::totals::Totals;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
-use sim_checkers::checkers::Usage;
+use super::{coverage, regressions};
+use sim_checkers::checkers::Violation;
 use sim_checkers::scenario::Scenario;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Which seeds to run, and how.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The seeds, as a half-open range.
     pub seeds: Range<u64>,
-    /// Optional limit on processor time, in minutes.
+    /// Optional limit on the processor time of each scenario, in minutes.
     pub minutes: Option<f64>,
     /// Number of parallel workers.
     pub jobs: usize,
@@ -26,133 +32,230 @@ pub struct Plan {
     pub hashes: bool,
     /// With `until_failure`: the invariants or checkers whose violation stops the run. Empty means any.
     pub until: Vec<String>,
-    /// Stop at the first failure.
+    /// Stop each scenario at its first failure.
     pub until_failure: bool,
+    /// Record the totals in `scenarios/COVERAGE.md`.
+    pub ledger: bool,
     /// Where failing scenarios are kept.
     pub keep: PathBuf,
 }
 
-/// The aggregated results of a scenario's seeds.
-#[derive(Clone, Debug, Default)]
-pub struct Totals {
-    /// Seeds run.
-    pub seeds: u64,
-    /// The failed seeds, each with its first violated invariant.
-    pub failed: Vec<(u64, String)>,
-    /// Simulated nanoseconds.
-    pub sim_nanos: u64,
-    /// Processor time, in nanoseconds.
-    pub cpu_nanos: u64,
-    /// The peak usage of each resource by any broker.
-    pub peak: Usage,
-    /// Operation counts: (ok, fail, info).
-    pub operations: (u64, u64, u64),
-    /// Wall time, in seconds.
-    pub wall_s: f64,
-}
-
-struct Progress {
-    next: u64,
-    stop: bool,
-    totals: Totals,
-    hashes: BTreeMap<u64, String>,
-    printed: u64,
-}
-
-/// Runs a plan over a distribution. Failures are printed as they come.
-pub(super) fn run(source: &Source, plan: &Plan) -> Result<Totals, String> {
-    let began = Instant::now();
-    let progress = Mutex::new(Progress {
-        next: plan.seeds.start,
-        stop: false,
-        totals: Totals::default(),
-        hashes: BTreeMap::new(),
-        printed: plan.seeds.start,
-    });
-    let results: Vec<Result<(), String>> = std::thread::scope(|scope| {
-        let jobs: Vec<_> =
-            (0..plan.jobs.max(1)).map(|_| scope.spawn(|| work(source, plan, &progress))).collect();
-        jobs.into_iter().map(|job| job.join().unwrap_or_else(|_| Err("a job panicked".into()))).collect()
-    });
-    results.into_iter().collect::<Result<(), String>>()?;
-    let mut totals = progress.into_inner().unwrap_or_else(PoisonError::into_inner).totals;
-    totals.failed.sort();
-    totals.wall_s = began.elapsed().as_secs_f64();
-    Ok(totals)
-}
-
-fn work(source: &Source, plan: &Plan, progress: &Mutex<Progress>) -> Result<(), String> {
-    let lock = || progress.lock().unwrap_or_else(PoisonError::into_inner);
-    let longest = if source.is_heavy() { HEAVY_SEED_MAX } else { SEED_MAX };
-    let (mut worker, mut second) =
-        (Worker::fresh().with_timeout(longest), Worker::long_lived().with_timeout(longest));
-    loop {
-        let seed = {
-            let mut progress = lock();
-            if progress.stop || progress.next >= plan.seeds.end {
-                return Ok(());
-            }
-            progress.next += 1;
-            progress.next - 1
+impl Plan {
+    /// Whether the result has the failure that `until_failure` waits for.
+    fn stops_at(&self, result: &SeedResult) -> bool {
+        let wanted = |v: &Violation| {
+            self.until.is_empty() || self.until.contains(&v.invariant) || self.until.contains(&v.checker)
         };
-        let scenario = source.sample(seed)?;
-        let mut ran = worker.run(&scenario)?;
-        if plan.twice {
-            let again = second.run(&scenario)?;
-            if again.hash != ran.hash {
-                let what = format!(
-                    "nondeterministic run: hashes {} and {} differ between two processes",
-                    ran.hash, again.hash
-                );
-                ran.violations.push(super::one::panicked(what));
-            }
-            ran.cpu_nanos += again.cpu_nanos;
-        }
-        lock().add_result(source, &scenario, ran, plan)?;
+        self.until_failure && result.violations.iter().any(wanted)
     }
 }
 
-impl Progress {
-    fn add_result(
-        &mut self,
-        source: &Source,
-        scenario: &Scenario,
-        mut ran: SeedResult,
-        plan: &Plan,
-    ) -> Result<(), String> {
-        let totals = &mut self.totals;
-        totals.seeds += 1;
-        totals.sim_nanos += ran.sim_nanos;
-        totals.cpu_nanos += ran.cpu_nanos;
-        totals.peak = totals.peak.max(&ran.peak);
-        totals.operations.0 += ran.ok;
-        totals.operations.1 += ran.fail;
-        totals.operations.2 += ran.info;
-        ran.violations.retain(|violation| !scenario.expected.contains(&violation.invariant));
-        let unexpected: Vec<_> = ran.violations.iter().collect();
-        if let Some(first) = unexpected.first() {
-            let path = keep(scenario, &plan.keep)?;
-            ran.print_failure();
-            source.features(ran.seed).inspect(|line| println!("{line}"));
-            println!("  replay: cargo xtask simulate {} --seed {}", ran.name, ran.seed);
-            println!("  scenario: {}", path.display());
-            totals.failed.push((ran.seed, first.invariant.clone()));
-            let wanted = |v: &&sim_checkers::checkers::Violation| {
-                plan.until.is_empty() || plan.until.contains(&v.invariant) || plan.until.contains(&v.checker)
-            };
-            if plan.until_failure && unexpected.iter().any(wanted) {
-                println!("KILLED by seed {} after {} seeds", ran.seed, totals.seeds);
-                self.stop = true;
+/// The runs that share a summary line.
+pub(super) enum Suite {
+    /// The plan's seeds of one scenario.
+    Seeds(Source),
+    /// One run for each file.
+    Regressions(Vec<PathBuf>),
+}
+
+impl Suite {
+    fn numbers(&self, plan: &Plan) -> Range<u64> {
+        match self {
+            Suite::Seeds(_) => plan.seeds.clone(),
+            Suite::Regressions(files) => 0..files.len() as u64,
+        }
+    }
+
+    fn scenario(&self, number: u64) -> Result<Scenario, String> {
+        match self {
+            Suite::Seeds(source) => source.sample(number),
+            Suite::Regressions(files) => regressions::read(&files[number as usize]),
+        }
+    }
+
+    fn timeout(&self) -> Duration {
+        if matches!(self, Suite::Seeds(source) if source.is_heavy()) { HEAVY_SEED_MAX } else { SEED_MAX }
+    }
+}
+
+/// Runs a scenario with a timeout.
+type Execute = Box<dyn FnMut(&Scenario, Duration) -> Result<SeedResult, String>>;
+
+/// The workers of one job.
+struct Workers {
+    fresh: Execute,
+    long_lived: Execute,
+}
+
+impl Workers {
+    fn processes() -> Workers {
+        let execute = |mut worker: Worker| -> Execute {
+            Box::new(move |scenario, timeout| worker.run_with_timeout(scenario, timeout))
+        };
+        Workers { fresh: execute(Worker::fresh()), long_lived: execute(Worker::long_lived()) }
+    }
+
+    fn run(&mut self, suite: &Suite, number: u64, twice: bool) -> Result<Run, String> {
+        let scenario = suite.scenario(number)?;
+        let mut result = (self.fresh)(&scenario, suite.timeout())?;
+        if twice {
+            let again = (self.long_lived)(&scenario, suite.timeout())?;
+            if again.hash != result.hash {
+                let what = format!(
+                    "nondeterministic run: hashes {} and {} differ between two processes",
+                    result.hash, again.hash
+                );
+                result.violations.push(panicked(what));
+            }
+            result.cpu_nanos += again.cpu_nanos;
+        }
+        Ok(Run { scenario, result })
+    }
+}
+
+/// A completed run.
+struct Run {
+    scenario: Scenario,
+    result: SeedResult,
+}
+
+/// Runs the suites and prints their results in order. Returns the number of failed runs.
+pub(super) fn run(suites: &[Suite], plan: &Plan) -> Result<usize, String> {
+    run_with(suites, plan, &Workers::processes, &mut |line| println!("{line}"))
+}
+
+fn run_with(
+    suites: &[Suite],
+    plan: &Plan,
+    workers: &(dyn Fn() -> Workers + Sync),
+    print: &mut (dyn FnMut(&str) + Send),
+) -> Result<usize, String> {
+    let progress = Mutex::new(Progress {
+        suites,
+        plan,
+        print,
+        queue: Queue::new(suites.iter().map(|suite| suite.numbers(plan)).collect()),
+        states: suites.iter().map(|_| SuiteState::default()).collect(),
+        aborted: false,
+    });
+    let lock = || progress.lock().unwrap_or_else(PoisonError::into_inner);
+    let job = || -> Result<(), String> {
+        let mut workers = workers();
+        loop {
+            lock().report()?;
+            let Some(id) = lock().take() else { return Ok(()) };
+            let run = workers.run(&suites[id.suite], id.number, plan.twice)?;
+            lock().complete(id, run);
+        }
+    };
+    let results: Vec<Result<(), String>> = std::thread::scope(|scope| {
+        let spawn = |_| scope.spawn(|| job().inspect_err(|_| lock().aborted = true));
+        let jobs: Vec<_> = (0..plan.jobs.max(1)).map(spawn).collect();
+        jobs.into_iter().map(|job| job.join().unwrap_or_else(|_| Err("a job panicked".into()))).collect()
+    });
+    results.into_iter().collect::<Result<(), String>>()?;
+    Ok(lock().states.iter().map(|state| state.failures).sum())
+}
+
+/// The state that the jobs share.
+struct Progress<'a> {
+    suites: &'a [Suite],
+    plan: &'a Plan,
+    print: &'a mut (dyn FnMut(&str) + Send),
+    queue: Queue<Run>,
+    /// One for each suite.
+    states: Vec<SuiteState>,
+    /// Whether a job has returned an error. The others then start no further run.
+    aborted: bool,
+}
+
+#[derive(Default)]
+struct SuiteState {
+    /// When its first run started.
+    began: Option<Instant>,
+    totals: Totals,
+    failures: usize,
+}
+
+impl Progress<'_> {
+    fn take(&mut self) -> Option<RunId> {
+        if self.aborted {
+            return None;
+        }
+        let id = self.queue.take()?;
+        self.states[id.suite].began.get_or_insert_with(Instant::now);
+        Some(id)
+    }
+
+    /// Applies the plan's limits at once, although the result may have to wait for earlier ones.
+    fn complete(&mut self, id: RunId, mut run: Run) {
+        if let Suite::Seeds(_) = self.suites[id.suite] {
+            run.result.violations.retain(|violation| !run.scenario.expected.contains(&violation.invariant));
+            let SuiteState { began, totals, .. } = &mut self.states[id.suite];
+            totals.add(&run.result);
+            totals.wall_s = began.map_or(0.0, |began| began.elapsed().as_secs_f64());
+            let minutes = totals.cpu_nanos as f64 / 60e9;
+            if self.plan.stops_at(&run.result) || self.plan.minutes.is_some_and(|limit| minutes >= limit) {
+                self.queue.stop(id.suite);
             }
         }
-        let minutes = totals.cpu_nanos as f64 / 60e9;
-        self.stop |= plan.minutes.is_some_and(|limit| minutes >= limit);
-        self.hashes.insert(ran.seed, ran.hash);
-        while let Some(hash) = self.hashes.remove(&self.printed) {
-            if plan.hashes {
-                println!("{} {hash}", self.printed);
+        self.queue.complete(id, run);
+    }
+
+    /// Prints the results that wait for no earlier run.
+    fn report(&mut self) -> Result<(), String> {
+        while let Some(completed) = self.queue.pop_completed() {
+            match completed {
+                Completed::Run(id, run) => match &self.suites[id.suite] {
+                    Suite::Seeds(source) => self.report_seed(id, source, &run)?,
+                    Suite::Regressions(files) => self.report_regression(id, &files[id.number as usize], &run),
+                },
+                Completed::Suite(index) => self.report_suite(index)?,
             }
-            self.printed += 1;
+        }
+        Ok(())
+    }
+
+    fn report_seed(&mut self, id: RunId, source: &Source, run: &Run) -> Result<(), String> {
+        let Progress { plan, print, states, .. } = self;
+        let (result, seed) = (&run.result, id.number);
+        if let Some(first) = result.violations.first() {
+            let path = keep(&run.scenario, &plan.keep)?;
+            print(&result.describe_failure());
+            source.features(seed).inspect(|line| print(line));
+            print(&format!("  replay: cargo xtask simulate {} --seed {seed}", result.name));
+            print(&format!("  scenario: {}", path.display()));
+            if plan.stops_at(result) {
+                print(&format!("KILLED by seed {seed} after {} seeds", seed - plan.seeds.start + 1));
+            }
+            states[id.suite].totals.failed.push((seed, first.invariant.clone()));
+            states[id.suite].failures += 1;
+        }
+        if plan.hashes {
+            print(&format!("{seed} {}", result.hash));
+        }
+        Ok(())
+    }
+
+    fn report_regression(&mut self, id: RunId, file: &Path, run: &Run) {
+        if let Some(failure) = regressions::describe_failure(file, &run.scenario, &run.result) {
+            (self.print)(&failure);
+            self.states[id.suite].failures += 1;
+        }
+    }
+
+    fn report_suite(&mut self, index: usize) -> Result<(), String> {
+        let SuiteState { totals, failures, .. } = &self.states[index];
+        match &self.suites[index] {
+            Suite::Seeds(source) => {
+                (self.print)(&totals.summary(source.name()));
+                if self.plan.ledger {
+                    coverage::record(source.name(), totals)?;
+                }
+            }
+            Suite::Regressions(files) => {
+                (self.print)(&format!("regressions: {} scenarios; {failures} failed", files.len()));
+            }
         }
         Ok(())
     }
@@ -166,3 +269,7 @@ pub(super) fn keep(scenario: &Scenario, dir: &Path) -> Result<PathBuf, String> {
         .map_err(|e| format!("{}: {e}", path.display()))?;
     Ok(path)
 }
+
+#[cfg(test)]
+#[path = "many_test.rs"]
+mod tests;

@@ -7,6 +7,7 @@ mod history;
 mod hunt;
 mod many;
 mod one;
+mod queue;
 mod regressions;
 mod replay;
 mod report;
@@ -14,6 +15,7 @@ mod results;
 mod schedule;
 mod shrink;
 mod source;
+mod totals;
 mod traces;
 mod worker;
 

@@ -72,15 +72,16 @@ fn printable(text: &str) -> String {
 }
 
 impl SeedResult {
-    /// Prints the seed and its violations.
-    pub fn print_failure(&self) {
-        println!("FAILED {} seed {}", printable(&self.name), self.seed);
+    /// The lines that name the seed and its violations.
+    pub fn describe_failure(&self) -> String {
+        let mut text = format!("FAILED {} seed {}", printable(&self.name), self.seed);
         for violation in &self.violations {
             let at = violation.time as f64 / 1e9;
             let line =
                 format!("{} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
-            println!("  {}", printable(&line));
+            text += &format!("\n  {}", printable(&line));
         }
+        text
     }
 
     /// An empty result for this seed.

@@ -1,12 +1,11 @@
-//! Runs the regressions: concrete scenarios that once exposed a bug.
+//! The regressions: concrete scenarios that once exposed a bug.
 //!
 //! Each file in `scenarios/regressions` is a scenario in JSON, preceded by `//` lines that describe the bug.
 //! A scenario is stored instead of a seed because a seed's meaning changes with its distribution. A
 //! regression reproduces its bug only while the code runs in roughly the same order, so `cargo xtask mutants`
 //! reintroduces the bug and checks that it is still found.
 
-use super::one::{SeedResult, panicked};
-use super::worker::Worker;
+use super::one::SeedResult;
 use sim_checkers::scenario::Scenario;
 use std::path::{Path, PathBuf};
 
@@ -35,36 +34,15 @@ pub fn files() -> Vec<PathBuf> {
     paths
 }
 
-/// Runs each regression in a fresh process and, with `twice`, again in one shared process. Returns the number
-/// of failures.
-pub fn run(twice: bool) -> Result<usize, String> {
-    let (mut fresh, mut lasting) = (Worker::fresh(), Worker::long_lived());
-    let paths = files();
-    let mut failed = 0;
-    for path in &paths {
-        let scenario = read(path)?;
-        let mut result = fresh.run(&scenario)?;
-        if twice {
-            let again = lasting.run(&scenario)?;
-            if again.hash != result.hash {
-                let what = format!(
-                    "nondeterministic run: hashes {} and {} differ between two processes",
-                    result.hash, again.hash
-                );
-                result.violations.push(panicked(what));
-            }
-        }
-        let problems = problems(&scenario, &result);
-        if !problems.is_empty() {
-            failed += 1;
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            println!("FAILED regressions/{name}");
-            problems.iter().for_each(|problem| println!("  {problem}"));
-            println!("  replay: cargo xtask simulate scenarios/regressions/{name}");
-        }
+/// The lines to print if the regression in `file` has failed.
+pub fn describe_failure(file: &Path, scenario: &Scenario, result: &SeedResult) -> Option<String> {
+    let problems = problems(scenario, result);
+    if problems.is_empty() {
+        return None;
     }
-    println!("regressions: {} scenarios; {failed} failed", paths.len());
-    Ok(failed)
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let replay = format!("replay: cargo xtask simulate scenarios/regressions/{name}");
+    Some(format!("FAILED regressions/{name}\n  {}\n  {replay}", problems.join("\n  ")))
 }
 
 /// The unexpected violations, and the expected ones that did not occur.

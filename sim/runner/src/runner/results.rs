@@ -61,7 +61,7 @@ pub(super) fn merge(files: &[PathBuf]) -> Result<(), String> {
     let (tally, warnings) = combine(&texts)?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
     for failure in &tally.failures {
-        failure.print_failure();
+        println!("{}", failure.describe_failure());
         println!("  replay: cargo xtask simulate {} --seed {}", failure.name.escape_debug(), failure.seed);
     }
     if tally.failures.iter().any(|failure| failure.name == SWARM) {

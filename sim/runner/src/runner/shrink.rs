@@ -97,8 +97,7 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
     let size = Size::of(&task.scenario);
     println!("{} seed {} violates {broken}: {size}", task.scenario.name, task.scenario.seed);
 
-    let (mut worker, mut attempts, mut error) =
-        (Worker::fresh().with_timeout(timeout.min(SEED_MAX)), 0, None);
+    let (mut worker, mut attempts, mut error) = (Worker::fresh(), 0, None);
     let evaluate = |candidate: &Scenario| {
         if attempts >= task.attempts || began.elapsed().as_secs_f64() >= task.minutes * 60.0 {
             return Verdict::Stop;
@@ -107,7 +106,7 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
         if attempts % PROGRESS_EVERY == 0 {
             println!("{attempts:>5} candidates, {} s", began.elapsed().as_secs());
         }
-        match worker.run(candidate) {
+        match worker.run_with_timeout(candidate, timeout.min(SEED_MAX)) {
             Ok(ran) if broken.is_in(&ran) => Verdict::Fails,
             Ok(_) => Verdict::Passes,
             Err(why) => {

@@ -39,8 +39,6 @@ pub struct Worker {
     process: Option<Process>,
     /// Whether every scenario gets a process of its own.
     fresh: bool,
-    /// The real-time limit of one scenario.
-    timeout: Duration,
 }
 
 struct Process {
@@ -53,23 +51,22 @@ struct Process {
 impl Worker {
     /// A worker that starts a new process for each scenario, so that no state carries over.
     pub fn fresh() -> Worker {
-        Worker { process: None, fresh: true, timeout: SEED_MAX }
+        Worker { process: None, fresh: true }
     }
 
     /// A worker that reuses one process, with a thread per scenario. State that leaks between scenarios
     /// changes the hash.
     pub fn long_lived() -> Worker {
-        Worker { process: None, fresh: false, timeout: SEED_MAX }
+        Worker { process: None, fresh: false }
     }
 
-    /// Sets the real-time limit of one scenario.
-    pub fn with_timeout(mut self, timeout: Duration) -> Worker {
-        self.timeout = timeout;
-        self
+    /// Runs a scenario with the timeout [`SEED_MAX`].
+    pub fn run(&mut self, scenario: &Scenario) -> Result<SeedResult, String> {
+        self.run_with_timeout(scenario, SEED_MAX)
     }
 
     /// Runs a scenario in the worker. A crash or timeout of the worker becomes a violation.
-    pub fn run(&mut self, scenario: &Scenario) -> Result<SeedResult, String> {
+    pub fn run_with_timeout(&mut self, scenario: &Scenario, timeout: Duration) -> Result<SeedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
             None => Process::start()?,
@@ -77,7 +74,7 @@ impl Worker {
         let line = serde_json::to_string(scenario).expect("a scenario is plain data");
         let sent = writeln!(process.stdin, "{line}").and_then(|()| process.stdin.flush());
         let result = match sent {
-            Ok(()) => process.results.recv_timeout(self.timeout),
+            Ok(()) => process.results.recv_timeout(timeout),
             Err(_) => Err(mpsc::RecvTimeoutError::Disconnected),
         };
         let what = match result {
@@ -91,7 +88,7 @@ impl Worker {
                     .map_err(|e| format!("invalid result from worker: {line:?}: {e}"));
             }
             Err(mpsc::RecvTimeoutError::Timeout) => {
-                format!("{HANGS}: more than {} s", self.timeout.as_secs())
+                format!("{HANGS}: more than {} s", timeout.as_secs())
             }
             Err(mpsc::RecvTimeoutError::Disconnected) => process.describe_exit(),
         };
