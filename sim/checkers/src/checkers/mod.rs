@@ -476,7 +476,7 @@ impl Checkers {
                 ..
             } => {
                 let members = members.iter().map(|id| id.0);
-                context.exposure.in_sync(*partition, (*broker, *epoch), *partition_epoch, members);
+                context.exposure.in_sync(*partition, *broker, *epoch, *partition_epoch, members);
             }
             Seen::Event {
                 broker,

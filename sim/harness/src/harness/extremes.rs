@@ -1,5 +1,5 @@
-//! Applies a scenario's [`Extremes`](sim_checkers::scenario::Extremes): logs that start at a large offset, and a
-//! long downtime.
+//! Applies a scenario's [`Extremes`](sim_checkers::scenario::Extremes): logs that start at a large offset,
+//! and a long downtime.
 
 use super::{Broker, PhaseFailed, Run};
 use model::time::Duration;

@@ -151,7 +151,9 @@ pub(super) async fn commit_offset(
     session: &mut Session,
     group: &str,
     (member, generation): (&str, i32),
-    (topic, partition, offset): (&str, i32, i64),
+    topic: &str,
+    partition: i32,
+    offset: i64,
 ) -> Option<i16> {
     let version = session.version::<OffsetCommitRequest>();
     let known = session.topic(topic)?;

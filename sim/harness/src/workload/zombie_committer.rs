@@ -153,8 +153,9 @@ pub(super) async fn commit(
         offsets: vec![(topic.name.clone(), partition, offset)],
     });
     let who = (membership.member.as_str(), membership.generation);
-    let place = (topic.name.as_str(), partition, offset);
-    match coordinators::commit_offset(client, session, &membership.group, who, place).await {
+    match coordinators::commit_offset(client, session, &membership.group, who, &topic.name, partition, offset)
+        .await
+    {
         Some(0) => client.ok(op, Reply::Done),
         Some(number) if definite_of_commit(number) => client.fail(op, code(number)),
         Some(number) => client.info(op, code(number)),

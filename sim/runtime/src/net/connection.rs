@@ -104,11 +104,17 @@ pub(super) enum Segment {
 }
 
 impl Connection {
-    pub(super) fn new(from: (NodeId, u32, SocketAddr), to: (NodeId, SocketAddr)) -> Connection {
+    pub(super) fn new(
+        from: NodeId,
+        incarnation: u32,
+        from_addr: SocketAddr,
+        to: NodeId,
+        to_addr: SocketAddr,
+    ) -> Connection {
         Connection {
             ends: [
-                End::new(from.0, from.1, from.2, SocketState::Open),
-                End::new(to.0, 0, to.1, SocketState::Absent),
+                End::new(from, incarnation, from_addr, SocketState::Open),
+                End::new(to, 0, to_addr, SocketState::Absent),
             ],
             pipes: [Pipe::default(), Pipe::default()],
             handshake: Handshake::Dialling { tries: 0, retry: None, waker: None },

@@ -93,7 +93,7 @@ impl State {
         let port = self.net.free_port(from);
         let own: IpAddr = if addr.ip().is_loopback() { addr.ip() } else { self.machine(from).ip };
         let own = SocketAddr::new(own, port);
-        let id = self.net.connections.insert(Connection::new((from, process.incarnation, own), (to, addr)));
+        let id = self.net.connections.insert(Connection::new(from, process.incarnation, own, to, addr));
         self.send_syn(id);
         Ok(id)
     }

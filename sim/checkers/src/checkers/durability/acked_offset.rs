@@ -31,7 +31,10 @@ impl Checker for AckedOffset {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
-        let eras = |topic: &str| (operation.era, context.unclean.is_some().then(|| context.era(topic)));
+        let eras = |topic: &str| Eras {
+            invoked: operation.era,
+            now: context.unclean.is_some().then(|| context.era(topic)),
+        };
         match (&operation.call, reply) {
             (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
                 let (partition, eras) = (self.number(topic, *partition), eras(topic));
@@ -50,25 +53,32 @@ impl Checker for AckedOffset {
     }
 }
 
+/// The topic's [era](Context::era) at the start and at the end of an operation.
+#[derive(Clone, Copy)]
+struct Eras {
+    invoked: u32,
+    /// `None` unless unclean elections are enabled.
+    now: Option<u32>,
+}
+
 impl AckedOffset {
-    /// `era_now` is `None` unless unclean elections are enabled.
     fn record_location(
         &mut self,
         value: Value,
         partition: usize,
         offset: i64,
         source: &'static str,
-        (era, era_now): (u32, Option<u32>),
+        eras: Eras,
         report: &mut Report,
     ) {
         let Some((partition_before, offset_before, previous_source, era_before)) =
             self.locations.get(value).copied()
         else {
-            self.locations.insert(value, (partition, offset, source, era));
+            self.locations.insert(value, (partition, offset, source, eras.invoked));
             return;
         };
         if (partition_before, offset_before) != (partition, offset)
-            && era_now.is_none_or(|now| now == era_before.min(era))
+            && eras.now.is_none_or(|now| now == era_before.min(eras.invoked))
         {
             let (before, now) = (self.name_of(partition_before), self.name_of(partition));
             report.violation(format!(

@@ -84,7 +84,7 @@ impl Checker for OneOwner {
                             "{first} and {owner} both got {partition:?} in epoch {epoch}"
                         ));
                     }
-                    self.assign(id, partition, (context.now, *epoch), replaces);
+                    self.assign(id, partition, context.now, *epoch, replaces);
                 }
             }
             Observed::Invalid(what) => report.violation(format!("{id} {what}")),
@@ -112,7 +112,8 @@ impl OneOwner {
         &mut self,
         id: &str,
         partition: &Partition,
-        (now, epoch): (u64, i32),
+        now: u64,
+        epoch: i32,
         replaces: impl Fn(&Hold) -> bool,
     ) {
         for (other, member) in &mut self.members {

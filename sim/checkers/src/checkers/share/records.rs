@@ -117,7 +117,8 @@ impl Records {
     /// Whether the broker may have dropped a record: at its delivery limit, or below the log start offset.
     pub(super) fn may_be_dropped(
         &self,
-        (partition, offset): (&Partition, i64),
+        partition: &Partition,
+        offset: i64,
         record: &Record,
         context: &Context,
     ) -> bool {
@@ -155,7 +156,7 @@ impl Records {
             Observed::Acknowledged(holder, partition, acknowledgements, result) => {
                 let session = self.sessions(holder).current;
                 self.for_each(partition, acknowledgements, |record, kind| {
-                    acknowledge(record, (holder, session), (kind, *result), began, context);
+                    acknowledge(record, holder, session, kind, *result, began, context);
                 });
             }
             Observed::Delivered(holder, partition, deliveries) => {
@@ -219,8 +220,10 @@ impl Records {
 
 fn acknowledge(
     record: &mut Record,
-    (holder, session): (&Holder, u32),
-    (kind, result): (AcknowledgeType, AcknowledgeResult),
+    holder: &Holder,
+    session: u32,
+    kind: AcknowledgeType,
+    result: AcknowledgeResult,
     sent: u64,
     context: &Context,
 ) {

@@ -116,7 +116,7 @@ impl ShareDeliveries {
         log.range(self.resets.get(partition).copied().unwrap_or(0)..).find_map(|(&offset, &value)| {
             let never_received = Record { value, ..Record::default() };
             let record = self.records.get(partition, offset).unwrap_or(&never_received);
-            (record.completions == 0 && !self.records.may_be_dropped((partition, offset), record, context))
+            (record.completions == 0 && !self.records.may_be_dropped(partition, offset, record, context))
                 .then(|| {
                     (
                         offset,

@@ -43,7 +43,7 @@ impl Checker for ShareLocks {
         let violation = match observed(seen).filter(|_| !context.conditions.unsteady_clocks) {
             Some((sent, Observed::Delivered(holder, partition, deliveries))) => deliveries
                 .iter()
-                .find_map(|it| self.check_delivery(holder, (partition, it.offset), sent, context))
+                .find_map(|it| self.check_delivery(holder, partition, it.offset, sent, context))
                 .or_else(|| self.check_in_flight(partition, deliveries.last()?.offset, context)),
             Some((sent, Observed::Responded(holder))) => {
                 self.conflicts.get(holder).filter(|(at, _)| *at <= sent).map(|(_, what)| what.clone())
@@ -69,7 +69,8 @@ impl ShareLocks {
     fn check_delivery(
         &mut self,
         (member, broker): &Holder,
-        (partition, offset): (&Partition, i64),
+        partition: &Partition,
+        offset: i64,
         sent: u64,
         context: &Context,
     ) -> Option<String> {
@@ -95,7 +96,7 @@ impl ShareLocks {
         let limit = context.conditions.config("group.share.partition.max.record.locks", 2_000);
         let mut earlier = self.records.below(partition, last - (limit + BATCH_RECORDS_MAX) as i64);
         let (first, _) = earlier.find(|(offset, record)| {
-            record.completions == 0 && !self.records.may_be_dropped((partition, *offset), record, context)
+            record.completions == 0 && !self.records.may_be_dropped(partition, *offset, record, context)
         })?;
         Some(format!(
             "the offsets {first} and {last} of {partition:?} are in flight, but the limit is {limit}"
@@ -121,7 +122,7 @@ impl ShareLocks {
             let is_wrong = has_ended
                 && record.completions == u32::from(kind.completes())
                 && self.records.unseen(partition, record, context) == 0
-                && !self.records.may_be_dropped((partition, offset), record, context);
+                && !self.records.may_be_dropped(partition, offset, record, context);
             is_wrong
                 .then(|| {
                     format!(

@@ -45,7 +45,8 @@ impl Exposure {
     pub(crate) fn in_sync(
         &mut self,
         partition: PartitionKey,
-        (leader, epoch): (i32, LeaderEpoch),
+        leader: i32,
+        epoch: LeaderEpoch,
         as_of: PartitionEpoch,
         members: impl Iterator<Item = i32>,
     ) {

@@ -12,8 +12,7 @@ fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
     for (step, at) in steps.iter().zip(0..) {
         match step {
             Ok(members) => {
-                let leader = (members[0], LeaderEpoch(1));
-                exposure.in_sync(T0, leader, PartitionEpoch(at), members.iter().copied());
+                exposure.in_sync(T0, members[0], LeaderEpoch(1), PartitionEpoch(at), members.iter().copied());
             }
             Err(broker) => exposure.cache_lost(*broker, |_| 2),
         }
@@ -53,8 +52,8 @@ fn broker_that_lost_data_is_still_not_a_copy_after_counted_loss() {
 fn isr_from_earlier_leader_epoch_is_ignored() {
     for (late, expected) in [(LeaderEpoch(0), 1), (LeaderEpoch(1), 0), (LeaderEpoch(2), 0)] {
         let mut exposure = Exposure::default();
-        exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());
-        exposure.in_sync(T0, (2, late), PartitionEpoch(1), [2].into_iter());
+        exposure.in_sync(T0, 1, LeaderEpoch(1), PartitionEpoch(0), [1].into_iter());
+        exposure.in_sync(T0, 2, late, PartitionEpoch(1), [2].into_iter());
         exposure.cache_lost(1, |_| 1);
         assert_eq!(exposure.losses(T0.topic), expected, "{late:?}");
     }
@@ -64,10 +63,10 @@ fn isr_from_earlier_leader_epoch_is_ignored() {
 fn isr_decided_before_loss_does_not_restore_copy() {
     for (decided, expected) in [(PartitionEpoch(1), 1), (PartitionEpoch(2), 0)] {
         let mut exposure = Exposure::default();
-        exposure.in_sync(T0, (1, LeaderEpoch(1)), PartitionEpoch(0), [1].into_iter());
+        exposure.in_sync(T0, 1, LeaderEpoch(1), PartitionEpoch(0), [1].into_iter());
         exposure.decided(T0, PartitionEpoch(1));
         exposure.cache_lost(2, |_| 2);
-        exposure.in_sync(T0, (1, LeaderEpoch(1)), decided, [1, 2].into_iter());
+        exposure.in_sync(T0, 1, LeaderEpoch(1), decided, [1, 2].into_iter());
         exposure.cache_lost(1, |_| 2);
         assert_eq!(exposure.losses(T0.topic), expected, "{decided:?}");
     }

@@ -14,24 +14,30 @@ const OTHER_KEYS: u32 = 5_000;
 /// The length of the period in which `Value::tombstone` repeats.
 const PERIOD: u64 = 32;
 
+/// The last periods of the deleted keys and of the others.
+#[derive(Default)]
+struct Periods {
+    own: u64,
+    others: u64,
+}
+
 pub(super) async fn run(mut client: Client, number: u32) {
-    // The next periods of the deleted keys and of the others.
-    let mut periods = (0, 0);
+    let mut periods = Periods::default();
     while !client.over() {
         client.next_operation().await;
         let _ = delete_a_key(&mut client, number, &mut periods).await;
     }
 }
 
-async fn delete_a_key(client: &mut Client, number: u32, (own, others): &mut (u64, u64)) -> Option<()> {
+async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -> Option<()> {
     let round = Round::begin(client);
     let mut log = OwnLog::open(client).await?;
     let mut other = |remainder| {
-        *others += 1;
-        Value { client: number + OTHER_KEYS, counter: *others * PERIOD + remainder }
+        periods.others += 1;
+        Value { client: number + OTHER_KEYS, counter: periods.others * PERIOD + remainder }
     };
-    *own += 1;
-    let value = Value { client: number, counter: *own * PERIOD + 7 };
+    periods.own += 1;
+    let value = Value { client: number, counter: periods.own * PERIOD + 7 };
     let pair = [value, value.tombstone().expect("this counter has a key of its own")];
     // Enough distinct keys between the two may fill the cleaner's offset map.
     let between = (0..=client.stream.below(40)).map(|_| other(7)).collect();

@@ -3,7 +3,10 @@
 //! It adds and forgets partitions, and names a partition only when its fetch offset has changed. It never
 //! closes a session: it drops the connection, or leaves the connection open and unused.
 
-use super::{Client, EARLIEST, FETCH_EPOCHS_FROM, LATEST, REQUEST_MS, Session, leader_epoch, list_offset};
+use super::{
+    Client, EARLIEST, FETCH_EPOCHS_FROM, LATEST, PartitionInEpoch, REQUEST_MS, Session, leader_epoch,
+    list_offset,
+};
 use crate::workload::code;
 use client::several::{self, TopicPartition};
 use client::single::FetchLimits;
@@ -71,13 +74,14 @@ impl FetchSession {
         }
         let at = client.stream.index(self.partitions.len());
         let Tracked { place, epoch, view, .. } = &mut self.partitions[at];
-        let led = (&place.topic, place.partition.0, *epoch);
+        let led = PartitionInEpoch { topic: &place.topic, partition: place.partition.0, epoch: *epoch };
         if client.stream.chance(500_000) {
             let earliest = list_offset(client, session, led, EARLIEST).await;
             let latest = list_offset(client, session, led, LATEST).await;
             view.listed = earliest.zip(latest).map(|(earliest, latest)| (earliest.offset, latest.offset));
             if view.listed.is_none() {
-                let current = leader_epoch(&session.refresh(client).await.ok()?, &led.0.name, led.1);
+                let current =
+                    leader_epoch(&session.refresh(client).await.ok()?, &led.topic.name, led.partition);
                 view.stale_epoch = current.is_some_and(|current| current > *epoch);
             }
         }
@@ -94,7 +98,7 @@ impl FetchSession {
             return Some(());
         }
         let epoch = leader_epoch(&metadata, &name, partition)?;
-        let led = (&place.topic, partition, epoch);
+        let led = PartitionInEpoch { topic: &place.topic, partition, epoch };
         let earliest = list_offset(client, session, led, EARLIEST).await?.offset;
         let latest = list_offset(client, session, led, LATEST).await?.offset;
         let from = earliest.max(latest - client.stream.below(50) as i64);

@@ -159,9 +159,10 @@ impl Audit<'_> {
     }
 
     async fn commit(&mut self, what: &str, by: (&str, i32), offset: i64, expected: ErrorCode) -> Option<()> {
-        let (session, place) = (&mut self.member.session, (self.client.name.as_str(), 0, offset));
-        let found =
-            verdict(coordinators::commit_offset(self.client, session, &self.group, by, place).await?)?;
+        let (session, topic) = (&mut self.member.session, self.client.name.as_str());
+        let found = verdict(
+            coordinators::commit_offset(self.client, session, &self.group, by, topic, 0, offset).await?,
+        )?;
         self.expect(what, found, expected)
     }
 

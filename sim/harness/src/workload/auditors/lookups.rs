@@ -2,9 +2,10 @@
 //! result.
 
 use super::{
-    Client, EARLIEST, FETCH_EPOCHS_FROM, LATEST, Session, call, leader_epoch, leader_session, list_offset,
+    Client, EARLIEST, FETCH_EPOCHS_FROM, LATEST, PartitionInEpoch, Session, call, leader_epoch,
+    leader_session, list_offset,
 };
-use client::single::{self, FetchLimits, Topic};
+use client::single::{self, FetchLimits};
 use model::{Offset, PartitionIndex};
 use protocol::messages::fetch::PartitionData;
 use protocol::messages::list_offsets::ListOffsetsPartitionResponse;
@@ -27,9 +28,6 @@ const LOOKUPS_MAX: u64 = 8;
 const BEFORE_MAX: u64 = 30;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 32 << 10 };
 
-/// A topic, a partition and its leader epoch.
-type Led<'a> = (&'a Topic, i32, i32);
-
 pub(super) async fn run(mut client: Client) {
     while let Some((topic, partition)) = client.any_partition().filter(|_| !client.over()) {
         client.next_operation().await;
@@ -40,7 +38,8 @@ pub(super) async fn run(mut client: Client) {
 
 async fn audit_partition(client: &mut Client, name: &str, partition: i32) -> Option<()> {
     let (mut session, topic) = leader_session(client, name, partition).await?;
-    let led = (&topic, partition, leader_epoch(&session.refresh(client).await.ok()?, name, partition)?);
+    let epoch = leader_epoch(&session.refresh(client).await.ok()?, name, partition)?;
+    let led = PartitionInEpoch { topic: &topic, partition, epoch };
     // The timestamps of fetched records. Lookups at and next to them find the errors by one.
     let mut timestamps = Vec::new();
     for _ in 0..client.stream.between(1, LOOKUPS_MAX) {
@@ -56,14 +55,14 @@ async fn audit_partition(client: &mut Client, name: &str, partition: i32) -> Opt
         let before = if client.stream.chance(500_000) { 1 } else { client.stream.between(0, BEFORE_MAX) };
         let from = (around.min(latest) - before as i64).max(earliest);
         let mut request = single::fetch(&topic, PartitionIndex(partition), Offset(from), LIMITS);
-        request.topics[0].partitions[0].current_leader_epoch = led.2;
+        request.topics[0].partitions[0].current_leader_epoch = epoch;
         let response = call(client, &mut session, FETCH_EPOCHS_FROM, &request).await?;
         let data = single::fetched(&response).filter(|data| data.error_code == 0)?;
         let records = located(data, from)?;
         timestamps = records.iter().map(|record| record.timestamp).collect();
         let lookup = Lookup {
             place: (name.to_string(), partition),
-            epoch: led.2,
+            epoch,
             earliest,
             latest,
             result,
@@ -82,9 +81,10 @@ async fn audit_partition(client: &mut Client, name: &str, partition: i32) -> Opt
 async fn look_up(
     client: &mut Client,
     session: &mut Session,
-    led @ (topic, partition, current_leader_epoch): Led<'_>,
+    led: PartitionInEpoch<'_>,
     timestamps: &[i64],
 ) -> Option<LookupResult> {
+    let PartitionInEpoch { topic, partition, epoch: current_leader_epoch } = led;
     let found = |listed: ListOffsetsPartitionResponse| {
         let found =
             Located { offset: listed.offset, timestamp: listed.timestamp, epoch: listed.leader_epoch };

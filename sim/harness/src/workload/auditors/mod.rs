@@ -111,6 +111,14 @@ async fn leader_session(client: &mut Client, topic: &str, partition: i32) -> Opt
     session.is_with_leader(topic, partition).then_some((session, known))
 }
 
+/// A partition, with the leader epoch that a request states for it; -1 for none.
+#[derive(Clone, Copy)]
+struct PartitionInEpoch<'a> {
+    topic: &'a Topic,
+    partition: i32,
+    epoch: i32,
+}
+
 /// A partition's leader epoch in a metadata response.
 fn leader_epoch(metadata: &MetadataResponse, topic: &str, partition: i32) -> Option<i32> {
     let topic = metadata.topics.iter().find(|known| known.name.as_deref() == Some(topic))?;
@@ -122,7 +130,7 @@ fn leader_epoch(metadata: &MetadataResponse, topic: &str, partition: i32) -> Opt
 async fn list_offset(
     client: &Client,
     session: &mut Session,
-    (topic, partition, epoch): (&Topic, i32, i32),
+    PartitionInEpoch { topic, partition, epoch }: PartitionInEpoch<'_>,
     timestamp: i64,
 ) -> Option<ListOffsetsPartitionResponse> {
     let mut request: ListOffsetsRequest = single::list_offsets(topic, PartitionIndex(partition), timestamp);

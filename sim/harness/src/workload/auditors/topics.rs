@@ -33,6 +33,24 @@ const THROTTLE_RATE: usize = 800;
 const APPLY_MS: u64 = 4_000;
 const REASSIGN_MS: u64 = 10_000;
 
+/// One config of one topic or broker.
+#[derive(Clone, Copy)]
+struct ConfigKey<'a> {
+    resource_type: i8,
+    name: &'a str,
+    config: &'a str,
+}
+
+impl<'a> ConfigKey<'a> {
+    fn topic(name: &'a str, config: &'a str) -> Self {
+        ConfigKey { resource_type: TOPIC, name, config }
+    }
+
+    fn broker(name: &'a str, config: &'a str) -> Self {
+        ConfigKey { resource_type: BROKER, name, config }
+    }
+}
+
 /// The state of one round.
 struct Audit<'a> {
     client: &'a mut Client,
@@ -75,7 +93,8 @@ impl Audit<'_> {
     async fn produce_until(
         &mut self,
         what: &str,
-        (len, ahead_ms): (usize, i64),
+        len: usize,
+        ahead_ms: i64,
         expected: ErrorCode,
     ) -> Option<()> {
         let timeout = Timeout::of_ms(self.client, APPLY_MS);
@@ -95,11 +114,8 @@ impl Audit<'_> {
     }
 
     /// Sets or deletes a config.
-    async fn configure(
-        &mut self,
-        (resource_type, name, config): (i8, &str, &str),
-        value: Option<impl ToString>,
-    ) -> Option<()> {
+    async fn configure(&mut self, key: ConfigKey<'_>, value: Option<impl ToString>) -> Option<()> {
+        let ConfigKey { resource_type, name, config } = key;
         let (config_operation, value) = (i8::from(value.is_none()), value.map(|value| value.to_string()));
         let configs = vec![AlterableConfig { name: config.into(), config_operation, value }];
         let resources = vec![AlterConfigsResource { resource_type, resource_name: name.into(), configs }];
@@ -114,9 +130,9 @@ impl Audit<'_> {
     async fn config_levels(&mut self) -> Option<()> {
         let (topic, leader) = (self.log.topic.name.clone(), self.leader()?.to_string());
         let levels = [
-            (TOPIC, topic.as_str(), "message.timestamp.after.max.ms"),
-            (BROKER, leader.as_str(), "log.message.timestamp.after.max.ms"),
-            (BROKER, "", "log.message.timestamp.after.max.ms"),
+            ConfigKey::topic(topic.as_str(), "message.timestamp.after.max.ms"),
+            ConfigKey::broker(leader.as_str(), "log.message.timestamp.after.max.ms"),
+            ConfigKey::broker("", "log.message.timestamp.after.max.ms"),
         ];
         let mut model = [None; 3];
         for level in levels {
@@ -131,9 +147,8 @@ impl Audit<'_> {
             let what = |side| {
                 format!("a timestamp {side} the limit, with {model:?} at topic, broker and cluster level")
             };
-            self.produce_until(&what("below"), (0, limit - 5 * MINUTE_MS), ErrorCode::None).await?;
-            self.produce_until(&what("above"), (0, limit + 5 * MINUTE_MS), ErrorCode::InvalidTimestamp)
-                .await?;
+            self.produce_until(&what("below"), 0, limit - 5 * MINUTE_MS, ErrorCode::None).await?;
+            self.produce_until(&what("above"), 0, limit + 5 * MINUTE_MS, ErrorCode::InvalidTimestamp).await?;
         }
         Some(())
     }
@@ -141,10 +156,10 @@ impl Audit<'_> {
     /// `max.message.bytes` applies to new batches. The limit stays below a batch that is in the log.
     async fn size_limit(&mut self) -> Option<()> {
         let topic = self.log.topic.name.clone();
-        self.configure((TOPIC, &topic, "max.message.bytes"), None::<i64>).await?;
-        self.produce_until("a large batch without a limit", (1_500, 0), ErrorCode::None).await?;
-        self.configure((TOPIC, &topic, "max.message.bytes"), Some(1_000)).await?;
-        self.produce_until("a batch above max.message.bytes", (1_500, 0), ErrorCode::MessageTooLarge).await
+        self.configure(ConfigKey::topic(&topic, "max.message.bytes"), None::<i64>).await?;
+        self.produce_until("a large batch without a limit", 1_500, 0, ErrorCode::None).await?;
+        self.configure(ConfigKey::topic(&topic, "max.message.bytes"), Some(1_000)).await?;
+        self.produce_until("a batch above max.message.bytes", 1_500, 0, ErrorCode::MessageTooLarge).await
     }
 
     /// Sends DeleteRecords and records the operation.
@@ -277,12 +292,13 @@ impl Audit<'_> {
     async fn throttled_reassignment(&mut self) -> Option<()> {
         self.reassignment(2, false).await?;
         let (topic, leader) = (self.log.topic.name.clone(), self.leader()?.to_string());
-        let replicas = (TOPIC, topic.as_str(), "leader.replication.throttled.replicas");
-        self.configure((BROKER, &leader, "leader.replication.throttled.rate"), Some(THROTTLE_RATE)).await?;
+        let replicas = ConfigKey::topic(topic.as_str(), "leader.replication.throttled.replicas");
+        self.configure(ConfigKey::broker(&leader, "leader.replication.throttled.rate"), Some(THROTTLE_RATE))
+            .await?;
         self.configure(replicas, Some("*")).await?;
         // At the throttled rate, these bytes would take longer than the reassignment may.
         for _ in 0..40 {
-            self.produce_until("a small batch", (THROTTLE_RATE, 0), ErrorCode::None).await?;
+            self.produce_until("a small batch", THROTTLE_RATE, 0, ErrorCode::None).await?;
         }
         let end = self.log.session.offset(self.client, &self.log.topic, 0, LATEST).await?;
         self.delete(end - 1).await?;

@@ -59,9 +59,9 @@ impl Majority {
         let mut session = self.connect(coordinator).await?;
         let failed = |why: String| format!("does not work at its coordinator {coordinator}: {why}");
         let (member, generation) = self.join(&mut session, group).await.map_err(failed)?;
-        let (client, offset) = (&self.client, (MARKER, 0, OFFSET));
+        let (client, member) = (&self.client, (member.as_str(), generation));
         let committed =
-            coordinators::commit_offset(client, &mut session, group, (&member, generation), offset).await;
+            coordinators::commit_offset(client, &mut session, group, member, MARKER, 0, OFFSET).await;
         succeeded("OffsetCommit", committed).map_err(failed)?;
         let fetched = coordinators::fetch_all(client, &mut session, group).await;
         match fetched.is_some_and(|offsets| offsets == [(MARKER.to_string(), 0, OFFSET)]) {
@@ -109,8 +109,10 @@ impl Majority {
         let mut stored = names().filter_map(|group| Some((partition_of(&group, &topics)?, group)));
         let led = stored.find(|(key, _)| session.is_with_leader(OFFSETS_TOPIC, key.index.0));
         let Some((partition, group)) = led else { return };
-        let (client, offset) = (&self.client, (topic.name.as_str(), 0, OFFSET));
-        if coordinators::commit_offset(client, &mut session, &group, ("", -1), offset).await == Some(0) {
+        let (client, topic) = (&self.client, topic.name.as_str());
+        if coordinators::commit_offset(client, &mut session, &group, ("", -1), topic, 0, OFFSET).await
+            == Some(0)
+        {
             let (request, healthy) = ("an offset commit", &self.demands.healthy);
             client.recorder().found(&Finding::Acknowledged { broker, partition, request, healthy });
         }

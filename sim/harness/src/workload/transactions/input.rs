@@ -201,7 +201,7 @@ async fn fetch_current_offset(
     member: (&str, i32),
 ) -> Option<Option<i64>> {
     let began = client.true_now();
-    let code = coordinators::commit_offset(client, session, &input.group, member, (RETAINED, 0, 0)).await;
+    let code = coordinators::commit_offset(client, session, &input.group, member, RETAINED, 0, 0).await;
     code.filter(|code| *code == 0)?;
     fetch_offset(client, session, input, Some(began)).await
 }

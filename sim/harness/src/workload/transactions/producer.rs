@@ -78,7 +78,9 @@ impl Transaction {
 fn report_failure(
     client: &Client,
     router: &Router,
-    (producer, api, place): (ProducerEpoch, ApiKey, Option<TopicPartition>),
+    producer: ProducerEpoch,
+    api: ApiKey,
+    place: Option<TopicPartition>,
     failure: Failure,
 ) {
     use ErrorCode::*;
@@ -167,7 +169,7 @@ impl Producer {
             (client.true_now(), requests::init(&self.spec.id, self.spec.timeout_ms, current));
         let response = self.router.send(client, &self.coordinator, None, request).await;
         if let (Some(current), Err(failure)) = (current, &response) {
-            report_failure(client, &self.router, (current, ApiKey::InitProducerId, None), *failure);
+            report_failure(client, &self.router, current, ApiKey::InitProducerId, None, *failure);
         }
         let response = response?;
         self.adopt(
@@ -324,8 +326,14 @@ impl Producer {
         }
         let responses = self.router.send_all(client, &leader, None, &requests).await;
         if let (Err(failure), false) = (&responses, has_failed) {
-            let request = (identity.producer, ApiKey::Produce, Some(place.clone()));
-            report_failure(client, &self.router, request, *failure);
+            report_failure(
+                client,
+                &self.router,
+                identity.producer,
+                ApiKey::Produce,
+                Some(place.clone()),
+                *failure,
+            );
         }
         let responses = responses?;
         for (values, response) in values.chunks(batch_records).zip(responses) {
@@ -362,8 +370,9 @@ impl Producer {
         (request.member_id, request.generation_id_or_member_epoch) = pipeline.member();
         let (began, target) = (client.true_now(), Target::GroupCoordinator(group.clone()));
         let response = self.router.send(client, &target, Some(*name), request).await;
-        let request = (identity.producer, ApiKey::TxnOffsetCommit, None);
-        response.inspect_err(|failure| report_failure(client, &self.router, request, *failure))?;
+        response.inspect_err(|failure| {
+            report_failure(client, &self.router, identity.producer, ApiKey::TxnOffsetCommit, None, *failure)
+        })?;
         client.report_since(began, Observed::Accepted { transaction: *name, api: "TxnOffsetCommit" });
         Ok(())
     }
@@ -377,7 +386,7 @@ impl Producer {
         let began = client.true_now();
         let response = self.router.send(client, &self.coordinator, Some(*name), identity.end(commit)).await;
         let response = response.inspect_err(|failure| {
-            report_failure(client, &self.router, (identity.producer, ApiKey::EndTxn, None), *failure);
+            report_failure(client, &self.router, identity.producer, ApiKey::EndTxn, None, *failure);
             if commit && *failure == Failure::Rejected(ErrorCode::InvalidTxnState) {
                 client.report(Observed::NotCommitted(*name, "EndTxn failed with InvalidTxnState".into()));
             }

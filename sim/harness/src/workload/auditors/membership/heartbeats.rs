@@ -65,7 +65,7 @@ impl Heartbeat<'_> {
         let topics = response
             .assignment
             .map(|it| it.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions)).collect());
-        with_names(client, session, (response.error_code, response.member_epoch), topics).await
+        with_names(client, session, response.error_code, response.member_epoch, topics).await
     }
 
     async fn send_share(&self, client: &Client, session: &mut Session) -> Option<Response> {
@@ -80,7 +80,7 @@ impl Heartbeat<'_> {
         let topics = response
             .assignment
             .map(|it| it.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions)).collect());
-        with_names(client, session, (response.error_code, response.member_epoch), topics).await
+        with_names(client, session, response.error_code, response.member_epoch, topics).await
     }
 }
 
@@ -88,7 +88,8 @@ impl Heartbeat<'_> {
 async fn with_names(
     client: &Client,
     session: &mut Session,
-    (error_code, epoch): (i16, i32),
+    error_code: i16,
+    epoch: i32,
     topics: Option<Vec<(Uuid, Vec<i32>)>>,
 ) -> Option<Response> {
     let mut assigned = topics.as_ref().map(|_| Partitions::new());

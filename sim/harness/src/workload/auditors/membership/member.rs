@@ -274,8 +274,9 @@ impl Member {
         session.raise_version::<OffsetCommitRequest>(MEMBER_EPOCHS_FROM);
         // Offsets need not exist. Random ones tell the commits apart.
         let (began, offset) = (client.true_now(), client.stream.below(1 << 40) as i64);
-        let committed = (partition.0.as_str(), partition.1, offset);
-        let code = coordinators::commit_offset(client, &mut session, self.group.id(), (id, epoch), committed);
+        let (group, topic, index) = (self.group.id(), partition.0.as_str(), partition.1);
+        let code =
+            coordinators::commit_offset(client, &mut session, group, (id, epoch), topic, index, offset);
         let result = match code.await.map(ErrorCode::from_code) {
             Some(ErrorCode::None) => CommitResult::Acknowledged,
             Some(ErrorCode::UnknownMemberId | ErrorCode::StaleMemberEpoch | ErrorCode::IllegalGeneration) => {

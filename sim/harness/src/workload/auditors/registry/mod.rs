@@ -74,18 +74,18 @@ impl Auditor {
         let id = match client.stream.below(12) {
             0..4 => {
                 let schema = any_schema(client);
-                *self.invalid_id.insert(schemas::register(client, http, (shared, true), schema).await?)
+                *self.invalid_id.insert(schemas::register(client, http, shared, true, schema).await?)
             }
             // The highest id loses its records, which the next leader must not take for an unused id.
             4 => {
                 let subject = format!("temporary-{}-{}", first.client, first.counter);
-                let id = schemas::register(client, http, (&subject, false), unique()).await?;
+                let id = schemas::register(client, http, &subject, false, unique()).await?;
                 schemas::delete(client, http, &subject).await?;
                 id
             }
             5 => {
                 let subject = format!("{}-key", client.name);
-                let id = schemas::register(client, http, (&subject, true), unique()).await?;
+                let id = schemas::register(client, http, &subject, true, unique()).await?;
                 records::produce_validated(client, first, *self.valid_id.insert(id), true).await?;
                 id
             }

@@ -13,7 +13,8 @@ const NOT_FOUND: u16 = 404;
 pub(super) async fn register(
     client: &mut Client,
     http: &mut Http,
-    (subject, is_kept): (&str, bool),
+    subject: &str,
+    is_kept: bool,
     schema: Fields,
 ) -> Option<i64> {
     let (began, path) = (client.true_now(), format!("/subjects/{subject}/versions"));

@@ -55,8 +55,8 @@ impl Request {
         epoch: i32,
     ) -> Option<Response> {
         match &self.fetch {
-            Some(fetch) => self.send_fetch(fetch, client, session, (member, epoch)).await,
-            None => self.send_acknowledge(client, session, (member, epoch)).await,
+            Some(fetch) => self.send_fetch(fetch, client, session, member, epoch).await,
+            None => self.send_acknowledge(client, session, member, epoch).await,
         }
     }
 
@@ -82,7 +82,8 @@ impl Request {
         fetch: &Fetch,
         client: &Client,
         session: &mut Session,
-        (member, epoch): (&str, i32),
+        member: &str,
+        epoch: i32,
     ) -> Option<Response> {
         let named: Partitions = fetch.added.iter().chain(self.acknowledgements.keys()).cloned().collect();
         let batch = |(first_offset, last_offset, acknowledge_types)| share_fetch::AcknowledgementBatch {
@@ -139,7 +140,8 @@ impl Request {
         &self,
         client: &Client,
         session: &mut Session,
-        (member, epoch): (&str, i32),
+        member: &str,
+        epoch: i32,
     ) -> Option<Response> {
         let batch = |(first_offset, last_offset, acknowledge_types)| {
             share_acknowledge::AcknowledgementBatch { first_offset, last_offset, acknowledge_types }

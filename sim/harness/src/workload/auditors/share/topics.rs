@@ -1,6 +1,6 @@
 //! Writes, deletes and reads the records of the share group's topics. They are not in the history.
 
-use super::super::{Client, EARLIEST, LATEST, Session, call, leader_session, list_offset};
+use super::super::{Client, EARLIEST, LATEST, PartitionInEpoch, Session, call, leader_session, list_offset};
 use super::GROUP;
 use crate::workload::record_deleter;
 use crate::workload::transactions::requests::{Identity, init};
@@ -115,8 +115,9 @@ pub(super) fn values(bytes: &Bytes) -> Vec<(i64, u64)> {
 /// Reads a partition with Fetch. Returns `None` on any error, and while a transaction is open.
 pub(super) async fn read(client: &mut Client, (name, index): &Partition) -> Option<Log> {
     let (mut session, topic) = leader_session(client, name, *index).await?;
-    let start = list_offset(client, &mut session, (&topic, *index, -1), EARLIEST).await?.offset;
-    let end = list_offset(client, &mut session, (&topic, *index, -1), LATEST).await?.offset;
+    let led = PartitionInEpoch { topic: &topic, partition: *index, epoch: -1 };
+    let start = list_offset(client, &mut session, led, EARLIEST).await?.offset;
+    let end = list_offset(client, &mut session, led, LATEST).await?.offset;
     let (mut log, mut open) = (Log { values: BTreeMap::new(), end: start }, BTreeMap::<_, Vec<_>>::new());
     while log.end < end && !client.over() {
         let limits = FetchLimits { max_wait_ms: 100, min_bytes: 1, max_bytes: 1 << 20 };
