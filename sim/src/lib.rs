@@ -11,8 +11,10 @@ pub mod system;
 #[doc(hidden)]
 pub use deprecated::*;
 #[doc(inline)]
-pub use sim_checkers::{checkers, history, scenario, shrink};
+pub use sim_checkers::{checkers, history};
 #[doc(inline)]
 pub use sim_harness::{harness, memory, timeline, workload};
 #[doc(inline)]
 pub use sim_runtime::{clock, disk, net, random, runtime, trace};
+#[doc(inline)]
+pub use sim_scenario::{scenario, shrink};

@@ -6,11 +6,11 @@ use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use sasl::scram::{self, ScramUser};
 use server::{Broker, Formatting, InitialControllers, StartError, Stopped};
-use sim_checkers::ports::CONTROLLER_PORT;
-use sim_checkers::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
-use sim_checkers::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
 use sim_harness::harness::{BrokerSpec, Format, Stop};
 use sim_runtime::runtime::{Boxed, SimRuntime};
+use sim_scenario::ports::CONTROLLER_PORT;
+use sim_scenario::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
+use sim_scenario::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
 use std::future::Future;
 use std::pin::Pin;
 

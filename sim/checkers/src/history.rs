@@ -23,6 +23,8 @@
 //! * `note` lines record faults injected into brokers (`killed`, `power_lost`, ...). Without them, a
 //!   page-cache topic that lost its unsynced tail would be reported as a violation.
 
+pub use sim_scenario::COMPACTED;
+
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -353,9 +355,6 @@ pub enum Note {
     /// Ends the idle phase.
     RestEnds,
 }
-
-/// Name prefix of compacted topics, which keep the last record of each key.
-pub const COMPACTED: &str = "compacted";
 
 /// The reason in a [`Reply::Corrupt`] whose consumer found its position out of range.
 pub const OUT_OF_RANGE: &str = "the position is out of range";

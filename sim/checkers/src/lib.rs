@@ -1,4 +1,4 @@
-//! The simulator's data and rules: scenarios and their shrinking, histories, and the invariant checkers.
+//! The simulator's invariant checkers, with the client history and the parser of data directories.
 //!
 //! Programs use this crate through `tidemark-sim`.
 
@@ -9,6 +9,3 @@ pub mod checkers;
 mod deprecated;
 pub mod history;
 pub mod oracle;
-pub mod ports;
-pub mod scenario;
-pub mod shrink;

@@ -8,7 +8,7 @@ use std::path::Path;
 pub(super) const SIMULATOR: &str = "tidemark-sim";
 
 /// The lowest package that reads the files in `scenarios`. The other readers depend on it.
-const SCENARIO_READER: &str = "tidemark-sim-checkers";
+const SCENARIO_READER: &str = "tidemark-sim-scenario";
 
 /// Files that configure the build of every package.
 const BUILD_SETTINGS: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml"];

@@ -13,7 +13,7 @@ fn affected(changed: &[&str]) -> String {
     };
     let all = [
         package(SIMULATOR, "sim", &["server", SCENARIO_READER], &[]),
-        package(SCENARIO_READER, "sim/checkers", &[], &[]),
+        package(SCENARIO_READER, "sim/scenario", &[], &[]),
         package("server", "broker/server", &["log"], &[]),
         package("log", "broker/log", &[], &["runtime-tokio"]),
         package("runtime", "broker/runtime", &[], &[]),
@@ -42,7 +42,7 @@ fn file_belongs_to_the_innermost_package() {
 
 #[test]
 fn files_outside_packages_select_their_readers() {
-    assert_eq!(affected(&["scenarios/slow_disk.toml"]), "tidemark-sim tidemark-sim-checkers");
+    assert_eq!(affected(&["scenarios/slow_disk.toml"]), "tidemark-sim tidemark-sim-scenario");
     assert_eq!(affected(&["Cargo.lock"]).split(' ').count(), 8);
     assert_eq!(affected(&["README.md", "tests/conformance/SUITES.md", "scenarios/mutants/x.toml"]), "");
 }

@@ -132,6 +132,7 @@ const LAYERS: &[Layer] = &[
         &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
     Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
+    Layer::adapter("tidemark-sim-scenario", &["tidemark-model", "tidemark-runtime", "tidemark-sim-runtime"]),
     Layer::adapter(
         "tidemark-sim-checkers",
         &[
@@ -141,6 +142,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-records",
             "tidemark-runtime",
             "tidemark-sim-runtime",
+            "tidemark-sim-scenario",
         ],
     ),
     Layer::adapter(
@@ -154,11 +156,12 @@ const LAYERS: &[Layer] = &[
             "tidemark-sasl",
             "tidemark-sim-checkers",
             "tidemark-sim-runtime",
+            "tidemark-sim-scenario",
         ],
     ),
     Layer::adapter(
         "tidemark-sim-runner",
-        &["tidemark-sim-checkers", "tidemark-sim-harness", "tidemark-sim-runtime"],
+        &["tidemark-sim-checkers", "tidemark-sim-harness", "tidemark-sim-runtime", "tidemark-sim-scenario"],
     ),
     Layer::adapter(
         "tidemark-sim",
@@ -174,6 +177,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-sim-harness",
             "tidemark-sim-runner",
             "tidemark-sim-runtime",
+            "tidemark-sim-scenario",
         ],
     ),
     Layer::adapter("tidemark-tests", &[]),

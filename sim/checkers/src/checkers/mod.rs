@@ -34,11 +34,11 @@ pub use audits::Audited;
 pub use context::{Context, TopicPartition};
 pub use durability::recovered::{InconsistentFile, Replayed};
 pub use liveness::Finding;
-pub use liveness::bounded::Usage;
 pub use liveness::isolation::Probed;
 pub use log::sequences::Sequenced;
 pub use quorum::committed::Batch;
 pub use quorum::metadata::{Metadata, Snapshot};
+pub use sim_scenario::Usage;
 pub use support::allowed_starts::Stored;
 
 #[doc(hidden)]
@@ -239,9 +239,9 @@ pub struct Expected {
     pub budget: Usage,
     /// Number of voters in the metadata quorum.
     pub voters: usize,
-    /// See [`Scenario::is_calm`](crate::scenario::Scenario::is_calm).
+    /// See [`Scenario::is_calm`](sim_scenario::scenario::Scenario::is_calm).
     pub calm: bool,
-    /// See [`Scenario::has_sound_disks`](crate::scenario::Scenario::has_sound_disks).
+    /// See [`Scenario::has_sound_disks`](sim_scenario::scenario::Scenario::has_sound_disks).
     pub sound: bool,
 }
 

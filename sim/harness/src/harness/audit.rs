@@ -9,8 +9,8 @@ use model::time::Duration;
 use sim_checkers::checkers::audits::{Audited, Observation};
 use sim_checkers::oracle::cleanup::Rules;
 use sim_checkers::oracle::data_dir;
-use sim_checkers::scenario::{Audit, ClientKind, ClientSpec};
 use sim_runtime::runtime::NodeHandle;
+use sim_scenario::scenario::{Audit, ClientKind, ClientSpec};
 
 /// How long the auditors start new requests.
 const AUDIT_MS: u64 = 12_000;

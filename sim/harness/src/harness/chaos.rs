@@ -6,11 +6,11 @@
 use super::broker::Broker;
 use crate::recorder::Recorder;
 use model::time::Duration;
-use sim_checkers::scenario::partition::{Endpoint, Partition};
-use sim_checkers::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
 use sim_runtime::disk::DiskParams;
 use sim_runtime::net::{LinkParams, Traffic};
 use sim_runtime::runtime::{NodeHandle, NodeId, World};
+use sim_scenario::scenario::partition::{Endpoint, Partition};
+use sim_scenario::scenario::{Action, ClockFault, DiskFault, Fault, LinkFault, Trigger};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,11 +1,11 @@
-//! Applies a scenario's [`Extremes`](sim_checkers::scenario::Extremes): logs that start at a large offset,
+//! Applies a scenario's [`Extremes`](sim_scenario::scenario::Extremes): logs that start at a large offset,
 //! and a long downtime.
 
 use super::{Broker, PhaseFailed, Run};
 use model::time::Duration;
 use sim_checkers::history::{Call, Reply, Step};
 use sim_checkers::oracle::data_dir::Files;
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 use std::fmt::Write;
 
 /// Interval between two looks at the brokers' disks.

@@ -10,8 +10,8 @@ use crate::workload::{
 use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartition};
 use model::time::Duration;
 use runtime::Runtime;
-use sim_checkers::scenario::{ClientKind, ClientSpec, Scenario};
 use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use sim_scenario::scenario::{ClientKind, ClientSpec, Scenario};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 

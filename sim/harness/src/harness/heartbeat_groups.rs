@@ -3,7 +3,7 @@
 
 use super::{PhaseFailed, Run};
 use crate::workload::membership::{Member, begin_rebalance, converge};
-use sim_checkers::scenario::Group;
+use sim_scenario::scenario::Group;
 
 /// Groups with the members that the harness runs.
 pub(super) type Rebalancing = Vec<(Group, Vec<Member>)>;

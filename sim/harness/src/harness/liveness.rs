@@ -16,10 +16,10 @@ use model::time::Duration;
 use runtime::Task;
 use sim_checkers::checkers::Finding;
 use sim_checkers::oracle::metadata::DIR as METADATA_DIR;
-use sim_checkers::ports::CONTROLLER_PORT;
-use sim_checkers::scenario::liveness::{LivenessPhase, Outage};
-use sim_checkers::scenario::{Action, Fault};
 use sim_runtime::runtime::SimTask;
+use sim_scenario::ports::CONTROLLER_PORT;
+use sim_scenario::scenario::liveness::{LivenessPhase, Outage};
+use sim_scenario::scenario::{Action, Fault};
 use std::path::Path;
 use std::sync::Arc;
 

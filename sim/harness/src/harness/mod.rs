@@ -28,7 +28,7 @@ mod voters;
 pub use crate::recorder::{Completions, Recorder};
 pub use broker::{BrokerSpec, Format, Main, Stop};
 pub use sim_checkers::oracle::data_dir as replay;
-pub use sim_checkers::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
+pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
 #[doc(hidden)]
 pub use crate::deprecated::harness::*;
@@ -44,11 +44,11 @@ use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::{Audited, Checkers, Expected, Usage, Violation};
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir;
-use sim_checkers::scenario::security::{listener_name, scram_between_nodes};
-use sim_checkers::scenario::transactions::TransactionalClient;
-use sim_checkers::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use sim_runtime::runtime::{Boxed, NodeHandle, Scheduler, World, WorldParams};
 use sim_runtime::trace::TraceHash;
+use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
+use sim_scenario::scenario::transactions::TransactionalClient;
+use sim_scenario::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -10,10 +10,10 @@ use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Note, Reply};
-use sim_checkers::scenario::RECREATED;
-use sim_checkers::scenario::transactions::KEPT;
-use sim_checkers::scenario::{Group, TopicSpec};
 use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use sim_scenario::scenario::RECREATED;
+use sim_scenario::scenario::transactions::KEPT;
+use sim_scenario::scenario::{Group, TopicSpec};
 use std::sync::{Arc, Mutex, PoisonError};
 
 const EARLIEST: i64 = -2;

@@ -2,7 +2,7 @@
 
 use super::{PhaseFailed, Run};
 use crate::workload::{self, Client};
-use sim_checkers::scenario::Audit;
+use sim_scenario::scenario::Audit;
 use tokio::sync::oneshot;
 
 impl Run {

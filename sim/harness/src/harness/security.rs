@@ -3,8 +3,8 @@
 use super::{PhaseFailed, Run};
 use crate::workload::{Client, security};
 use model::time::Duration;
-use sim_checkers::scenario::security::is_secured;
-use sim_checkers::scenario::{Audit, ClientKind};
+use sim_scenario::scenario::security::is_secured;
+use sim_scenario::scenario::{Audit, ClientKind};
 use tokio::sync::oneshot;
 
 impl Run {

@@ -3,7 +3,7 @@
 
 use super::{PhaseFailed, Run};
 use crate::workload::share::{configure, drain, leave_in_flight};
-use sim_checkers::scenario::Audit;
+use sim_scenario::scenario::Audit;
 
 impl Run {
     /// Sets the group's configs. Call it first, so that a broker that knows the topics has the configs too.

@@ -5,7 +5,7 @@ use super::{PhaseFailed, Run};
 use crate::workload::{Client, ClientContext, transactions};
 use records::batch::{self, CRC_COVERS_FROM};
 use sim_checkers::oracle::data_dir::Files;
-use sim_checkers::scenario::Transactions;
+use sim_scenario::scenario::Transactions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::sync::Arc;

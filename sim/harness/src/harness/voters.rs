@@ -3,10 +3,10 @@
 use super::{PhaseFailed, Run};
 use crate::workload;
 use model::Uuid;
-use sim_checkers::ports::CONTROLLER_PORT;
-use sim_checkers::scenario::Scenario;
-use sim_checkers::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
 use sim_runtime::runtime::NodeHandle;
+use sim_scenario::ports::CONTROLLER_PORT;
+use sim_scenario::scenario::Scenario;
+use sim_scenario::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
 
 /// The configs with which the nodes of a cluster find the quorum.
 pub(super) fn quorum_configs(scenario: &Scenario, nodes: &[NodeHandle]) -> Vec<(String, String)> {

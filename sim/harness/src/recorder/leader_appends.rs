@@ -3,8 +3,8 @@
 use model::{LeaderEpoch, PartitionKey, TopicId};
 use runtime::Event;
 use sim_checkers::checkers::transactions::{Observed, STATE_TOPIC, Unsequenced};
-use sim_checkers::scenario::EventKind;
-use sim_checkers::scenario::transactions::KEPT;
+use sim_scenario::scenario::EventKind;
+use sim_scenario::scenario::transactions::KEPT;
 use std::collections::BTreeMap;
 
 /// The leaders of the partitions that transactions write to.

@@ -25,9 +25,9 @@ use sim_checkers::checkers::{
 };
 use sim_checkers::history::{Call, Entry, Note, Step};
 use sim_checkers::oracle::data_dir::Replay;
-use sim_checkers::scenario::{EventKind, Fault};
 use sim_runtime::runtime::{NodeId, World};
 use sim_runtime::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
+use sim_scenario::scenario::{EventKind, Fault};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::ops::Range;

@@ -4,7 +4,7 @@
 //! phase is the part of a run in which clients run and faults are injected. A fault heals when the simulator
 //! ends it, for example by restarting a killed broker.
 
-use sim_checkers::scenario::{EventKind, Fault, Trigger};
+use sim_scenario::scenario::{EventKind, Fault, Trigger};
 use std::collections::BTreeMap;
 
 /// The faults that wait for events.

@@ -1,7 +1,7 @@
 //! Tests that a fault triggers once, on its event, and only after the faults it depends on.
 
 use super::*;
-use sim_checkers::scenario::Action;
+use sim_scenario::scenario::Action;
 
 fn fault(name: &str, since: Option<&str>, nth: u32) -> Fault {
     let since = since.map(str::to_string);

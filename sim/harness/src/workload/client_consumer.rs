@@ -10,7 +10,7 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use sim_checkers::history::OUT_OF_RANGE;
 use sim_checkers::history::{Call, Reply, Value};
-use sim_checkers::scenario::{ClientKind, TopicSpec};
+use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::BTreeMap;
 
 /// Timeout of one poll.

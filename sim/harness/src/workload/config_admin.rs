@@ -9,8 +9,8 @@ use protocol::messages::incremental_alter_configs::{
 };
 use runtime::Runtime;
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::scenario::TopicSpec;
 use sim_runtime::random::Stream;
+use sim_scenario::scenario::TopicSpec;
 
 /// `ConfigResource.Type`: a topic.
 const TOPIC: i8 = 2;

@@ -10,8 +10,8 @@ use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
     OffsetFetchResponse,
 };
-use sim_checkers::ports::{FORWARDED_PORT, PORT};
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::ports::{FORWARDED_PORT, PORT};
+use sim_scenario::scenario::TopicSpec;
 use std::net::SocketAddr;
 
 /// Request timeout.

@@ -17,8 +17,8 @@ use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::history::{Call, Reply, Step, Value};
-use sim_checkers::scenario::{ClientKind, TopicSpec};
 use sim_runtime::runtime::SimTask;
+use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 

@@ -15,7 +15,7 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use runtime::Runtime;
 use sim_checkers::history::{Call, Reply, Value, definite_of_commit};
-use sim_checkers::scenario::{ClientKind, TopicSpec};
+use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::BTreeMap;
 
 /// Timeout of one poll.

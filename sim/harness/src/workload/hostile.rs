@@ -8,8 +8,8 @@ use model::time::Duration;
 use model::{Offset, PartitionIndex, TopicId};
 use protocol::Frame;
 use runtime::Runtime;
-use sim_checkers::scenario::Hostility;
 use sim_runtime::runtime::SimRuntime;
+use sim_scenario::scenario::Hostility;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 type Stream = <SimRuntime as Runtime>::Stream;

@@ -10,8 +10,8 @@ use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use runtime::Runtime;
 use sim_checkers::history::{COMPACTED, Call, Reply, Step, Value};
-use sim_checkers::scenario::{ClientKind, Codec, TopicSpec};
 use sim_runtime::runtime::SimTask;
+use sim_scenario::scenario::{ClientKind, Codec, TopicSpec};
 use std::collections::VecDeque;
 
 /// Ratio of the delivery timeout to the request timeout.

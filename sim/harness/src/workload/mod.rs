@@ -53,10 +53,10 @@ use client::Security;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Reply, Step};
-use sim_checkers::scenario::security::{ADMIN, STATIC_PASSWORD, WORKLOAD, is_secured};
-use sim_checkers::scenario::{ClientKind, ClientSpec, TopicSpec};
 use sim_runtime::random::Stream;
 use sim_runtime::runtime::{Boxed, SimRuntime, World};
+use sim_scenario::scenario::security::{ADMIN, STATIC_PASSWORD, WORKLOAD, is_secured};
+use sim_scenario::scenario::{ClientKind, ClientSpec, TopicSpec};
 use std::net::SocketAddr;
 use std::sync::Arc;
 

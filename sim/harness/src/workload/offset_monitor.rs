@@ -3,7 +3,7 @@
 use super::group_consumer::{durable, group_name};
 use super::{Client, Session, coordinators};
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 
 /// Maximum number of requests to one coordinator before the client picks a group again.
 const FETCHES_MAX: u64 = 10;

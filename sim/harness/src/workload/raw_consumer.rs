@@ -8,7 +8,7 @@ use client::single::{FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
 use protocol::messages::fetch::FetchRequest;
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::scenario::StartAt;
+use sim_scenario::scenario::StartAt;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;

@@ -12,8 +12,8 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::batch::{BatchBuilder, Compression, HEADER_LEN};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Reply, Step, Value, definite};
-use sim_checkers::scenario::{ClientKind, Codec};
 use sim_runtime::runtime::{SimRuntime, SimTask};
+use sim_scenario::scenario::{ClientKind, Codec};
 use std::collections::VecDeque;
 
 /// A producer's settings.

@@ -13,8 +13,8 @@ use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::metadata::{MetadataResponse, MetadataResponseBroker};
 use protocol::{ErrorCode, Message, Request};
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::ports::{FORWARDED_PORT, PORT};
 use sim_runtime::runtime::SimRuntime;
+use sim_scenario::ports::{FORWARDED_PORT, PORT};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 

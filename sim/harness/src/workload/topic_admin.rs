@@ -7,7 +7,7 @@ use protocol::messages::create_partitions::{CreatePartitionsRequest, CreateParti
 use protocol::messages::create_topics::{CreatableReplicaAssignment, CreateTopicsRequest};
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 use std::fmt;
 
 /// Request timeout, in milliseconds.

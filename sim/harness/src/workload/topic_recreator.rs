@@ -7,7 +7,7 @@ use super::topic_admin::{Created, create, delete};
 use super::zombie_committer::{Membership, commit};
 use super::{Client, Session, coordinators, offset_monitor};
 use model::TopicId;
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 use std::collections::BTreeSet;
 
 /// Several partitions, so that a commit for the new topic rarely overwrites one for the old topic.

@@ -11,7 +11,7 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use sim_checkers::history::{Call, Reply, definite_of_commit};
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 
 /// The protocol type and assignor name; the value does not matter.
 const KIND: &str = "straggler";

@@ -5,8 +5,8 @@ use super::many::{self, Plan, Suite};
 use super::source::Source;
 use super::{all, history, hunt, regressions, replay, report, results, shrink, traces, worker};
 use clap::Parser;
-use sim_checkers::scenario::swarm::SWARM;
 use sim_harness::harness::Main;
+use sim_scenario::scenario::swarm::SWARM;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 

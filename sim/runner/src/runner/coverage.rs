@@ -1,7 +1,7 @@
 //! Maintains `scenarios/COVERAGE.md`, which has the last recorded run of each scenario.
 
 use super::totals::Totals;
-use sim_checkers::scenario::swarm::SWARM;
+use sim_scenario::scenario::swarm::SWARM;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 

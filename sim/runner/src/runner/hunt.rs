@@ -7,7 +7,7 @@ use super::schedule::Schedule;
 use super::source::{self, Source};
 use super::worker::{HANGS, Worker};
 use super::{all, many, shrink};
-use sim_checkers::scenario::Scenario;
+use sim_scenario::scenario::Scenario;
 use std::fs::File;
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use super::totals::Totals;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
 use super::{coverage, regressions};
 use sim_checkers::checkers::Violation;
-use sim_checkers::scenario::Scenario;
+use sim_scenario::scenario::Scenario;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};

@@ -21,7 +21,7 @@ mod worker;
 
 pub use command::main;
 
-use sim_checkers::scenario::distribution::Distribution;
+use sim_scenario::scenario::distribution::Distribution;
 use std::path::{Path, PathBuf};
 
 /// The project's `scenarios` folder.

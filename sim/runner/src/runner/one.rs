@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::{Usage, Violation};
-use sim_checkers::scenario::Scenario;
 use sim_harness::harness::{self, Completions, Main};
 use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::run_seed;
+use sim_scenario::scenario::Scenario;
 use std::time::Instant;
 
 /// The result of one seed, as a worker reports it.

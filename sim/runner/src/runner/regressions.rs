@@ -6,7 +6,7 @@
 //! reintroduces the bug and checks that it is still found.
 
 use super::one::SeedResult;
-use sim_checkers::scenario::Scenario;
+use sim_scenario::scenario::Scenario;
 use std::path::{Path, PathBuf};
 
 /// Reads a scenario from a file, skipping its description.

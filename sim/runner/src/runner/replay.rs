@@ -4,10 +4,10 @@ use super::worker::HANGS;
 use super::{one, traces};
 use crate::report::{Recording, text};
 use sim_checkers::checkers::Violation;
-use sim_checkers::scenario::Scenario;
 use sim_harness::harness::Main;
 use sim_harness::timeline::Timeline;
 use sim_harness::timeline::line::Summary;
+use sim_scenario::scenario::Scenario;
 use std::io::Write;
 
 /// Prints the events that led to the first violation, or all events if there is none. With `whole`, runs the

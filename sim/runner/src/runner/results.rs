@@ -1,7 +1,7 @@
 //! The results of hunts: totals, the files of JSON lines, and the `merge` command.
 
 use super::one::SeedResult;
-use sim_checkers::scenario::swarm::SWARM;
+use sim_scenario::scenario::swarm::SWARM;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;

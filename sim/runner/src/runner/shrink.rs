@@ -5,8 +5,8 @@ use super::one::SeedResult;
 use super::regressions;
 use super::worker::{HANGS, SEED_MAX, Worker};
 use sim_checkers::checkers::Violation;
-use sim_checkers::scenario::Scenario;
-use sim_checkers::shrink::{Size, Verdict, shrink};
+use sim_scenario::scenario::Scenario;
+use sim_scenario::shrink::{Size, Verdict, shrink};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 

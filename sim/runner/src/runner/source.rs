@@ -1,9 +1,9 @@
 //! The sources of scenarios that commands accept by name: a file in `scenarios`, or the swarm.
 
 use super::{distribution, scenarios_dir};
-use sim_checkers::scenario::Scenario;
-use sim_checkers::scenario::distribution::Distribution;
-use sim_checkers::scenario::swarm::{SWARM, Swarm};
+use sim_scenario::scenario::Scenario;
+use sim_scenario::scenario::distribution::Distribution;
+use sim_scenario::scenario::swarm::{SWARM, Swarm};
 
 /// Maps seeds to scenarios.
 pub(super) enum Source {

@@ -5,10 +5,10 @@
 
 use super::one::{self, panicked};
 use super::worker::{HANGS, HEAVY_SEED_MAX, SEED_MAX};
-use sim_checkers::scenario::Scenario;
 use sim_harness::harness::Main;
 use sim_harness::timeline::Timeline;
 use sim_harness::timeline::line::{Line, Summary};
+use sim_scenario::scenario::Scenario;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -82,8 +82,9 @@ pub(super) fn run(scenario: &Scenario) -> Result<Lines, String> {
     let limit = if scenario.topology.brokers.len() > LIGHT_BROKERS_MAX { HEAVY_SEED_MAX } else { SEED_MAX };
     let stderr = Some(std::thread::spawn(move || forward(stderr)));
     let running = Running { child, lines, stderr, limit, began: Instant::now(), now: 0, ended: false };
-    stdin.write_all(scenario.to_json().as_bytes()).map_err(failed)?;
-    let first = Line::Scenario(serde_json::to_value(scenario).expect("a scenario is plain data"));
+    let json = scenario.to_json();
+    stdin.write_all(json.as_bytes()).map_err(failed)?;
+    let first = Line::Scenario(serde_json::from_str(&json).expect("`to_json` writes valid JSON"));
     Ok(Box::new(std::iter::once(Ok(first)).chain(running)))
 }
 

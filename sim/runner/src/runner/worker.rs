@@ -4,8 +4,8 @@
 //! worker was running.
 
 use super::one::{self, SeedResult, panicked};
-use sim_checkers::scenario::Scenario;
 use sim_harness::harness::Main;
+use sim_scenario::scenario::Scenario;
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -71,7 +71,8 @@ impl Worker {
             Some(process) => process,
             None => Process::start()?,
         };
-        let line = serde_json::to_string(scenario).expect("a scenario is plain data");
+        // JSON escapes the line breaks in strings. A compact format would compile the serializer again.
+        let line = scenario.to_json().replace('\n', "");
         let sent = writeln!(process.stdin, "{line}").and_then(|()| process.stdin.flush());
         let result = match sent {
             Ok(()) => process.results.recv_timeout(timeout),

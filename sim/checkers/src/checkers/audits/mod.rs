@@ -1,5 +1,5 @@
-//! The checkers of what [auditors](crate::scenario::Audit) and the harness observe: the contents of responses
-//! that the history does not record, and the times at which the broker acts.
+//! The checkers of what [auditors](sim_scenario::scenario::Audit) and the harness observe: the contents
+//! of responses that the history does not record, and the times at which the broker acts.
 
 pub(crate) mod controlled_shutdown;
 pub mod fetch_sessions;

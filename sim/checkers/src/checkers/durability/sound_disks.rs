@@ -15,7 +15,7 @@ pub struct SoundDisks {
 }
 
 impl SoundDisks {
-    /// `sound`: see [`Scenario::has_sound_disks`](crate::scenario::Scenario::has_sound_disks).
+    /// `sound`: see [`Scenario::has_sound_disks`](sim_scenario::scenario::Scenario::has_sound_disks).
     pub fn new(sound: bool) -> SoundDisks {
         SoundDisks { sound }
     }

@@ -11,7 +11,7 @@ use super::tracker::Decider;
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::MS;
 use crate::checkers::{Checker, Report, Seen};
-use crate::scenario::security::{SESSION_MS, STATIC_PASSWORD};
+use sim_scenario::scenario::security::{SESSION_MS, STATIC_PASSWORD};
 
 /// The state of the `authentication` checker.
 pub struct Authentication;

@@ -10,7 +10,7 @@ use super::state::SecurityState;
 use super::tracker::Decider;
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Seen};
-use crate::scenario::security::allows_if_no_acl;
+use sim_scenario::scenario::security::allows_if_no_acl;
 
 /// The state of the `authorization` checker.
 pub struct Authorization;

@@ -1,9 +1,9 @@
 //! The ACLs, SCRAM credentials and delegation tokens that a sequence of metadata records leaves.
 
-use crate::scenario::security::NODE;
 use model::Uuid;
 use model::security::{AclBinding, AclOperation, PatternType, Permission, ResourceType, ScramMechanism};
 use records::metadata::{AccessControlEntryRecord, MetadataRecord};
+use sim_scenario::scenario::security::NODE;
 use std::collections::BTreeMap;
 
 /// The security metadata at one offset.

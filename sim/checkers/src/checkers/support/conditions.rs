@@ -4,7 +4,7 @@
 //! applies an upper time limit only to a period without either. It applies a lower limit under all faults
 //! except those of clocks.
 
-use crate::scenario::{ClientKind, Scenario};
+use sim_scenario::scenario::{ClientKind, Scenario};
 use std::collections::BTreeMap;
 
 /// Nanoseconds per millisecond.

@@ -6,9 +6,9 @@
 
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Seen};
-use crate::scenario::transactions::KEPT;
 use model::{LeaderEpoch, PartitionKey};
 use runtime::Event;
+use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of the `decided_markers` checker.

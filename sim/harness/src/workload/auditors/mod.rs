@@ -39,7 +39,7 @@ use protocol::messages::produce::ProduceRequest;
 use records::batch::BatchBuilder;
 use sim_checkers::checkers::audits::{Audited, Observation};
 use sim_checkers::history::{COMPACTED, Call, Reply, Value};
-use sim_checkers::scenario::{Audit, Group};
+use sim_scenario::scenario::{Audit, Group};
 
 /// Request timeout, in milliseconds.
 const REQUEST_MS: u64 = 5_000;

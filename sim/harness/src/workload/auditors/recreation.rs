@@ -12,7 +12,7 @@ use model::PartitionIndex;
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::history::Value;
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let replicas = client.brokers().min(3) as i16;

@@ -16,8 +16,8 @@ use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::support::conditions::{MS, SLACK_MS};
 use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
 use sim_checkers::history::Value;
-use sim_checkers::scenario::TopicSpec;
-use sim_checkers::scenario::transactions::LATEST_VERSION;
+use sim_scenario::scenario::TopicSpec;
+use sim_scenario::scenario::transactions::LATEST_VERSION;
 use std::sync::Arc;
 
 /// The timeout of the transactions that must end in time, and of the one that must time out.

@@ -11,8 +11,8 @@ use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::{Replica, Voters, list};
 use sim_checkers::checkers::quorum::voter_sets::Observed;
-use sim_checkers::ports::CONTROLLER_PORT;
-use sim_checkers::scenario::security::ADMIN;
+use sim_scenario::ports::CONTROLLER_PORT;
+use sim_scenario::scenario::security::ADMIN;
 
 /// The first DescribeQuorum version with directory IDs.
 const DIRECTORIES_FROM: i16 = 2;

@@ -21,7 +21,7 @@ use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponseTopic,
 };
 use sim_checkers::checkers::Finding;
-use sim_checkers::scenario::TopicSpec;
+use sim_scenario::scenario::TopicSpec;
 
 /// The topic whose creation shows that the quorum commits.
 const MARKER: &str = "liveness";

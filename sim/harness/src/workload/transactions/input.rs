@@ -11,7 +11,7 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use sim_checkers::checkers::transactions::{Name, Observed, Processed, ReadAs};
-use sim_checkers::scenario::transactions::{Input, KEPT, RETAINED};
+use sim_scenario::scenario::transactions::{Input, KEPT, RETAINED};
 
 /// The protocol type and assignor name; the value does not matter.
 const KIND: &str = "pipeline";

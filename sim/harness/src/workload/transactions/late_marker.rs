@@ -11,7 +11,7 @@ use protocol::messages::write_txn_markers::{
 };
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::transactions::ProducerEpoch;
-use sim_checkers::scenario::transactions::LATEST_VERSION;
+use sim_scenario::scenario::transactions::LATEST_VERSION;
 
 /// The first WriteTxnMarkers version with the transaction version.
 const TRANSACTION_VERSION_FROM: i16 = 2;

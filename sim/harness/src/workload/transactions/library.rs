@@ -17,7 +17,7 @@ use sim_checkers::checkers::transactions::{
     Name, Observed, Processed, ProducerEpoch, Read, ReadAs, Unsequenced, key_of,
 };
 use sim_checkers::history::Value;
-use sim_checkers::scenario::transactions::{RETAINED, TransactionalProducer as Spec};
+use sim_scenario::scenario::transactions::{RETAINED, TransactionalProducer as Spec};
 
 /// Time limit of one call.
 const CALL_MS: u64 = 8_000;

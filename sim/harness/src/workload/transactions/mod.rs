@@ -26,7 +26,7 @@ use router::{REQUEST_MS, Router, Target};
 use runtime::Runtime;
 use sim_checkers::checkers::transactions::{Observed, key_of};
 use sim_checkers::history::Value;
-use sim_checkers::scenario::transactions::{RETAINED, TransactionalClient};
+use sim_scenario::scenario::transactions::{RETAINED, TransactionalClient};
 use std::sync::Arc;
 
 /// Maximum length of a record's value.

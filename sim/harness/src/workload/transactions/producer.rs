@@ -16,7 +16,7 @@ use protocol::{ApiKey, ErrorCode};
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::transactions::{Name, Observed, Processed, ProducerEpoch};
 use sim_checkers::history::Value;
-use sim_checkers::scenario::transactions::{LATEST_VERSION, TransactionalProducer};
+use sim_scenario::scenario::transactions::{LATEST_VERSION, TransactionalProducer};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Mean time before a fenced producer starts again.

@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 use sim_checkers::checkers::transactions::{Batch, Log, Observed};
 use sim_checkers::history::COMPACTED;
-use sim_checkers::scenario::transactions::{Input, RETAINED};
+use sim_scenario::scenario::transactions::{Input, RETAINED};
 use std::net::SocketAddr;
 
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };

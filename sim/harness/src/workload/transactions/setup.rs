@@ -5,7 +5,7 @@ use super::router::{REQUEST_MS, Router, Target};
 use crate::workload::session::api_versions_request;
 use crate::workload::{Client, Session};
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
-use sim_checkers::scenario::transactions::LATEST_VERSION;
+use sim_scenario::scenario::transactions::LATEST_VERSION;
 
 const FEATURE: &str = "transaction.version";
 /// The first ApiVersions version with finalized features.

@@ -10,7 +10,7 @@ use protocol::messages::offset_commit::OffsetCommitRequest;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{CommitResult, Observed, Partition, Partitions};
 use sim_checkers::checkers::support::conditions::MS;
-use sim_checkers::scenario::MEMBER_SESSION_MS_MIN;
+use sim_scenario::scenario::MEMBER_SESSION_MS_MIN;
 use std::collections::BTreeMap;
 
 const LEAVE_EPOCH: i32 = -1;

@@ -16,8 +16,8 @@ use super::{Client, Session};
 use crate::workload::topic_admin;
 use protocol::messages::metadata::MetadataResponse;
 use sim_checkers::checkers::membership::Partitions;
-use sim_checkers::scenario::{Group, TopicSpec};
 use sim_runtime::random::Stream;
+use sim_scenario::scenario::{Group, TopicSpec};
 
 /// The number of partitions up to which members grow a topic.
 const PARTITIONS_MAX: usize = 7;

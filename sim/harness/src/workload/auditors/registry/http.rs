@@ -4,8 +4,8 @@ use crate::workload::Client;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use runtime::Runtime;
 use serde_json::Value;
-use sim_checkers::scenario::security::{STATIC_PASSWORD, is_secured};
 use sim_runtime::runtime::SimRuntime;
+use sim_scenario::scenario::security::{STATIC_PASSWORD, is_secured};
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

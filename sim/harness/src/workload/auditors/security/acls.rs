@@ -7,8 +7,8 @@ use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use protocol::messages::describe_acls::DescribeAclsRequest;
 use sim_checkers::checkers::security::rules::{Filter, PatternFilter};
-use sim_checkers::scenario::security::RESOURCES;
 use sim_runtime::random::Stream;
+use sim_scenario::scenario::security::RESOURCES;
 
 /// The IDs of the values that only filters have.
 const ANY: i8 = 1;

@@ -12,7 +12,7 @@ use protocol::messages::describe_delegation_token::DescribeDelegationTokenReques
 use protocol::messages::expire_delegation_token::ExpireDelegationTokenRequest;
 use protocol::messages::renew_delegation_token::RenewDelegationTokenRequest;
 use sim_checkers::checkers::security::observed::{Change, Observed};
-use sim_checkers::scenario::security::ADMIN;
+use sim_scenario::scenario::security::ADMIN;
 
 /// The chance of a deletion rises with the number of ACLs, and is certain at this many.
 const ACLS_MAX: u64 = 40;

@@ -11,8 +11,8 @@ use protocol::{ErrorCode, Request};
 use runtime::Runtime;
 use sasl::{ClientCredentials, ClientStep, SaslClient};
 use sim_checkers::checkers::security::observed::{Credential, Login, Observed};
-use sim_checkers::ports::CONTROLLER_PORT;
 use sim_runtime::runtime::SimRuntime;
+use sim_scenario::ports::CONTROLLER_PORT;
 use std::net::SocketAddr;
 
 /// Timeout for connecting.

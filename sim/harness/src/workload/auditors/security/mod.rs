@@ -15,8 +15,8 @@ pub(crate) use setup::{fill_topics, grant_workload};
 
 use super::Client;
 use sim_checkers::checkers::security::observed::Observed;
-use sim_checkers::scenario::security::RESTRICTED;
 use sim_runtime::random::Stream;
+use sim_scenario::scenario::security::RESTRICTED;
 
 /// The SCRAM passwords that administrators assign. They are few, so that their hashes stay cached.
 const PASSWORDS: [&str; 3] = ["password-1", "password-2", "password-3"];

@@ -11,8 +11,8 @@ use model::time::Duration;
 use sim_checkers::checkers::security::observed::{Credential, Observed};
 use sim_checkers::checkers::security::rules::{self, Access};
 use sim_checkers::checkers::security::state::SecurityState;
-use sim_checkers::scenario::Audit;
-use sim_checkers::scenario::security::{RESOURCES, STATIC_PASSWORD, allows_if_no_acl};
+use sim_scenario::scenario::Audit;
+use sim_scenario::scenario::security::{RESOURCES, STATIC_PASSWORD, allows_if_no_acl};
 
 /// Interval between attempts.
 const RETRY_MS: u64 = 200;

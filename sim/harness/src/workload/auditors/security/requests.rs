@@ -37,7 +37,7 @@ use runtime::Runtime;
 use sim_checkers::checkers::security::observed::{Change, Observed};
 use sim_checkers::checkers::security::rules::Access;
 use sim_checkers::history::{Call, Reply};
-use sim_checkers::scenario::security::{ADMIN, PARTITIONS};
+use sim_scenario::scenario::security::{ADMIN, PARTITIONS};
 
 /// A fetch returns one batch at once.
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };

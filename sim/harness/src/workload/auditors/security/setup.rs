@@ -6,7 +6,7 @@ use model::security::{AclBinding, AclOperation, CLUSTER_NAME, PatternType, Permi
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::history::Value;
-use sim_checkers::scenario::security::{PARTITIONS, RESOURCES, WORKLOAD};
+use sim_scenario::scenario::security::{PARTITIONS, RESOURCES, WORKLOAD};
 
 /// The producer number of the first records, below those of all auditors.
 const NUMBER: u32 = 9_999;

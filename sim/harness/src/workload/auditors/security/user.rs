@@ -12,7 +12,7 @@ use sim_checkers::checkers::security::observed::{Change, Credential, Observed, R
 use sim_checkers::checkers::security::rules::Caller;
 use sim_checkers::checkers::support::conditions::MS;
 use sim_checkers::history::Value;
-use sim_checkers::scenario::security::{ADMIN, RESOURCES, SESSION_MS, STATIC_PASSWORD};
+use sim_scenario::scenario::security::{ADMIN, RESOURCES, SESSION_MS, STATIC_PASSWORD};
 use std::collections::BTreeMap;
 
 /// Maximum number of requests on one connection.

@@ -21,7 +21,7 @@ use consumer::Consumer;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::share::Observed;
 use sim_checkers::checkers::support::conditions::MS;
-use sim_checkers::scenario::Group;
+use sim_scenario::scenario::Group;
 
 const GROUP: Group = Group::Share;
 /// Minimum interval between the heartbeats of a member.

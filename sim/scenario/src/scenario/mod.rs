@@ -40,7 +40,7 @@ pub use heartbeat_groups::{Group, MEMBER_SESSION_MS_MIN};
 pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
-use crate::checkers::Usage;
+use crate::Usage;
 #[doc(hidden)]
 pub use crate::deprecated::scenario::*;
 use liveness::{LivenessPhase, Outage};

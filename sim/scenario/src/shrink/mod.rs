@@ -37,8 +37,17 @@ pub struct Shrunk {
 /// `on_progress` is called after each successful step.
 pub fn shrink(
     scenario: &Scenario,
-    evaluate: impl FnMut(&Scenario) -> Verdict,
-    on_progress: impl FnMut(&str, &Scenario, u32),
+    mut evaluate: impl FnMut(&Scenario) -> Verdict,
+    mut on_progress: impl FnMut(&str, &Scenario, u32),
+) -> Shrunk {
+    search(scenario, &mut evaluate, &mut on_progress)
+}
+
+/// Not generic, so that it is compiled only in this crate.
+fn search(
+    scenario: &Scenario,
+    evaluate: &mut dyn FnMut(&Scenario) -> Verdict,
+    on_progress: &mut dyn FnMut(&str, &Scenario, u32),
 ) -> Shrunk {
     let known = BTreeMap::from([(scenario.to_json(), true)]);
     let best = scenario.clone();
