@@ -3,7 +3,7 @@
 from checks import DEADLINE_S, check, equal, main, topic, until
 from confluent_kafka import Consumer, ConsumerGroupType, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
-from librdkafka import create, fill, member, producer, take
+from librdkafka import CLOSE_IDLE, create, fill, member, producer, take
 
 
 def join(bootstrap: str, group: str, topics: list[str], config: dict[str, str] | None = None) -> Consumer:
@@ -59,7 +59,7 @@ def static_member_resumes_at_offsets_from_a_transaction(bootstrap: str) -> None:
     fill(bootstrap, name, 10, 1)
     first = join(bootstrap, group, [name], {"group.instance.id": "one"})
     take(first, 4)
-    writer = producer(bootstrap, transactional_id=group)
+    writer = producer(bootstrap, transactional_id=group, **CLOSE_IDLE)
     writer.init_transactions(DEADLINE_S)
     writer.begin_transaction()
     writer.send_offsets_to_transaction([TopicPartition(name, 0, 4)], first.consumer_group_metadata(), DEADLINE_S)

@@ -7,6 +7,10 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from checks import DEADLINE_S, equal, until
 
+# Settings of a producer that calls send_offsets_to_transaction. After the group's coordinator has left the metadata,
+# that call blocks until any connection changes its state (librdkafka issues 5456 and 5511).
+CLOSE_IDLE = {"connections.max.idle.ms": 10_000}
+
 
 def create(bootstrap, name, partitions=1, config=None):
     admin = AdminClient({"bootstrap.servers": bootstrap})

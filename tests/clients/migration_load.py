@@ -15,6 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Producer
+from librdkafka import CLOSE_IDLE
 
 BATCH = 10
 TIMEOUT = 120
@@ -33,7 +34,7 @@ progress = {"written": 0, "copied": 0}
 
 
 def transactional(name: str) -> Producer:
-    producer = Producer({**LOGIN, "transactional.id": name, "transaction.timeout.ms": 300_000})
+    producer = Producer({**LOGIN, **CLOSE_IDLE, "transactional.id": name, "transaction.timeout.ms": 300_000})
     producer.init_transactions(TIMEOUT)
     return producer
 

@@ -11,12 +11,12 @@ from confluent_kafka import (
     Producer,
     TopicPartition,
 )
-from librdkafka import consumer, create, fill, member, produce, read, take
+from librdkafka import CLOSE_IDLE, consumer, create, fill, member, produce, read, take
 
 
 def transactional(bootstrap: str, transactional_id: str, timeout_ms: int = 60_000) -> Producer:
     config = {"transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms}
-    producer = Producer({"bootstrap.servers": bootstrap, **config})
+    producer = Producer({"bootstrap.servers": bootstrap, **CLOSE_IDLE, **config})
     producer.init_transactions(DEADLINE_S)
     return producer
 

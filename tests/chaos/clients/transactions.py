@@ -43,6 +43,9 @@ from login import login_settings
 PROCESSORS = 2
 TRANSACTION_TIMEOUT_MS = 15_000
 SESSION_TIMEOUT_MS = 10_000
+# After the group's coordinator has left the metadata, send_offsets_to_transaction ignores its timeout and blocks
+# until any connection changes its state (librdkafka issues 5456 and 5511). Closing an idle connection is such a change.
+MAX_IDLE_MS = TRANSACTION_TIMEOUT_MS // 3
 # The timeout of one call to a client.
 CALL_S = 20.0
 # The time for the last stable offsets to catch up, and then for the processors.
@@ -259,7 +262,7 @@ class Workload:
 
     def producer(self, name: str) -> Producer:
         settings = {"transactional.id": f"{self.options.input}-{name}", "transaction.timeout.ms": TRANSACTION_TIMEOUT_MS}
-        producer = Producer(self.settings() | settings)
+        producer = Producer(self.settings() | settings | {"connections.max.idle.ms": MAX_IDLE_MS})
         producer.init_transactions(CALL_S)
         self.producers[name] = producer
         return producer
