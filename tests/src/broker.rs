@@ -1,23 +1,21 @@
 //! Runs the broker under test as a child process, on a free loopback port and in its own directory.
 
-use crate::ports::free_port;
 use crate::tools::root;
-use std::fs::File;
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
+use launcher::storage::CLUSTER_ID;
+use launcher::{Process, Signal, free_port, read_log, serves, settings};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tempfile::TempDir;
 
 /// Timeout for every wait. It is long because it should detect hangs, not slowness.
-const DEADLINE: Duration = Duration::from_secs(60);
+pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
 /// A broker process with its port and directory. Dropping it kills the process and removes the directory.
 pub struct Broker {
     /// The process. None for an external Apache Kafka (`TIDEMARK_PEER`) and while the broker is stopped.
-    child: Option<Child>,
+    process: Option<Process>,
     port: u16,
     settings: Vec<String>,
     directory: TempDir,
@@ -32,16 +30,16 @@ impl Broker {
         if let Some(peer) = peer() {
             let port = peer.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
             let port = port.expect("TIDEMARK_PEER must be 127.0.0.1:PORT");
-            return Broker { child: None, port, settings, directory };
+            return Broker { process: None, port, settings, directory };
         }
-        let mut broker = Broker { child: None, port: free_port(), settings, directory };
+        let mut broker = Broker { process: None, port: free_port(), settings, directory };
         broker.restart();
         broker
     }
 
     /// Starts the binary on an existing data directory.
     pub(crate) fn start_on(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
-        let mut broker = Broker { child: None, port, settings, directory };
+        let mut broker = Broker { process: None, port, settings, directory };
         broker.restart();
         broker
     }
@@ -62,30 +60,20 @@ impl Broker {
     /// Starts a cluster of combined broker and controller nodes, with IDs from 1. `{id}` in a setting is
     /// replaced by the node ID. Returns None if `TIDEMARK_PEER` is set.
     pub fn start_cluster(nodes: usize, settings: &[&str]) -> Option<Vec<Broker>> {
-        if peer().is_some() {
-            crate::skip::report("this test controls the broker process, and TIDEMARK_PEER is set");
+        if Broker::skips_own() {
             return None;
         }
-        let ports: Vec<(u16, u16)> = (0..nodes).map(|_| (free_port(), free_port())).collect();
-        let voter = |(id, (_, port)): (usize, &(u16, u16))| format!("{}@127.0.0.1:{port}", id + 1);
-        let voters: Vec<String> = ports.iter().enumerate().map(voter).collect();
-        let node = |(id, (port, quorum)): (usize, &(u16, u16))| {
-            let listeners = format!("PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{quorum}");
-            let own = [
-                format!("node.id={}", id + 1),
-                format!("listeners={listeners}"),
-                "controller.listener.names=CONTROLLER".to_string(),
-                format!("controller.quorum.voters={}", voters.join(",")),
-                "tidemark.cluster.id=MkU3OEVBNTcwNTJENDM2Qk".to_string(),
-            ];
-            let for_node = |setting: &&str| setting.replace("{id}", &(id + 1).to_string());
-            let settings = own.into_iter().chain(settings.iter().map(for_node));
-            let directory = directory();
-            let mut broker = Broker { child: None, port: *port, settings: settings.collect(), directory };
+        let controllers: Vec<u16> = (0..nodes).map(|_| free_port()).collect();
+        let node = |id: usize| {
+            let port = free_port();
+            let mut all = settings::loopback_member(id, port, &controllers);
+            all.push(format!("tidemark.cluster.id={CLUSTER_ID}"));
+            all.extend(settings.iter().map(|setting| setting.replace("{id}", &id.to_string())));
+            let mut broker = Broker { process: None, port, settings: all, directory: directory() };
             broker.spawn();
             broker
         };
-        let mut nodes: Vec<Broker> = ports.iter().enumerate().map(node).collect();
+        let mut nodes: Vec<Broker> = (1..=nodes).map(node).collect();
         nodes.iter_mut().for_each(Broker::wait_until_serving);
         Some(nodes)
     }
@@ -97,64 +85,42 @@ impl Broker {
     }
 
     fn spawn(&mut self) {
-        assert!(self.child.is_none(), "the broker is already running");
-        self.child = Some(self.command(&[]).spawn().expect("starting the binary under test"));
+        assert!(self.process.is_none(), "the broker is already running");
+        self.process = Some(self.launch(&[]));
     }
 
     fn wait_until_serving(&mut self) {
-        let deadline = Instant::now() + DEADLINE;
-        while !serves(self.port) {
-            let ended =
-                self.child.as_mut().and_then(|child| child.try_wait().expect("polling the child process"));
-            assert!(ended.is_none(), "the broker exited with {ended:?}:\n{}", self.output());
-            assert!(
-                Instant::now() < deadline,
-                "the broker is not serving after {DEADLINE:?}:\n{}",
-                self.output()
-            );
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        wait_until_serving(self.process.as_mut().expect("the broker is running"), self.port);
     }
 
     /// Runs a second process with the same settings, overridden by `settings`, and waits for it to exit.
     pub fn run_second_process(&self, settings: &[&str]) -> (ExitStatus, String) {
-        let mut child = self.command(settings).spawn().expect("starting the binary under test");
-        let status = wait(&mut child, "a broker that should fail to start");
+        let status = self.launch(settings).wait(DEADLINE).expect("the start must fail");
         (status, self.output())
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self) {
-        let mut child = self.child.take().expect("the broker is running");
-        let ended = child.try_wait().expect("polling the child process");
-        assert!(ended.is_none(), "the broker had already exited with {ended:?}:\n{}", self.output());
-        child.kill().expect("killing the child process");
-        child.wait().expect("waiting for the child process");
+        self.process.take().expect("the broker is running").kill().expect("killing");
     }
 
     /// Sends SIGSTOP. The process is suspended, but its connections stay open.
     pub fn pause(&self) {
-        self.signal("-STOP");
+        self.signal(Signal::STOP);
     }
 
     /// Sends SIGCONT.
     pub fn resume(&self) {
-        self.signal("-CONT");
+        self.signal(Signal::CONT);
     }
 
-    fn signal(&self, signal: &str) {
-        let child = self.child.as_ref().expect("the broker is running");
-        let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
-        assert!(sent.is_ok_and(|status| status.success()), "cannot send {signal} to the broker");
+    fn signal(&self, signal: Signal) {
+        self.process.as_ref().expect("the broker is running").signal(signal).expect("sending a signal");
     }
 
     /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self) {
-        let mut child = self.child.take().expect("the broker is running");
-        let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
-        assert!(sent.is_ok_and(|status| status.success()), "cannot send SIGTERM to the broker");
-        let status = wait(&mut child, "a broker that received SIGTERM");
-        assert!(status.success(), "the broker exited with {status} after SIGTERM:\n{}", self.output());
+        self.process.take().expect("the broker is running").stop(DEADLINE).expect("stopping");
     }
 
     /// Stops the broker as [`Broker::stop`] does, and returns its directory.
@@ -165,7 +131,7 @@ impl Broker {
 
     /// Whether the broker is a running child process, which the test may stop.
     pub fn is_own(&self) -> bool {
-        self.child.is_some()
+        self.process.is_some()
     }
 
     /// `127.0.0.1:PORT`.
@@ -190,31 +156,28 @@ impl Broker {
 
     /// The broker's stdout and stderr, across all restarts.
     pub fn output(&self) -> String {
-        std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
+        read_log(&self.log())
     }
 
-    fn command(&self, settings: &[&str]) -> Command {
-        let printed = self.directory.path().join("printed");
-        let printed =
-            File::options().create(true).append(true).open(printed).expect("opening the output file");
+    fn log(&self) -> PathBuf {
+        self.directory.path().join("printed")
+    }
+
+    fn launch(&self, settings: &[&str]) -> Process {
         let mut command = Command::new(binary());
         command.args(["--set", &format!("listeners=PLAINTEXT://127.0.0.1:{}", self.port)]);
         command.args(["--set", &format!("log.dirs={}", self.data().display())]);
         for setting in self.settings.iter().map(String::as_str).chain(settings.iter().copied()) {
             command.args(["--set", &setting.replace("{port}", &self.port.to_string())]);
         }
-        let errors = printed.try_clone().expect("cloning the output file handle");
-        command.stdin(Stdio::null()).stdout(printed).stderr(errors).current_dir(self.directory.path());
-        command
+        Process::spawn("the broker", command.current_dir(self.directory.path()), &self.log())
+            .expect("starting")
     }
 }
 
 impl Drop for Broker {
     fn drop(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.process = None;
         if std::thread::panicking() && peer().is_none() {
             let printed = self.output();
             let from = printed.char_indices().nth_back(4000).map_or(0, |(at, _)| at);
@@ -254,42 +217,7 @@ fn peer() -> Option<String> {
     std::env::var("TIDEMARK_PEER").ok()
 }
 
-/// Waits until a broker responds on this port.
-pub(crate) fn wait_until_served(port: u16) {
-    let deadline = Instant::now() + DEADLINE;
-    while !serves(port) {
-        assert!(Instant::now() < deadline, "no broker is serving on port {port} after {DEADLINE:?}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
-}
-
-/// Whether a broker responds on this port. A broker binds the port early in startup and responds only once
-/// startup is complete.
-pub(crate) fn serves(port: u16) -> bool {
-    // ApiVersions (18) version 0, correlation id 1, no client id.
-    const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
-    let probe = || -> io::Result<[u8; 4]> {
-        let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-        stream.set_read_timeout(Some(Duration::from_secs(1)))?;
-        stream.write_all(&REQUEST)?;
-        let mut length = [0; 4];
-        stream.read_exact(&mut length)?;
-        Ok(length)
-    };
-    probe().is_ok()
-}
-
-/// Waits for the process to exit and returns its status. Panics on timeout.
-pub(crate) fn wait(child: &mut Child, what: &str) -> ExitStatus {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(status) = child.try_wait().expect("polling the child process") {
-            return status;
-        }
-        if Instant::now() > deadline {
-            let _ = child.kill();
-            panic!("{what} did not exit within {DEADLINE:?}");
-        }
-        std::thread::sleep(Duration::from_millis(5));
-    }
+/// Waits until a node responds on its port. Panics if it exits, and on timeout.
+pub(crate) fn wait_until_serving(node: &mut Process, port: u16) {
+    node.wait_until_ready(DEADLINE, || serves(port)).expect("starting");
 }

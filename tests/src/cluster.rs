@@ -1,6 +1,6 @@
 //! A three-node cluster under test, with helpers that run Apache Kafka's admin tools against the live nodes.
 
-use crate::broker::Broker;
+use crate::broker::{Broker, DEADLINE};
 use crate::tools::{Output, kafka_tools, run};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -15,9 +15,6 @@ pub const ELECTION: &str = "org.apache.kafka.tools.LeaderElectionCommand";
 /// kafka-reassign-partitions.
 pub const REASSIGN: &str = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 const CLUSTER: &str = "org.apache.kafka.tools.ClusterTool";
-
-/// Timeout for every wait.
-const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Three combined broker and controller nodes with IDs 1, 2 and 3. Some may be down.
 pub struct ThreeNodeCluster {

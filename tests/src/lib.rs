@@ -22,7 +22,6 @@ mod cluster;
 mod mixed_cluster;
 mod peer;
 mod peers;
-mod ports;
 mod registry;
 mod secured;
 mod skip;
@@ -34,7 +33,6 @@ pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_unt
 pub use mixed_cluster::{MixedCluster, Software};
 pub use peer::Peer;
 pub use peers::Peers;
-pub use ports::free_port;
 pub use registry::run_with_registry_failover;
 pub use secured::{SecuredCluster, assert_no_secret, stores};
 pub use storage::{batches, dump, files};
@@ -42,3 +40,8 @@ pub use tools::{
     History, Output, fetch_jars, full, java_transactions, kafka_tools, kcat, python, root, run,
     run_interactive, script, script_command,
 };
+
+/// Returns a loopback port that is free now, and that no other test gets while this process runs.
+pub fn free_port() -> u16 {
+    launcher::free_port()
+}

@@ -1,15 +1,12 @@
 //! A cluster whose nodes each run Apache Kafka or Tidemark, from the same `server.properties` and directory.
 
-use crate::broker::{binary, directory, serves, wait};
-use crate::cluster::{QUORUM, wait_until};
-use crate::ports::free_port;
+use crate::broker::{DEADLINE, binary, directory, wait_until_serving};
+use crate::cluster::QUORUM;
 use crate::tools::{Output, kafka_release, kafka_tools, run};
-use std::fs::File;
+use launcher::{Process, free_port, read_log, settings, storage};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use tempfile::TempDir;
-
-const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qk";
 
 /// The program that formats or runs a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +25,7 @@ pub struct MixedCluster {
 }
 
 struct Node {
-    child: Option<Child>,
+    process: Option<Process>,
     port: u16,
     controller_port: u16,
 }
@@ -39,7 +36,8 @@ impl MixedCluster {
     /// missing.
     pub fn new(count: usize, settings: &[&str]) -> Option<MixedCluster> {
         kafka_tools()?;
-        let nodes = (0..count).map(|_| Node { child: None, port: free_port(), controller_port: free_port() });
+        let nodes =
+            (0..count).map(|_| Node { process: None, port: free_port(), controller_port: free_port() });
         let mut cluster =
             MixedCluster { nodes: nodes.collect(), settings: Vec::new(), directory: directory() };
         cluster.configure(settings);
@@ -60,7 +58,7 @@ impl MixedCluster {
 
     fn write_settings(&self) {
         let servers: Vec<String> = self.ids().map(|id| self.controller_address(id)).collect();
-        let voters: Vec<String> = self.ids().map(|id| format!("{id}@{}", servers[id - 1])).collect();
+        let voters = settings::voters(&servers);
         for id in self.ids() {
             let listeners = format!("CLIENT://{},CONTROLLER://{}", self.address(id), servers[id - 1]);
             let text = format!(
@@ -70,7 +68,7 @@ impl MixedCluster {
                  listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT\n{}\n",
                 self.data(id).display(),
                 servers.join(","),
-                self.settings.join("\n").replace("{voters}", &voters.join(",")),
+                self.settings.join("\n").replace("{voters}", &voters),
             );
             std::fs::write(self.settings_file(id), text).expect("writing server.properties");
         }
@@ -78,9 +76,8 @@ impl MixedCluster {
 
     /// Formats a node's directory with these options of `kafka-storage format`.
     pub fn format(&self, id: usize, software: Software, options: &[&str]) {
-        let mut format = command(software, "kafka.tools.StorageTool");
-        format.args(["format", "-t", CLUSTER_ID, "-c"]).arg(self.settings_file(id)).args(options);
-        run(&mut format, b"").expect("formatting");
+        let mut tool = command(software, "kafka.tools.StorageTool");
+        storage::format(&mut tool, &self.settings_file(id), options).expect("formatting");
     }
 
     /// A value for `--initial-controllers` that has all nodes.
@@ -92,40 +89,28 @@ impl MixedCluster {
     /// Starts nodes, and waits until they serve clients.
     pub fn start(&mut self, ids: &[usize], software: Software) {
         for &id in ids {
-            let log =
-                File::options().create(true).append(true).open(self.path(id, "log")).expect("a log file");
-            let mut node = command(software, "kafka.Kafka");
-            node.arg(self.settings_file(id)).stdin(Stdio::null());
-            node.stdout(log.try_clone().expect("a second handle")).stderr(log);
-            assert!(self.nodes[id - 1].child.replace(node.spawn().expect("starting a node")).is_none());
+            let (name, mut node) = (format!("node {id} with {software:?}"), command(software, "kafka.Kafka"));
+            let process = Process::spawn(&name, node.arg(self.settings_file(id)), &self.path(id, "log"));
+            assert!(self.nodes[id - 1].process.replace(process.expect("starting")).is_none());
         }
         for &id in ids {
-            let Node { child, port, .. } = &mut self.nodes[id - 1];
-            wait_until(&format!("the start of node {id} with {software:?}"), || {
-                let ended = child.as_mut().and_then(|child| child.try_wait().expect("polling the node"));
-                assert_eq!(ended, None, "node {id} exited");
-                serves(*port)
-            });
+            let Node { process, port, .. } = &mut self.nodes[id - 1];
+            wait_until_serving(process.as_mut().expect("started above"), *port);
         }
     }
 
     /// Sends SIGTERM, and waits for the process to exit.
     pub fn stop(&mut self, id: usize) {
-        let mut child = self.take_running(id);
-        run(Command::new("kill").args(["-TERM", &child.id().to_string()]), b"").expect("kill");
-        wait(&mut child, "a node that received SIGTERM");
+        self.take_process(id).terminate(DEADLINE).expect("stopping");
     }
 
     /// Sends SIGKILL.
     pub fn kill(&mut self, id: usize) {
-        let mut child = self.take_running(id);
-        child.kill().and_then(|()| child.wait()).expect("killing a node");
+        self.take_process(id).kill().expect("killing");
     }
 
-    fn take_running(&mut self, id: usize) -> Child {
-        let mut child = self.nodes[id - 1].child.take().expect("the node was started");
-        assert_eq!(child.try_wait().expect("polling the node"), None, "node {id} had exited");
-        child
+    fn take_process(&mut self, id: usize) -> Process {
+        self.nodes[id - 1].process.take().expect("the node was started")
     }
 
     /// Runs a class of Kafka's tools against the running nodes.
@@ -154,7 +139,7 @@ impl MixedCluster {
 
     /// The client addresses of the running nodes, separated by commas.
     pub fn bootstrap(&self) -> String {
-        let running = self.ids().filter(|id| self.nodes[id - 1].child.is_some());
+        let running = self.ids().filter(|id| self.nodes[id - 1].process.is_some());
         running.map(|id| self.address(id)).collect::<Vec<_>>().join(",")
     }
 
@@ -189,11 +174,9 @@ impl MixedCluster {
 impl Drop for MixedCluster {
     fn drop(&mut self) {
         for id in self.ids() {
-            if let Some(mut child) = self.nodes[id - 1].child.take() {
-                let _ = child.kill().and_then(|()| child.wait());
-            }
+            self.nodes[id - 1].process = None;
             if std::thread::panicking() {
-                let log = std::fs::read_to_string(self.path(id, "log")).unwrap_or_default();
+                let log = read_log(&self.path(id, "log"));
                 let lines: Vec<&str> = log.lines().collect();
                 eprintln!("── node {id} ──\n{}", lines[lines.len().saturating_sub(40)..].join("\n"));
             }

@@ -1,14 +1,14 @@
 //! Runs one Apache Kafka node from its jars, as the reference for Tidemark's responses.
 
-use crate::broker::{Broker, directory, wait, wait_until_served};
-use crate::ports::free_port;
-use crate::tools::{kafka_tools, run};
-use std::process::{Child, Command, Stdio};
+use crate::broker::{Broker, DEADLINE, directory, wait_until_serving};
+use crate::tools::kafka_tools;
+use launcher::storage::{self, CLUSTER_ID};
+use launcher::{Process, free_port, settings};
 use tempfile::TempDir;
 
 /// One combined broker and controller node of Apache Kafka. Dropping it kills the process.
 pub struct Peer {
-    child: Child,
+    process: Process,
     port: u16,
     /// The controller listener port.
     quorum: u16,
@@ -30,21 +30,12 @@ impl Peer {
     pub fn start_configured(features: &[&str], settings: &[&str]) -> Option<Peer> {
         let (port, quorum, directory) = (free_port(), free_port(), directory());
         let (data, file) = (directory.path().join("data"), directory.path().join("server.properties"));
-        let properties = format!(
-            "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:{quorum}\n\
-             listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{quorum}\n\
-             controller.listener.names=CONTROLLER\nlog.dirs={}\n\
-             offsets.topic.replication.factor=1\ngroup.initial.rebalance.delay.ms=0\n{}\n",
-            data.display(),
-            settings.join("\n")
-        );
-        std::fs::write(&file, properties).expect("writing server.properties");
-        let mut format = kafka_tools()?;
-        format.args(["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c"]).arg(&file);
-        for feature in features {
-            format.args(["--feature", feature]);
-        }
-        run(&mut format, b"").expect("formatting Apache Kafka's directory");
+        let mut all = node_settings(port, quorum);
+        all.extend([format!("log.dirs={}", data.display()), "group.initial.rebalance.delay.ms=0".to_owned()]);
+        all.extend(settings.iter().map(|setting| setting.to_string()));
+        settings::write(&file, &all).expect("writing server.properties");
+        let options: Vec<&str> = features.iter().flat_map(|feature| ["--feature", feature]).collect();
+        storage::format(kafka_tools()?.arg("kafka.tools.StorageTool"), &file, &options).expect("formatting");
         Peer::start_on(directory, port, quorum)
     }
 
@@ -62,10 +53,11 @@ impl Peer {
     fn start_on(directory: TempDir, port: u16, quorum: u16) -> Option<Peer> {
         let file = directory.path().join("server.properties");
         let mut kafka = kafka_tools()?;
-        kafka.arg("kafka.Kafka").arg(&file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let child = kafka.spawn().expect("starting java");
-        wait_until_served(port);
-        Some(Peer { child, port, quorum, directory })
+        kafka.arg("kafka.Kafka").arg(&file);
+        let log = directory.path().join("kafka.log");
+        let mut process = Process::spawn("Apache Kafka", &mut kafka, &log).expect("starting");
+        wait_until_serving(&mut process, port);
+        Some(Peer { process, port, quorum, directory })
     }
 
     /// `127.0.0.1:PORT`.
@@ -81,34 +73,21 @@ impl Peer {
     /// Like [`Peer::replace_with_tidemark`], with additional settings (`key=value`).
     pub fn replace_configured(mut self, clean_shutdown: bool, more: &[&str]) -> Broker {
         if clean_shutdown {
-            let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
-            assert!(sent.is_ok_and(|status| status.success()), "cannot send SIGTERM to Apache Kafka");
-            wait(&mut self.child, "Apache Kafka after SIGTERM");
+            self.process.terminate(DEADLINE).expect("stopping");
         } else {
-            self.child.kill().expect("killing the child process");
-            self.child.wait().expect("waiting for the child process");
+            self.process.kill().expect("killing");
         }
-        let settings = [
-            "node.id=1".to_owned(),
-            format!("controller.quorum.voters=1@127.0.0.1:{}", self.quorum),
-            "controller.listener.names=CONTROLLER".to_owned(),
-            format!("listeners=PLAINTEXT://{},CONTROLLER://127.0.0.1:{}", self.address(), self.quorum),
-            "offsets.topic.replication.factor=1".to_owned(),
-        ];
-        let settings = settings.into_iter().chain(more.iter().map(|setting| setting.to_string())).collect();
-        Broker::start_on(std::mem::replace(&mut self.directory, directory()), self.port, settings)
+        let mut settings = node_settings(self.port, self.quorum);
+        settings.extend(more.iter().map(|setting| setting.to_string()));
+        Broker::start_on(self.directory, self.port, settings)
     }
 
     /// Starts a Tidemark broker, node 2, whose controller is this node.
     pub fn add_tidemark_broker(&self) -> Broker {
-        let settings = [
-            "node.id=2".to_owned(),
-            "process.roles=broker".to_owned(),
-            format!("controller.quorum.voters=1@127.0.0.1:{}", self.quorum),
-            "controller.listener.names=CONTROLLER".to_owned(),
-            "tidemark.cluster.id=MkU3OEVBNTcwNTJENDM2Qk".to_owned(),
-        ];
-        Broker::start_on(directory(), free_port(), settings.to_vec())
+        let port = free_port();
+        let mut settings = settings::loopback_member(2, port, &[self.quorum]);
+        settings.push(format!("tidemark.cluster.id={CLUSTER_ID}"));
+        Broker::start_on(directory(), port, settings)
     }
 
     /// The data directory.
@@ -117,9 +96,9 @@ impl Peer {
     }
 }
 
-impl Drop for Peer {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// The settings that Kafka shares with a Tidemark node that replaces it.
+fn node_settings(port: u16, quorum: u16) -> Vec<String> {
+    let mut settings = settings::loopback_member(1, port, &[quorum]);
+    settings.push("offsets.topic.replication.factor=1".to_owned());
+    settings
 }

@@ -2,11 +2,11 @@
 //! Tidemark with the same settings. The brokers authenticate as a super user, because a test may set ACLs
 //! that deny everything.
 
-use crate::broker::{binary, directory, wait_until_served};
-use crate::ports::free_port;
-use crate::tools::{kafka_tools, run};
+use crate::broker::{binary, directory, wait_until_serving};
+use crate::tools::kafka_tools;
+use launcher::{Process, free_port, storage};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use tempfile::TempDir;
 
 /// Settings common to all nodes. The brokers, and clients that log in as `admin`, are super users.
@@ -34,7 +34,7 @@ const SCRAM_USER: &str = "SCRAM-SHA-256=[name=tester,password=tester-secret]";
 /// Combined broker and controller nodes. IDs start at 1, but a single node has ID 0, which single-node suites
 /// assume. Dropping this kills the processes.
 pub struct Peers {
-    nodes: Vec<Child>,
+    nodes: Vec<Process>,
     ports: Vec<Ports>,
     directory: TempDir,
 }
@@ -85,15 +85,15 @@ impl Peers {
             let file = home.join("server.properties");
             let text = properties(&peers.ports, index, &home, settings);
             std::fs::write(&file, text).expect("writing server.properties");
-            let mut format = storage_tool()?;
-            format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qk"]);
-            format.args(["--add-scram", SCRAM_USER, "-c"]).arg(&file);
-            run(&mut format, b"").expect("formatting the data directory");
-            let mut node = server()?;
-            node.arg(&file).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-            peers.nodes.push(node.spawn().expect("starting the node"));
+            storage::format(&mut storage_tool()?, &file, &["--add-scram", SCRAM_USER]).expect("formatting");
+            let name = format!("node {}", id(index, nodes));
+            peers
+                .nodes
+                .push(Process::spawn(&name, server()?.arg(&file), &home.join("printed")).expect("starting"));
         }
-        peers.ports.iter().for_each(|ports| wait_until_served(ports.open));
+        for (node, ports) in peers.nodes.iter_mut().zip(&peers.ports) {
+            wait_until_serving(node, ports.open);
+        }
         Some(peers)
     }
 
@@ -106,15 +106,6 @@ impl Peers {
     /// `tester` and `tester-secret` for SCRAM-SHA-256.
     pub fn secured_addresses(&self) -> Vec<String> {
         self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.secured)).collect()
-    }
-}
-
-impl Drop for Peers {
-    fn drop(&mut self) {
-        for node in &mut self.nodes {
-            let _ = node.kill();
-            let _ = node.wait();
-        }
     }
 }
 

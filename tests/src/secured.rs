@@ -2,13 +2,13 @@
 //!
 //! `admin` is a super user. `alice` may use the topics and groups whose names start with `alice-`.
 
-use crate::broker::{Broker, binary, directory, serves, wait};
+use crate::broker::{Broker, DEADLINE, binary, directory, wait_until_serving};
 use crate::cluster::wait_until;
-use crate::ports::free_port;
 use crate::tools::{Output, kafka_tools, python, root, run};
+use launcher::{Process, free_port, read_log, settings, storage};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::sync::OnceLock;
 use tempfile::TempDir;
 
@@ -20,21 +20,30 @@ const SCRAM_USERS: [&str; 3] = [
     "SCRAM-SHA-512=[name=alice,password=alice-secret,iterations=8192]",
 ];
 
-/// The directory with the output of `tests/security/stores.sh`, which runs once in each test program.
+/// The directory with the output of `tests/security/stores.sh`, which runs once in each process.
 pub fn stores() -> &'static Path {
-    static STORES: OnceLock<PathBuf> = OnceLock::new();
-    STORES.get_or_init(|| {
-        let folder = std::env::current_exe().expect("the path of the test binary").with_extension("stores");
+    static STORES: OnceLock<(PathBuf, File)> = OnceLock::new();
+    let (folder, _lock) = STORES.get_or_init(|| {
+        let (folder, lock) = (0..100).find_map(lock_stores).expect("a directory that no other process uses");
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir(&folder).expect("a directory for the keystores");
         let script = root().join("tests/security/stores.sh");
         run(Command::new("bash").arg(script).current_dir(&folder), b"").expect("stores.sh");
-        folder
-    })
+        (folder, lock)
+    });
+    folder
+}
+
+/// Returns a numbered directory for keystores and its lock, unless another process holds the lock.
+fn lock_stores(number: u32) -> Option<(PathBuf, File)> {
+    let program = std::env::current_exe().expect("the path of the test binary");
+    let folder = program.with_file_name(format!("stores-{number}"));
+    let lock = File::create(folder.with_extension("lock")).expect("creating the lock file");
+    lock.try_lock().is_ok().then_some((folder, lock))
 }
 
 struct Node {
-    child: Option<Child>,
+    process: Option<Process>,
     /// The ports of [`LISTENERS`].
     ports: [u16; 4],
     home: TempDir,
@@ -61,8 +70,8 @@ impl SecuredCluster {
     /// Starts one Tidemark node with a setting that must prevent the start, and returns its output.
     pub fn start_error(setting: &str) -> Option<String> {
         let cluster = SecuredCluster::format(1, false)?;
-        let mut child = cluster.server(1).args(["--set", setting]).spawn().expect("starting the broker");
-        assert!(!wait(&mut child, "a broker that should fail to start").success());
+        let status = cluster.launch(1, &["--set", setting]).wait(DEADLINE).expect("the start must fail");
+        assert!(!status.success());
         Some(cluster.output(1))
     }
 
@@ -71,15 +80,15 @@ impl SecuredCluster {
             return None;
         }
         kafka_tools()?;
-        let node = |_| Node { child: None, ports: LISTENERS.map(|_| free_port()), home: directory() };
+        let node = |_| Node { process: None, ports: LISTENERS.map(|_| free_port()), home: directory() };
         let cluster = SecuredCluster { python: python()?, nodes: (0..count).map(node).collect(), is_kafka };
         for id in cluster.ids() {
             let file = cluster.home(id).join("server.properties");
             fs::write(&file, cluster.properties(id)).expect("writing server.properties");
             fs::copy(stores().join("broker.jks"), cluster.keystore(id)).expect("copying the keystore");
-            let mut format = cluster.program("kafka.tools.StorageTool");
-            format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qk", "-c"]).arg(file);
-            run(format.args(SCRAM_USERS.iter().flat_map(|user| ["--add-scram", user])), b"").expect("format");
+            let users = SCRAM_USERS.map(|user| ["--add-scram", user]).concat();
+            storage::format(&mut cluster.program("kafka.tools.StorageTool"), &file, &users)
+                .expect("formatting");
         }
         Some(cluster)
     }
@@ -91,12 +100,10 @@ impl SecuredCluster {
     }
 
     fn properties(&self, id: usize) -> String {
-        let voters: Vec<String> =
-            self.ids().map(|id| format!("{id}@{}", self.address(id, "CONTROLLER"))).collect();
         let values = [
             ("id", id.to_string()),
             ("nodes", self.nodes.len().to_string()),
-            ("voters", voters.join(",")),
+            ("voters", settings::voters(self.ids().map(|id| self.address(id, "CONTROLLER")))),
             ("home", self.home(id).display().to_string()),
             ("stores", stores().display().to_string()),
         ];
@@ -118,39 +125,29 @@ impl SecuredCluster {
         java
     }
 
-    fn server(&self, id: usize) -> Command {
+    fn launch(&self, id: usize, arguments: &[&str]) -> Process {
         let mut command = self.program("kafka.Kafka");
         command.args((!self.is_kafka).then_some("--config")).arg(self.home(id).join("server.properties"));
-        let printed = File::options().create(true).append(true).open(self.home(id).join("printed"));
-        let printed = printed.expect("opening the output file");
-        command.stdin(Stdio::null()).stderr(printed.try_clone().expect("a second handle")).stdout(printed);
         // No level of the log may contain a secret.
-        command.env("TIDEMARK_LOG", "trace");
-        command
+        command.env("TIDEMARK_LOG", "trace").args(arguments);
+        Process::spawn(&format!("node {id}"), &mut command, &self.home(id).join("printed")).expect("starting")
     }
 
     /// Starts the nodes that are down, and waits until all nodes serve clients.
     pub fn restart(&mut self) {
         for id in self.ids() {
-            if self.nodes[id - 1].child.is_none() {
-                self.nodes[id - 1].child = Some(self.server(id).spawn().expect("starting the broker"));
+            if self.nodes[id - 1].process.is_none() {
+                self.nodes[id - 1].process = Some(self.launch(id, &[]));
             }
         }
-        for Node { child, ports: [_, _, sasl_plaintext, _], .. } in &mut self.nodes {
-            wait_until("the secured node serves clients", || {
-                let ended =
-                    child.as_mut().and_then(|child| child.try_wait().expect("polling the child process"));
-                assert!(ended.is_none(), "the broker exited with {ended:?}");
-                serves(*sasl_plaintext)
-            });
+        for Node { process, ports: [_, _, sasl_plaintext, _], .. } in &mut self.nodes {
+            wait_until_serving(process.as_mut().expect("started above"), *sasl_plaintext);
         }
     }
 
     /// Sends SIGKILL to a node that is up.
     pub fn kill(&mut self, id: usize) {
-        let mut child = self.nodes[id - 1].child.take().expect("the node is up");
-        child.kill().expect("killing the child process");
-        child.wait().expect("waiting for the child process");
+        self.nodes[id - 1].process.take().expect("the node is up").kill().expect("killing");
     }
 
     fn ids(&self) -> std::ops::RangeInclusive<usize> {
@@ -176,7 +173,7 @@ impl SecuredCluster {
     /// has its addresses on the nodes that are up.
     pub fn run(&self, client: &mut Command) -> Output {
         for listener in LISTENERS {
-            let up = self.ids().filter(|id| self.nodes[id - 1].child.is_some());
+            let up = self.ids().filter(|id| self.nodes[id - 1].process.is_some());
             client.env(listener, up.map(|id| self.address(id, listener)).collect::<Vec<_>>().join(","));
         }
         run(client.current_dir(stores()), b"")
@@ -192,7 +189,7 @@ impl SecuredCluster {
 
     /// A node's log, across all restarts.
     pub fn output(&self, id: usize) -> String {
-        String::from_utf8_lossy(&fs::read(self.home(id).join("printed")).unwrap_or_default()).into_owned()
+        read_log(&self.home(id).join("printed"))
     }
 
     /// Waits until one line of node 1's log contains all these texts.
@@ -220,10 +217,7 @@ pub fn assert_no_secret(text: &str) {
 
 impl Drop for SecuredCluster {
     fn drop(&mut self) {
-        for mut child in self.nodes.iter_mut().filter_map(|node| node.child.take()) {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.nodes.iter_mut().for_each(|node| node.process = None);
         for id in self.ids().filter(|_| std::thread::panicking()) {
             let output = self.output(id);
             let lines: Vec<&str> =

@@ -2,6 +2,7 @@
 //!
 //! If a tool is missing, its tests are skipped with a notice. With `CI=true` they fail instead.
 
+use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -97,16 +98,20 @@ pub fn kcat(address: &str, arguments: &[&str]) -> Option<Command> {
 /// Finds a Python with the pinned clients: `TIDEMARK_PYTHON`, the one that `cargo xtask ci` sets up, or the
 /// system's.
 pub fn python() -> Option<PathBuf> {
+    static FOUND: OnceLock<Option<PathBuf>> = OnceLock::new();
+    FOUND.get_or_init(find_python).clone().or_else(|| {
+        missing("Python with the clients of tests/clients/requirements.txt (cargo xtask ci sets it up)")
+    })
+}
+
+fn find_python() -> Option<PathBuf> {
     let ci_venv = root().join("target").join("ci-venv").join("bin").join("python3");
     let named = std::env::var_os("TIDEMARK_PYTHON").map(PathBuf::from);
-    let found = named.into_iter().chain([ci_venv, PathBuf::from("python3")]).find(|python| {
+    named.into_iter().chain([ci_venv, PathBuf::from("python3")]).find(|python| {
         runs_successfully(
             python.as_os_str().to_str().unwrap_or("python3"),
             &["-c", "import confluent_kafka, kafka, prometheus_client"],
         )
-    });
-    found.or_else(|| {
-        missing("Python with the clients of tests/clients/requirements.txt (cargo xtask ci sets it up)")
     })
 }
 
@@ -143,7 +148,7 @@ pub(crate) fn kafka_release(version: &str) -> Command {
     let pom =
         std::fs::read_to_string(root().join("tests/kafka-tools/release.pom.xml")).expect("the template");
     let project = home.join("project");
-    std::fs::create_dir_all(&project).expect("a directory for the jars");
+    let _lock = lock_directory(&project);
     std::fs::write(project.join("pom.xml"), pom.replace("@VERSION@", version)).expect("writing pom.xml");
     assert!(fetch_jars(&project, &home), "Maven is missing");
     let mut command = short_lived_java();
@@ -159,6 +164,7 @@ fn fetch_kafka_tools() -> bool {
 /// Fetches a Maven project's runtime dependencies into `cache_dir/libs` if necessary. Returns false if Maven
 /// is missing.
 pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
+    let _lock = lock_directory(cache_dir);
     let pom = std::fs::read(project.join("pom.xml")).expect("reading pom.xml");
     // The copy of pom.xml is written last, so it marks a complete download of those versions.
     if std::fs::read(cache_dir.join("pom.xml")).ok().as_ref() != Some(&pom) {
@@ -172,6 +178,16 @@ pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
         std::fs::write(cache_dir.join("pom.xml"), pom).expect("copying pom.xml to the cache directory");
     }
     true
+}
+
+/// Creates a directory if necessary, and locks it against other threads and processes until the drop.
+fn lock_directory(path: &Path) -> File {
+    let lock = || {
+        std::fs::create_dir_all(path)?;
+        let directory = File::open(path)?;
+        directory.lock().map(|()| directory)
+    };
+    lock().unwrap_or_else(|why| panic!("cannot lock {}: {why}", path.display()))
 }
 
 fn java() -> Option<Command> {

@@ -1,21 +1,19 @@
 //! Configures, starts and stops a broker under measurement.
 
 use super::Programs;
-use super::machine::free_port;
 use super::rows::Mode;
-use std::fs::{self, File};
-use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use launcher::storage::CLUSTER_ID;
+use launcher::{Process, free_port, listens, settings};
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
 /// Timeout for a broker to start listening.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for a clean shutdown, which closes every file.
 const STOP_TIMEOUT: Duration = Duration::from_secs(300);
-
-/// The ID of every cluster. Any 16 bytes in unpadded URL-safe base64 are valid.
-pub(super) const CLUSTER_ID: &str = "dGlkZW1hcmstYmVuY2gtMQ";
 
 /// The broker implementation under measurement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,22 +43,15 @@ pub(super) struct NodeConfig {
 }
 
 impl NodeConfig {
-    /// The controller listener port, unless the node is only a broker.
-    pub(super) fn controller_port(&self) -> Option<u16> {
-        self.controllers.get(self.id - 1).copied()
-    }
-
-    /// `controller.quorum.voters`.
-    pub(super) fn voters(&self) -> String {
-        let voters = self.controllers.iter().enumerate();
-        let voters: Vec<String> = voters.map(|(at, port)| format!("{}@127.0.0.1:{port}", at + 1)).collect();
-        voters.join(",")
+    /// The settings that Tidemark and Kafka have in common.
+    pub(super) fn settings(&self) -> Vec<String> {
+        settings::loopback_member(self.id, self.port, &self.controllers)
     }
 }
 
 /// A broker process. Dropping it kills the process and removes its data.
 pub(super) struct Broker {
-    child: Child,
+    process: Process,
     spec: LaunchSpec,
 }
 
@@ -71,7 +62,7 @@ impl LaunchSpec {
         mode: Mode,
         programs: &Programs,
     ) -> Result<LaunchSpec, String> {
-        let config = NodeConfig { id: 1, port: free_port()?, controllers: vec![free_port()?] };
+        let config = NodeConfig { id: 1, port: free_port(), controllers: vec![free_port()] };
         LaunchSpec::for_node(&config, implementation, mode, programs)
     }
 
@@ -119,9 +110,10 @@ impl LaunchSpec {
         self.command.splice(0..0, ["sh", "-c", &script, "sh"].map(str::to_string));
     }
 
-    /// The file that receives the process's output.
-    fn output_path(&self) -> PathBuf {
-        self.dir.join("said")
+    fn spawn(&self) -> Result<Process, String> {
+        let mut command = Command::new(&self.command[0]);
+        command.args(&self.command[1..]);
+        Ok(Process::spawn(&format!("{:?}", self.implementation), &mut command, &self.dir.join("output"))?)
     }
 }
 
@@ -141,42 +133,24 @@ impl Broker {
 
     /// Starts the broker. Its output goes to a file, which is quoted if it fails.
     pub(super) fn spawn(spec: LaunchSpec) -> Result<Broker, String> {
-        Ok(Broker { child: child(&spec)?, spec })
+        Ok(Broker { process: spec.spawn()?, spec })
     }
 
     /// Restarts the broker on its existing data, killing it first if it is still running.
     pub(super) fn respawn(&mut self) -> Result<(), String> {
         self.kill();
-        self.child = child(&self.spec)?;
+        self.process = self.spec.spawn()?;
         Ok(())
     }
 
     /// Waits until the broker listens.
     pub(super) fn wait(&mut self) -> Result<(), String> {
-        let began = Instant::now();
-        while TcpStream::connect_timeout(&self.spec.addr, Duration::from_millis(200)).is_err() {
-            let ended = self.child.try_wait().ok().flatten();
-            if ended.is_some() || began.elapsed() > START_TIMEOUT {
-                return Err(self.failure("did not start"));
-            }
-            std::thread::sleep(Duration::from_millis(20));
-        }
-        Ok(())
+        Ok(self.process.wait_until_ready(START_TIMEOUT, || listens(self.spec.addr.port()))?)
     }
 
     /// Returns an error if the process has exited.
     pub(super) fn check(&mut self) -> Result<(), String> {
-        match self.child.try_wait().map_err(|error| error.to_string())? {
-            Some(status) => Err(self.failure(&format!("exited with {status}"))),
-            None => Ok(()),
-        }
-    }
-
-    /// An error message with the last lines of the broker's output.
-    fn failure(&self, what: &str) -> String {
-        let output = fs::read_to_string(self.spec.output_path()).unwrap_or_default();
-        let tail: Vec<&str> = output.lines().rev().take(5).collect();
-        format!("{:?} {what}: {}", self.spec.implementation, tail.join(" | "))
+        Ok(self.process.check()?)
     }
 
     /// Whether the log directory has a partition of the topic, including one that is being deleted.
@@ -188,26 +162,17 @@ impl Broker {
 
     /// Sends SIGKILL, unless the process has exited.
     pub(super) fn send_kill(&mut self) {
-        let _ = self.child.kill();
+        self.process.send_kill();
     }
 
     /// Sends SIGKILL and waits for the process to exit.
     pub(super) fn kill(&mut self) {
-        self.send_kill();
-        let _ = self.child.wait();
+        self.process.ensure_killed();
     }
 
     /// Sends SIGTERM and waits for the process to exit.
     pub(super) fn stop(&mut self) -> Result<(), String> {
-        let sent = Command::new("kill").args(["-TERM", &self.pid().to_string()]).status();
-        sent.map_err(|error| format!("kill: {error}"))?;
-        let began = Instant::now();
-        while self.child.try_wait().map_err(|error| error.to_string())?.is_none() {
-            if began.elapsed() > STOP_TIMEOUT {
-                return Err(self.failure("did not stop"));
-            }
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        self.process.terminate(STOP_TIMEOUT)?;
         Ok(())
     }
 
@@ -216,28 +181,8 @@ impl Broker {
     }
 
     pub(super) fn pid(&self) -> u32 {
-        self.child.id()
+        self.process.id()
     }
-}
-
-impl Drop for Broker {
-    fn drop(&mut self) {
-        self.kill();
-    }
-}
-
-fn child(spec: &LaunchSpec) -> Result<Child, String> {
-    let output_path = spec.output_path();
-    let file = File::options().create(true).append(true).open(&output_path);
-    let file = file.map_err(|error| format!("{}: {error}", output_path.display()))?;
-    let errors = file.try_clone().map_err(|error| error.to_string())?;
-    Command::new(&spec.command[0])
-        .args(&spec.command[1..])
-        .stdin(Stdio::null())
-        .stdout(file)
-        .stderr(errors)
-        .spawn()
-        .map_err(|error| format!("{}: {error}", spec.command[0]))
 }
 
 fn tidemark(program: &Path, dir: &Path, config: &NodeConfig, mode: Mode) -> Vec<String> {
@@ -250,21 +195,9 @@ fn tidemark(program: &Path, dir: &Path, config: &NodeConfig, mode: Mode) -> Vec<
     if config.controllers.len() == 1 {
         settings.push(format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
     } else {
-        let mut listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port}");
-        match config.controller_port() {
-            Some(controller) => listeners += &format!(",CONTROLLER://127.0.0.1:{controller}"),
-            None => settings.push("process.roles=broker".to_string()),
-        }
-        settings.extend([
-            format!("node.id={}", config.id),
-            listeners,
-            "controller.listener.names=CONTROLLER".to_string(),
-            format!("controller.quorum.voters={}", config.voters()),
-            format!("tidemark.cluster.id={CLUSTER_ID}"),
-        ]);
+        settings.extend(config.settings());
+        settings.push(format!("tidemark.cluster.id={CLUSTER_ID}"));
     }
-    for setting in settings {
-        command.extend(["--set".to_string(), setting]);
-    }
+    command.extend(settings::arguments(&settings).map(str::to_owned));
     command
 }

@@ -5,10 +5,11 @@
 
 use super::Programs;
 use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
-use super::machine::{back_page_cache, free_port, settle, wait_until_quiet};
+use super::machine::{back_page_cache, settle, wait_until_quiet};
 use super::rows::{Load, Loss, Mode};
 use super::run::{Measured, WARMUP, bounds, generate};
 use super::sample::Sample;
+use launcher::free_port;
 
 const NODES: usize = 3;
 /// The maximum partitions per topic, because controllers limit the size of one request.
@@ -147,10 +148,10 @@ impl Cluster {
         programs: &Programs,
         configure: impl Fn(&mut LaunchSpec),
     ) -> Result<Cluster, String> {
-        let controllers: Vec<u16> = (0..count.min(NODES)).map(|_| free_port()).collect::<Result<_, _>>()?;
+        let controllers: Vec<u16> = (0..count.min(NODES)).map(|_| free_port()).collect();
         let mut nodes = Vec::new();
         for id in 1..=count {
-            let config = NodeConfig { id, port: free_port()?, controllers: controllers.clone() };
+            let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
             let mut spec = LaunchSpec::for_node(&config, implementation, mode, programs)?;
             configure(&mut spec);
             nodes.push(Broker::spawn(spec)?);

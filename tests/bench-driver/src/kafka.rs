@@ -1,6 +1,7 @@
 //! Runs Apache Kafka for comparison, from Maven jars, in combined mode and with its default settings.
 
-use super::broker::{CLUSTER_ID, NodeConfig};
+use super::broker::NodeConfig;
+use launcher::{settings, storage};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -42,33 +43,18 @@ impl Kafka {
 
     /// Formats an empty node under `dir` and returns the command that starts it.
     pub(super) fn node(&self, dir: &Path, config: &NodeConfig, flush: &str) -> Result<Vec<String>, String> {
-        let (id, port, controller_port) = (config.id, config.port, config.controller_port());
-        let controller_port = controller_port.ok_or("every Kafka node must also be a controller")?;
-        let voters = config.voters();
-        let with_path = |error: std::io::Error| format!("{}: {error}", dir.display());
-        fs::create_dir_all(dir).map_err(with_path)?;
-        let properties = dir.join("server.properties");
-        let text = format!(
-            "process.roles=broker,controller\n\
-             node.id={id}\n\
-             controller.quorum.voters={voters}\n\
-             listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}\n\
-             advertised.listeners=PLAINTEXT://127.0.0.1:{port}\n\
-             controller.listener.names=CONTROLLER\n\
-             inter.broker.listener.name=PLAINTEXT\n\
-             log.dirs={}\n\
-             offsets.topic.replication.factor=1\n\
-             log.flush.interval.messages={flush}\n",
-            dir.join("data").display()
-        );
-        fs::write(&properties, text).map_err(with_path)?;
-        let class_path = self.class_path();
-        let mut format = Command::new("java");
-        format.args(["-cp", &class_path, "kafka.tools.StorageTool", "format"]);
-        format.args(["-t", CLUSTER_ID, "-c"]).arg(&properties);
-        if !quietly(&mut format) {
-            return Err("cannot format Kafka's data directory".to_string());
-        }
+        let mut settings = config.settings();
+        settings.extend([
+            format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", config.port),
+            "inter.broker.listener.name=PLAINTEXT".to_string(),
+            format!("log.dirs={}", dir.join("data").display()),
+            "offsets.topic.replication.factor=1".to_string(),
+            format!("log.flush.interval.messages={flush}"),
+        ]);
+        let (properties, class_path) = (dir.join("server.properties"), self.class_path());
+        settings::write(&properties, &settings)?;
+        let mut tool = Command::new("java");
+        storage::format(tool.args(["-cp", &class_path, "kafka.tools.StorageTool"]), &properties, &[])?;
         let mut command = vec!["java".to_string()];
         command.extend(HEAP.iter().map(|word| word.to_string()));
         command.extend(["-cp".to_string(), class_path, "kafka.Kafka".to_string()]);

@@ -1,19 +1,13 @@
-//! Waits for the machine to be idle, describes its hardware, and finds free ports.
+//! Waits for the machine to be idle, and describes its hardware.
 
 use std::fs;
 use std::io::Write;
-use std::net::{Ipv4Addr, TcpListener};
-use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 /// The page cache to prepare for a run: more than a run writes, but too little to trigger writeback.
 const BACKED_BYTES: usize = 1536 << 20;
-
-/// The broker port range, which is below Linux's ephemeral ports.
-const PORTS: Range<u16> = 21_000..32_000;
 
 /// Waits until less than 30 % of one core has been busy for 0.4 s, but not longer than 12 s.
 pub(super) fn wait_until_quiet() {
@@ -59,18 +53,6 @@ pub(super) fn back_page_cache_of(dir: &Path, bytes: usize) {
         }
     }
     let _ = fs::remove_file(&path);
-}
-
-/// Returns a port that was just free and that this process has not returned before.
-///
-/// It avoids ephemeral ports, because a JVM takes seconds to bind and its peers' outgoing connections could
-/// take the port meanwhile.
-pub(super) fn free_port() -> Result<u16, String> {
-    static NEXT: AtomicU16 = AtomicU16::new(PORTS.start);
-    std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed))
-        .take_while(|port| PORTS.contains(port))
-        .find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
-        .ok_or_else(|| format!("no free port in {PORTS:?}"))
 }
 
 /// Describes the cores, processor, memory, kernel and the file system of `dir`.

@@ -3,8 +3,8 @@
 //! The two brokers of a row run in pairs, and take turns to be first. A verdict uses the median of the ratios
 //! within the pairs, which cancels the drift of a shared machine.
 
-use super::broker::{Broker, CLUSTER_ID, Implementation, LaunchSpec, NodeConfig};
-use super::machine::{free_port, settle, wait_until_quiet};
+use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use super::machine::{settle, wait_until_quiet};
 use super::options::Options;
 use super::report::{self, Line};
 use super::rows::{Load, Mode};
@@ -13,6 +13,9 @@ use super::sample::{Metric, Sample, Spread};
 use super::targets::{self, Limit};
 use super::{Programs, page, report_dir};
 use crate::{Outcome, cargo};
+use launcher::free_port;
+use launcher::settings::loopback_voters;
+use launcher::storage::CLUSTER_ID;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroUsize;
@@ -131,14 +134,14 @@ fn tls_broker(
     certificate: &Path,
     programs: &Programs,
 ) -> Result<Subject, String> {
-    let (port, controller, tls) = (free_port()?, free_port()?, free_port()?);
+    let (port, controller, tls) = (free_port(), free_port(), free_port());
     let node = NodeConfig { id: 1, port, controllers: vec![controller] };
     let mut spec = LaunchSpec::for_node(&node, implementation, Mode::PageCache, programs)?;
     let listeners = format!("SSL://127.0.0.1:{tls},PLAINTEXT://127.0.0.1:{port}");
     for setting in [
         &format!("listeners={listeners},CONTROLLER://127.0.0.1:{controller}"),
         &format!("advertised.listeners={listeners}"),
-        &format!("controller.quorum.voters={}", node.voters()),
+        &format!("controller.quorum.voters={}", loopback_voters(&node.controllers)),
         &format!("tidemark.cluster.id={CLUSTER_ID}"),
         "node.id=1",
         "controller.listener.names=CONTROLLER",

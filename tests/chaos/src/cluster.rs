@@ -8,7 +8,7 @@ use crate::fault_locks::{FaultGuard, FaultLocks};
 use crate::host::Host;
 use crate::interrupt::Interrupt;
 use crate::link::Condition;
-use crate::node::{Node, PORTS};
+use crate::node::{CLIENT_PORT, Node};
 use crate::resources::RunResources;
 use crate::security::{ADMIN, CLIENT, CLIENT_ACLS, Security};
 use crate::switch::Switch;
@@ -79,7 +79,7 @@ impl Cluster {
                 Mutex::new(Node::new(host, &hosts, disk, binary, files, security.as_ref())?),
             );
         }
-        let address = |host: &Host| (host.id, format!("{}:{}", host.address, PORTS.0));
+        let address = |host: &Host| (host.id, format!("{}:{CLIENT_PORT}", host.address));
         Ok(Cluster {
             nodes: formatted,
             clients,

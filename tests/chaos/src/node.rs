@@ -11,31 +11,27 @@ use crate::disk::Disk;
 use crate::event_log::EventLog;
 use crate::host::Host;
 use crate::security::Security;
-use crate::tools::{path_error, run};
-use rustix::process::{Pid, Signal, kill_process};
-use std::fs::File;
-use std::os::unix::process::CommandExt;
+use launcher::{Process, Signal, read_log, settings, storage};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
-/// The ports of the broker listener and the controller listener.
-pub const PORTS: (u16, u16) = (9092, 9093);
+/// The port of the client listener.
+pub const CLIENT_PORT: u16 = 9092;
+
+/// The port of the controller listener.
+pub const CONTROLLER_PORT: u16 = 9093;
 
 /// Timeout for a node to start or to shut down cleanly.
 pub const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The number of bytes shown from the end of a failed node's log.
-const TAIL_BYTES: usize = 4000;
-
 /// The line that a supervised node prints once it serves clients.
 const READY: &str = "ready";
 
-/// The polling interval while waiting for a node.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
-
 /// A node.
 pub struct Node {
+    /// The first field, so that a drop kills the process before it releases the disk.
+    process: Option<Process>,
     /// The node's host.
     pub host: Host,
     /// The node's disk.
@@ -46,7 +42,6 @@ pub struct Node {
     log: PathBuf,
     /// The file with the current process's stdout.
     stdout: PathBuf,
-    child: Option<Child>,
     paused: bool,
 }
 
@@ -61,23 +56,18 @@ impl Node {
         security: Option<&Security>,
     ) -> Result<Node, String> {
         let voters: Vec<String> =
-            hosts.iter().map(|host| format!("{}@{}:{}", host.id, host.address, PORTS.1)).collect();
+            hosts.iter().map(|host| format!("{}@{}:{CONTROLLER_PORT}", host.id, host.address)).collect();
         let (address, data) = (host.address, disk.data());
-        let mut settings = vec![
-            "process.roles=broker,controller".to_string(),
-            format!("node.id={}", host.id),
-            format!("controller.quorum.voters={}", voters.join(",")),
-            "controller.listener.names=CONTROLLER".to_string(),
-            format!("log.dirs={}", data.display()),
-        ];
+        let mut settings = settings::member(host.id.into(), &voters.join(","));
+        settings
+            .extend(["process.roles=broker,controller".to_string(), format!("log.dirs={}", data.display())]);
         match security {
             Some(security) => {
                 security.issue(host)?;
                 settings.extend(security.settings(host));
             }
             None => settings.push(format!(
-                "listeners=PLAINTEXT://{address}:{},CONTROLLER://{address}:{}",
-                PORTS.0, PORTS.1
+                "listeners=PLAINTEXT://{address}:{CLIENT_PORT},CONTROLLER://{address}:{CONTROLLER_PORT}"
             )),
         }
         let file = |end: &str| files.join(format!("node-{}.{end}", host.id));
@@ -89,70 +79,50 @@ impl Node {
             settings,
             log,
             stdout,
-            child: None,
+            process: None,
             paused: false,
         };
-        let mut format = Command::new(binary);
-        format.args(["format", "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qk"]);
-        node.settings.iter().for_each(|setting| _ = format.args(["--set", setting]));
-        run(format.args(security.into_iter().flat_map(Security::format_arguments)))?;
+        let users = security.into_iter().flat_map(Security::format_arguments);
+        let options = settings::arguments(&node.settings).map(str::to_owned).chain(users);
+        storage::format_with(&mut Command::new(binary), options)?;
         Ok(node)
     }
 
     /// Starts the process without waiting for it to serve.
     pub fn start(&mut self, events: &EventLog) -> Result<(), String> {
-        assert!(self.child.is_none(), "node {} is already running", self.host.id);
-        let log = File::options().create(true).append(true).open(&self.log);
-        let log = log.map_err(|why| path_error(&self.log, why))?;
-        let stdout = File::create(&self.stdout).map_err(|why| path_error(&self.stdout, why))?;
-        let mut command = self.host.command(&self.binary);
-        command.arg("--supervised");
-        self.settings.iter().for_each(|setting| _ = command.args(["--set", setting]));
-        // Its stdin closes when this program exits. A separate process group shields it from Ctrl-C.
-        command.stdin(Stdio::piped()).stdout(stdout).stderr(log).process_group(0);
+        assert!(self.process.is_none(), "node {} is already running", self.host.id);
+        let (name, mut command) = (format!("node {}", self.host.id), self.host.command(&self.binary));
+        command.args(settings::arguments(&self.settings));
         events.node("starting", self.host.id);
-        self.child = Some(command.spawn().map_err(|why| format!("node {}: {why}", self.host.id))?);
+        self.process = Some(Process::spawn_supervised(&name, &mut command, &self.log, &self.stdout)?);
         Ok(())
     }
 
     /// Waits until the node serves clients.
     pub fn wait_until_serving(&mut self) -> Result<(), String> {
-        let end = Instant::now() + START_STOP_TIMEOUT;
-        while !std::fs::read_to_string(&self.stdout).is_ok_and(|stdout| stdout.trim_end() == READY) {
-            self.check()?;
-            if Instant::now() > end {
-                return Err(self.failure("timed out during startup"));
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        Ok(())
+        let process = self.process.as_mut().expect("the node is running");
+        Ok(process.wait_until_ready(START_STOP_TIMEOUT, || read_log(&self.stdout).trim_end() == READY)?)
     }
 
     /// Returns an error if the process has exited unexpectedly.
     pub fn check(&mut self) -> Result<(), String> {
-        let Some(child) = &mut self.child else { return Ok(()) };
-        match child.try_wait() {
-            Ok(None) => Ok(()),
-            Ok(Some(status)) => Err(self.failure(&format!("exited unexpectedly: {status}"))),
-            Err(why) => Err(self.failure(&why.to_string())),
-        }
+        Ok(self.process.as_mut().map_or(Ok(()), Process::check)?)
     }
 
     /// Whether the node has a process.
     pub fn is_up(&self) -> bool {
-        self.child.is_some()
+        self.process.is_some()
     }
 
     /// The ID of the node's process, if it has one.
     pub fn pid(&self) -> Option<u32> {
-        self.child.as_ref().map(Child::id)
+        self.process.as_ref().map(Process::id)
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self, events: &EventLog) -> Result<(), String> {
         self.check()?;
-        let mut child = self.child.take().expect("the node is running");
-        child.kill().and_then(|()| child.wait()).map_err(|why| self.failure(&why.to_string()))?;
+        self.process.take().expect("the node is running").kill()?;
         self.paused = false;
         events.node("killed", self.host.id);
         Ok(())
@@ -174,42 +144,14 @@ impl Node {
 
     /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self, events: &EventLog) -> Result<(), String> {
-        self.signal(Signal::TERM)?;
-        let end = Instant::now() + START_STOP_TIMEOUT;
-        loop {
-            let child = self.child.as_mut().expect("the node is running");
-            match child.try_wait() {
-                Ok(Some(status)) if status.success() => break,
-                Ok(Some(status)) => return Err(self.failure(&format!("exited with {status} after SIGTERM"))),
-                Ok(None) if Instant::now() > end => return Err(self.failure("timed out during shutdown")),
-                Ok(None) => std::thread::sleep(POLL_INTERVAL),
-                Err(why) => return Err(self.failure(&why.to_string())),
-            }
-        }
-        self.child = None;
+        self.process.as_mut().expect("the node is running").stop(START_STOP_TIMEOUT)?;
+        self.process = None;
         events.node("stopped", self.host.id);
         Ok(())
     }
 
     fn signal(&mut self, signal: Signal) -> Result<(), String> {
         self.check()?;
-        let child = self.child.as_ref().expect("the node is running");
-        let pid = Pid::from_raw(child.id() as i32).expect("a valid process ID");
-        kill_process(pid, signal).map_err(|why| self.failure(&why.to_string()))
-    }
-
-    fn failure(&self, what: &str) -> String {
-        let log = std::fs::read_to_string(&self.log).unwrap_or_default();
-        let from = log.char_indices().rev().nth(TAIL_BYTES).map_or(0, |(at, _)| at);
-        format!("node {} {what}; the end of {}:\n{}", self.host.id, self.log.display(), &log[from..])
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        Ok(self.process.as_ref().expect("the node is running").signal(signal)?)
     }
 }

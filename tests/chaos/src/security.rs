@@ -5,7 +5,7 @@
 //! ACLs.
 
 use crate::host::Host;
-use crate::node::PORTS;
+use crate::node::{CLIENT_PORT, CONTROLLER_PORT};
 use crate::tools::{path_error, run};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,7 +14,7 @@ use std::process::Command;
 const REPLICATION_PORT: u16 = 9094;
 
 /// The ports of all listeners.
-pub const TLS_PORTS: [u16; 3] = [PORTS.0, PORTS.1, REPLICATION_PORT];
+pub const TLS_PORTS: [u16; 3] = [CLIENT_PORT, CONTROLLER_PORT, REPLICATION_PORT];
 
 /// The user of the tools.
 pub const ADMIN: &str = "admin";

@@ -1,9 +1,9 @@
 //! Tests `tidemark local`, which runs a cluster in one terminal, survives a node failure and leaves no
 //! process running.
 
-use std::fs::File;
+use launcher::{Process, read_log};
 use std::path::Path;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tidemark_tests::{binary, directory, kcat, run};
@@ -12,33 +12,29 @@ use tidemark_tests::{binary, directory, kcat, run};
 const DEADLINE: Duration = Duration::from_secs(60);
 
 struct LocalCluster {
-    child: Child,
+    process: Process,
     directory: TempDir,
 }
 
 impl LocalCluster {
     fn start(directory: TempDir, arguments: &[&str]) -> LocalCluster {
-        let printed = File::create(directory.path().join("printed")).expect("creating the output file");
-        let child = Command::new(binary())
-            .arg("local")
-            .args(arguments)
-            .stdin(Stdio::null())
-            .stderr(printed)
-            .current_dir(directory.path())
-            .spawn()
-            .expect("the binary under test");
-        LocalCluster { child, directory }
+        let mut command = Command::new(binary());
+        command.arg("local").args(arguments).current_dir(directory.path());
+        let log = directory.path().join("printed");
+        // A restarted cluster has other addresses than those in the old log.
+        std::fs::write(&log, "").expect("truncating the log");
+        let process = Process::spawn("tidemark local", &mut command, &log).expect("starting");
+        LocalCluster { process, directory }
     }
 
     fn output(&self) -> String {
-        std::fs::read_to_string(self.directory.path().join("printed")).unwrap_or_default()
+        read_log(&self.directory.path().join("printed"))
     }
 
     /// Waits for the ready message and returns the bootstrap addresses.
     fn ready(&mut self) -> String {
         wait_until("the cluster is ready", || {
-            let ended = self.child.try_wait().expect("polling the child process");
-            assert!(ended.is_none(), "tidemark local exited with {ended:?}:\n{}", self.output());
+            self.process.check().expect("starting");
             let printed = self.output();
             let (_, rest) = printed.split_once("nodes are ready: connect to ")?;
             rest.split_once(';').map(|(addresses, _)| addresses.to_owned())
@@ -47,17 +43,17 @@ impl LocalCluster {
 
     /// The process IDs of the nodes.
     fn nodes(&self) -> Vec<u32> {
-        let id = self.child.id();
+        let id = self.process.id();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).expect("on Linux");
         children.split_whitespace().map(|id| id.parse().expect("a process id")).collect()
     }
 
     fn signal(&self, name: &str) {
-        signal(name, self.child.id());
+        signal(name, self.process.id());
     }
 
     fn wait_for_exit(&mut self) -> ExitStatus {
-        wait_until("tidemark local exits", || self.child.try_wait().expect("polling the child process"))
+        self.process.wait(DEADLINE).expect("waiting for the exit")
     }
 }
 
@@ -66,9 +62,6 @@ impl Drop for LocalCluster {
         if std::thread::panicking() {
             eprintln!("── tidemark local output ──\n{}", self.output());
         }
-        // The nodes exit when their parent does.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -1,59 +1,23 @@
 //! Tests dedicated roles: a controller-only node and a broker-only node.
 
-use std::fs::File;
+use launcher::{Process, settings, storage};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 use tidemark_tests::{binary, directory, free_port, kafka_tools, kcat, run, wait_until};
 
-/// A running node process.
-struct Node {
-    child: Child,
-}
+/// Timeout for every wait.
+const DEADLINE: Duration = Duration::from_secs(60);
 
-impl Node {
-    /// Formats a directory and starts the node on it.
-    fn start(dir: &Path, name: &str, settings: &[String]) -> Node {
-        let config = dir.join(format!("{name}.properties"));
-        let data = format!("log.dirs={}", dir.join(name).display());
-        std::fs::write(&config, [settings, &[data]].concat().join("\n")).expect("writing the config file");
-        let mut format = Command::new(binary());
-        format.args(["format", "--cluster-id", "rlYhqgx0RAemLeR2ZYa7xg", "--config"]).arg(&config);
-        run(&mut format, b"").expect("formatting");
-        let log = File::create(dir.join(format!("{name}.log"))).expect("creating the log file");
-        let child = Command::new(binary())
-            .arg("--config")
-            .arg(&config)
-            .stdin(Stdio::null())
-            .stderr(log)
-            .spawn()
-            .expect("the binary under test");
-        Node { child }
-    }
-
-    /// Sends SIGTERM and waits for a clean shutdown.
-    fn stop(mut self) {
-        let sent = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status();
-        assert!(sent.is_ok_and(|status| status.success()));
-        let deadline = Instant::now() + Duration::from_secs(60);
-        loop {
-            if let Some(status) = self.child.try_wait().expect("polling the child process") {
-                assert!(status.success(), "{status}");
-                return;
-            }
-            assert!(Instant::now() < deadline, "the node did not stop");
-            std::thread::sleep(Duration::from_millis(10));
-        }
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Formats a directory and starts a node on it.
+fn start(dir: &Path, name: &str, settings: &[String]) -> Process {
+    let (config, log) = (dir.join(format!("{name}.properties")), dir.join(format!("{name}.log")));
+    let data = format!("log.dirs={}", dir.join(name).display());
+    settings::write(&config, &[settings, &[data]].concat()).expect("writing the config file");
+    storage::format(&mut Command::new(binary()), &config, &[]).expect("formatting");
+    Process::spawn(name, Command::new(binary()).arg("--config").arg(&config), &log).expect("starting")
 }
 
 /// Sends an HTTP GET request to a node and returns the response.
@@ -83,9 +47,9 @@ fn serial_separate_controller_and_broker_serve_clients() {
             format!("listeners={listener}://127.0.0.1:{port}"),
         ]
     };
-    let controller =
-        Node::start(dir.path(), "controller", &settings(1, "controller", "CONTROLLER", controllers));
-    let broker = Node::start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
+    let mut controller =
+        start(dir.path(), "controller", &settings(1, "controller", "CONTROLLER", controllers));
+    let mut broker = start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
     let address = format!("127.0.0.1:{clients}");
     // kcat exits if its first connection is refused.
     wait_until("the broker listens", || TcpStream::connect(&address).is_ok());
@@ -105,8 +69,8 @@ fn serial_separate_controller_and_broker_serve_clients() {
         let status = run(&mut describe, b"").expect("describing the quorum").text();
         assert!(status.contains("LeaderId:               1\n"), "{status}");
     }
-    broker.stop();
-    controller.stop();
+    broker.stop(DEADLINE).expect("stopping");
+    controller.stop(DEADLINE).expect("stopping");
 }
 
 #[test]
@@ -116,15 +80,9 @@ fn broker_without_controller_logs_it_and_is_not_ready() {
     }
     let (controllers, clients) = (free_port(), free_port());
     let dir = directory();
-    let settings = [
-        "node.id=2".to_owned(),
-        "process.roles=broker".to_owned(),
-        format!("controller.quorum.voters=1@127.0.0.1:{controllers}"),
-        "controller.listener.names=CONTROLLER".to_owned(),
-        format!("listeners=PLAINTEXT://127.0.0.1:{clients}"),
-    ];
-    let broker = Node::start(dir.path(), "broker", &settings);
-    let deadline = Instant::now() + Duration::from_secs(60);
+    let settings = settings::loopback_member(2, clients, &[controllers]);
+    let mut broker = start(dir.path(), "broker", &settings);
+    let deadline = Instant::now() + DEADLINE;
     loop {
         let log = std::fs::read_to_string(dir.path().join("broker.log")).unwrap_or_default();
         if log.contains("a majority of the controllers must be running") {
@@ -137,5 +95,5 @@ fn broker_without_controller_logs_it_and_is_not_ready() {
     assert!(http_get(clients, "/health").starts_with("HTTP/1.1 200"));
     let ready = http_get(clients, "/ready");
     assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("no active controller"), "{ready}");
-    broker.stop();
+    broker.stop(DEADLINE).expect("stopping");
 }

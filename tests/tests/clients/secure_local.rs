@@ -1,9 +1,9 @@
 //! Follows a new user through `tidemark local --secure`: its files, users, ACLs and the usual mistakes.
 
-use std::fs::File;
+use launcher::{Process, read_log};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 use tidemark_tests::{Output, TOPICS, binary, directory, kafka_tools, kcat, run, wait_until};
 
@@ -11,7 +11,7 @@ use tidemark_tests::{Output, TOPICS, binary, directory, kafka_tools, kcat, run, 
 const PROMPTLY: Duration = Duration::from_secs(20);
 
 struct SecureCluster {
-    child: Child,
+    process: Process,
     dir: PathBuf,
     brokers: String,
     /// The admin's client properties, as the cluster printed their path.
@@ -20,15 +20,16 @@ struct SecureCluster {
 
 impl SecureCluster {
     fn start(dir: &Path) -> SecureCluster {
-        let printed = File::create(dir.join("printed")).expect("creating the output file");
+        let log = dir.join("printed");
+        std::fs::write(&log, "").expect("truncating the log");
         let mut command = Command::new(binary());
         command.args(["local", "--secure", "--port", "0", "--set", "offsets.topic.num.partitions=1"]);
         command.args(["--set", "transaction.state.log.num.partitions=1"]);
-        let child = command.stdin(Stdio::null()).stderr(printed).current_dir(dir).spawn();
-        let (child, dir) = (child.expect("the binary under test"), dir.to_owned());
-        let mut cluster = SecureCluster { child, dir, brokers: String::new(), admin: String::new() };
+        let process = Process::spawn("tidemark local", command.current_dir(dir), &log);
+        let (process, dir) = (process.expect("the binary under test"), dir.to_owned());
+        let mut cluster = SecureCluster { process, dir, brokers: String::new(), admin: String::new() };
         wait_until("the cluster prints how to use it", || {
-            assert_eq!(cluster.child.try_wait().expect("polling the child process"), None);
+            cluster.process.check().expect("starting");
             cluster.output().contains("admin.kcat.conf\n")
         });
         cluster.brokers = cluster.printed_after("connect to ").trim_end_matches(';').to_owned();
@@ -37,7 +38,7 @@ impl SecureCluster {
     }
 
     fn output(&self) -> String {
-        std::fs::read_to_string(self.dir.join("printed")).unwrap_or_default()
+        read_log(&self.dir.join("printed"))
     }
 
     fn printed_after(&self, text: &str) -> String {
@@ -65,9 +66,7 @@ impl SecureCluster {
     }
 
     fn stop(mut self) {
-        let sent = Command::new("kill").arg(self.child.id().to_string()).status();
-        assert!(sent.is_ok_and(|status| status.success()));
-        assert!(self.child.wait().expect("waiting for the cluster").success());
+        self.process.stop(Duration::from_secs(60)).expect("stopping");
     }
 }
 
@@ -76,9 +75,6 @@ impl Drop for SecureCluster {
         if std::thread::panicking() {
             eprintln!("── tidemark local output ──\n{}", self.output());
         }
-        // The nodes exit when their parent does.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -222,7 +218,7 @@ fn secrets_stay_private(cluster: &SecureCluster) {
         let file = file.expect("a file");
         assert_eq!(file.metadata().expect("metadata").permissions().mode() & 0o777, 0o600, "{file:?}");
     }
-    let id = cluster.child.id();
+    let id = cluster.process.id();
     let nodes = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).expect("on Linux");
     let arguments = |node| std::fs::read_to_string(format!("/proc/{node}/cmdline")).expect("a running node");
     let visible = cluster.output() + &nodes.split_whitespace().map(arguments).collect::<String>();

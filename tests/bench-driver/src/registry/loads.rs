@@ -2,10 +2,11 @@
 
 use crate::Programs;
 use crate::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
-use crate::machine::{back_page_cache_of, free_port};
+use crate::machine::back_page_cache_of;
 use crate::rows::Mode;
 use crate::usage::{SECONDS_PER_TICK, Usage, resident_peak};
 use crate::wire::{Connection, Request, varint};
+use launcher::free_port;
 use serde_json::{Value, json};
 use std::error::Error;
 use std::net::SocketAddr;
@@ -36,10 +37,10 @@ pub(super) struct Lookups {
 
 /// Measures the leader of `_schemas` and then another node, in a cluster of three.
 pub(super) fn lookups(programs: &Programs, duration: Duration) -> Measurement<[Lookups; 2]> {
-    let controllers = vec![free_port()?, free_port()?, free_port()?];
+    let controllers = vec![free_port(), free_port(), free_port()];
     let mut nodes = Vec::new();
     for id in 1..=3 {
-        let config = NodeConfig { id, port: free_port()?, controllers: controllers.clone() };
+        let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
         nodes.push(Broker::spawn(LaunchSpec::for_node(
             &config,
             Implementation::Tidemark,
