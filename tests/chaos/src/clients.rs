@@ -59,6 +59,15 @@ impl FromStr for Library {
     }
 }
 
+/// The source files of a workload.
+struct Workload {
+    python: &'static str,
+    java: &'static str,
+}
+
+const RECORDS: Workload = Workload { python: "librdkafka.py", java: "Java.java" };
+const TRANSACTIONS: Workload = Workload { python: "transactions.py", java: "Transactions.java" };
+
 /// The paths needed to run the client programs.
 #[derive(Clone, Debug)]
 pub struct Programs {
@@ -73,20 +82,14 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// The command for a library's client, given its Python and its Java source file. An error names the
-    /// missing option.
-    fn command(
-        &self,
-        library: Library,
-        (script, class): (&str, &str),
-        cluster: &Cluster,
-    ) -> Result<Command, String> {
+    /// The command for a library's client. An error names the missing option.
+    fn command(&self, library: Library, workload: Workload, cluster: &Cluster) -> Result<Command, String> {
         let missing = |what: &str| format!("the {library} client needs {what}; use --clients to exclude it");
         match library {
             Library::Librdkafka => {
                 let python = self.python.as_ref().ok_or_else(|| missing("--python"))?;
                 let mut command = cluster.command(python);
-                command.arg("-B").arg(self.sources.join(script));
+                command.arg("-B").arg(self.sources.join(workload.python));
                 Ok(command)
             }
             Library::Java => {
@@ -95,7 +98,7 @@ impl Programs {
                 // Use a small heap and fast JIT warm-up, because several JVMs share the machine with the
                 // brokers.
                 command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]);
-                command.arg(jars.join("*")).arg(self.sources.join(class));
+                command.arg(jars.join("*")).arg(self.sources.join(workload.java));
                 Ok(command)
             }
             Library::FranzGo => {
@@ -108,7 +111,7 @@ impl Programs {
     /// Starts a client.
     pub fn start(&self, cluster: &Cluster, task: &ClientTask, files: &Path) -> Result<Client, String> {
         let ClientTask { library, mode, topic, number, .. } = task;
-        let mut command = self.command(*library, ("librdkafka.py", "Java.java"), cluster)?;
+        let mut command = self.command(*library, RECORDS, cluster)?;
         let name = format!("{mode}-{number}-{topic}-{library}");
         command.args([*mode, "--bootstrap", &cluster.bootstrap(), "--topic", topic]);
         command.args(["--partitions", &task.partitions.to_string(), "--number", &number.to_string()]);
@@ -128,7 +131,7 @@ impl Programs {
         partitions: u32,
         files: &Path,
     ) -> Result<Client, String> {
-        let mut command = self.command(library, ("transactions.py", "Transactions.java"), cluster)?;
+        let mut command = self.command(library, TRANSACTIONS, cluster)?;
         command.args(["--bootstrap", &cluster.bootstrap(), "--input", input, "--output", output]);
         command.args(["--partitions", &partitions.to_string()]);
         Client::spawn(command, format!("transactions-{library}"), files)

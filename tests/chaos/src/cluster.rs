@@ -30,6 +30,15 @@ const REPLICATION: (u32, u32) = (3, 2);
 /// The links that a fault affects, and their condition.
 type LinkFault = (Vec<(HostId, HostId)>, Condition);
 
+/// A topic to create.
+#[derive(Clone, Copy)]
+pub struct NewTopic<'a> {
+    pub name: &'a str,
+    pub partitions: u32,
+    /// Whether the brokers fsync a record before they acknowledge it.
+    pub durable: bool,
+}
+
 /// The cluster under test.
 pub struct Cluster {
     nodes: BTreeMap<HostId, Mutex<Node>>,
@@ -193,20 +202,14 @@ impl Cluster {
     }
 
     /// Creates a topic and records that in the history.
-    pub fn create(
-        &self,
-        (topic, durable): (&str, bool),
-        partitions: u32,
-        timeout: Duration,
-        interrupt: &Interrupt,
-    ) -> Result<(), String> {
+    pub fn create(&self, topic: NewTopic, timeout: Duration, interrupt: &Interrupt) -> Result<(), String> {
         let (replicas, min_insync) = REPLICATION;
         let call = json!({"create_topic": {
-            "topic": topic, "partitions": partitions, "durable": durable,
+            "topic": topic.name, "partitions": topic.partitions, "durable": topic.durable,
             "replicas": replicas, "min_insync": min_insync,
         }});
         let number = self.events.invoke(&call);
-        self.create_unrecorded((topic, durable), partitions, timeout, interrupt)?;
+        self.create_unrecorded(topic, timeout, interrupt)?;
         self.events.done(number);
         Ok(())
     }
@@ -214,19 +217,18 @@ impl Cluster {
     /// Creates a topic, retrying up to `timeout` until enough brokers have registered with the controller.
     pub fn create_unrecorded(
         &self,
-        (topic, durable): (&str, bool),
-        partitions: u32,
+        topic: NewTopic,
         timeout: Duration,
         interrupt: &Interrupt,
     ) -> Result<(), String> {
         let (replicas, min_insync) = REPLICATION;
-        let mut create = self.tool(ADMIN, &["topics", "create", topic, "--if-not-exists"]);
-        create.args(["--partitions", &partitions.to_string()]);
+        let mut create = self.tool(ADMIN, &["topics", "create", topic.name, "--if-not-exists"]);
+        create.args(["--partitions", &topic.partitions.to_string()]);
         create.args(["--replication-factor", &replicas.to_string()]);
-        let flush = if durable { 1 } else { i64::MAX };
+        let flush = if topic.durable { 1 } else { i64::MAX };
         create.args(["--set", &format!("min.insync.replicas={min_insync}")]);
         create.args(["--set", &format!("flush.messages={flush}")]);
-        self.retry(&format!("creating {topic}"), create, timeout, interrupt)
+        self.retry(&format!("creating {}", topic.name), create, timeout, interrupt)
     }
 
     /// Describes all partitions.

@@ -10,7 +10,7 @@
 
 use crate::arguments::Arguments;
 use crate::clients::{self, Client, ClientTask, Library, Programs};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, NewTopic};
 use crate::event_log::now_ns;
 use crate::fault::Fault;
 use crate::gaps::{self, Gaps};
@@ -147,8 +147,9 @@ impl<'a> Run<'a> {
         if cluster.security.is_some() {
             cluster.create_acls(RECOVERY_TIMEOUT, &self.interrupt)?;
         }
-        for topic in TOPICS {
-            cluster.create(topic, self.arguments.partitions(), RECOVERY_TIMEOUT, &self.interrupt)?;
+        for (name, durable) in TOPICS {
+            let topic = NewTopic { name, partitions: self.arguments.partitions(), durable };
+            cluster.create(topic, RECOVERY_TIMEOUT, &self.interrupt)?;
         }
         self.transactions.create_topics(cluster, RECOVERY_TIMEOUT, &self.interrupt)?;
         self.wait_until_in_sync(cluster)

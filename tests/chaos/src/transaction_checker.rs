@@ -72,10 +72,16 @@ struct Transaction {
     values: Vec<String>,
 }
 
+#[derive(Clone, PartialEq)]
+struct Position {
+    partition: String,
+    offset: i64,
+}
+
 struct Record {
     transaction: String,
     /// The partition and offset at which a consumer first read it.
-    read_at: Option<(String, i64)>,
+    read_at: Option<Position>,
     /// Whether the final read returned it.
     is_visible: bool,
 }
@@ -135,7 +141,7 @@ impl Checker {
             Event::Committed { transaction } => self.set_outcome(&transaction, Outcome::Committed)?,
             Event::Aborted { transaction } => self.set_outcome(&transaction, Outcome::Aborted)?,
             Event::Read { partition, offset, value, is_final } => {
-                self.read(&value, (partition, offset), is_final)
+                self.read(&value, Position { partition, offset }, is_final)
             }
             Event::End { partition, last_stable_offset, high_watermark } => {
                 self.ends += 1;
@@ -154,8 +160,8 @@ impl Checker {
         Ok(())
     }
 
-    fn read(&mut self, value: &str, at: (String, i64), is_final: bool) {
-        let example = format!("{value} in {} at offset {}", at.0, at.1);
+    fn read(&mut self, value: &str, at: Position, is_final: bool) {
+        let example = format!("{value} in {} at offset {}", at.partition, at.offset);
         let Some(record) = self.records.get_mut(value) else {
             return self.report(Violation::UnknownRecord, example);
         };
@@ -165,7 +171,10 @@ impl Checker {
             self.report(Violation::OpenRead, example.clone());
         }
         if first != at {
-            self.report(Violation::Duplicate, format!("{example}, and in {} at offset {}", first.0, first.1));
+            self.report(
+                Violation::Duplicate,
+                format!("{example}, and in {} at offset {}", first.partition, first.offset),
+            );
         }
     }
 

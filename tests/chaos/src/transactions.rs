@@ -3,7 +3,7 @@
 
 use crate::arguments::Arguments;
 use crate::clients::{Client, Library, Programs};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, NewTopic};
 use crate::interrupt::Interrupt;
 use crate::tools::path_error;
 use crate::transaction_checker;
@@ -41,8 +41,9 @@ impl Workloads {
         interrupt: &Interrupt,
     ) -> Result<(), String> {
         let mut topics = self.libraries.iter().flat_map(topics);
-        topics.try_for_each(|topic| {
-            cluster.create_unrecorded((&topic, true), self.partitions, timeout, interrupt)
+        topics.try_for_each(|name| {
+            let topic = NewTopic { name: &name, partitions: self.partitions, durable: true };
+            cluster.create_unrecorded(topic, timeout, interrupt)
         })
     }
 

@@ -79,7 +79,7 @@ const SECURED: &[&str] = &[
 ];
 
 /// Runs one of Kafka's tools with a login, and returns its output. `login` is the options of the JAAS line.
-fn run_tool(address: &str, (mechanism, login): (&str, &str), command: &str) -> Option<String> {
+fn run_tool(address: &str, mechanism: &str, login: &str, command: &str) -> Option<String> {
     let module = if mechanism == "PLAIN" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
     let scratch = directory();
     let file = scratch.path().join("client.properties");
@@ -97,8 +97,7 @@ fn take_over_secured() -> Option<()> {
     const TOOLS: &str = "org.apache.kafka.tools";
     let peer = Peer::start_configured(&[], SECURED)?;
     let address = peer.address();
-    let admin =
-        |command: &str| run_tool(&address, ("PLAIN", r#"username="admin" password="secret""#), command);
+    let admin = |command: &str| run_tool(&address, "PLAIN", r#"username="admin" password="secret""#, command);
     let as_admin = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=admin";
     for topic in ["orders", "payroll"] {
         let produce = format!("-P -t {topic} {as_admin} -X sasl.password=secret");
@@ -119,7 +118,7 @@ fn take_over_secured() -> Option<()> {
 
     let _broker = peer.replace_configured(false, SECURED);
     for login in [r#"username="alice" password="hers""#, &token] {
-        let topics = run_tool(&address, ("SCRAM-SHA-512", login), &format!("{TOOLS}.TopicCommand --list"))?;
+        let topics = run_tool(&address, "SCRAM-SHA-512", login, &format!("{TOOLS}.TopicCommand --list"))?;
         assert_eq!(topics.trim(), "orders");
     }
     Some(())
