@@ -26,6 +26,7 @@ mod clients;
 mod cluster;
 mod console;
 mod consumer_groups;
+mod groups;
 mod kafka;
 mod machine;
 mod options;
