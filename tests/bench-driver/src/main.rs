@@ -14,12 +14,13 @@
 //! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
 //!
 //! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
-//! module and page.
+//! module and page. The group `builds` compares two Tidemark binaries.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod broker;
+mod builds;
 mod cargo;
 mod charts;
 mod clients;
@@ -107,6 +108,7 @@ fn run(args: &[String]) -> Outcome {
         .and_then(|()| console::measure(&options, &programs))
         .and_then(|()| consumer_groups::measure(&options, &programs))
         .and_then(|()| share_groups::measure(&options, &programs))
+        .and_then(|()| builds::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
     let mut failed = measured?;

@@ -25,6 +25,8 @@ const CONSOLE: &str = "console";
 const CONSUMER_GROUPS: &str = "consumer-groups";
 /// The group for share groups. It runs only if it is named.
 const SHARE_GROUPS: &str = "share-groups";
+/// The comparison with `--baseline` that needs no other client. It runs only if it is named.
+const BUILDS: &str = "builds";
 /// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
 pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -37,8 +39,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but security, registry, console, consumer-groups and
-    /// share-groups. sync-many and inline-write must stand alone
+    /// Rows or groups to measure, by default all but security, registry, console, consumer-groups,
+    /// share-groups and builds. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for every paired row, and of runs for every workload
@@ -85,7 +87,7 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS]
+    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
         .into_iter()
         .chain(Page::WORKLOADS.map(Page::name));
     PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
@@ -112,6 +114,9 @@ impl Options {
         }
         if options.systems.contains(&System::Baseline) && options.baseline.is_none() {
             return Err("--systems baseline needs --baseline".to_string());
+        }
+        if options.selects_builds() && !options.measures(System::Baseline) {
+            return Err("builds needs --baseline".to_string());
         }
         // Both options set the number of pairs, and the later one wins.
         let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
@@ -204,16 +209,22 @@ impl Options {
         self.has_name(SHARE_GROUPS)
     }
 
+    pub(super) fn selects_builds(&self) -> bool {
+        self.has_name(BUILDS)
+    }
+
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
-        let has_other_clients =
-            |name: &String| [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str());
+        let has_other_clients = |name: &String| {
+            [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS].contains(&name.as_str())
+        };
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
 
     /// Whether the selection needs neither the load generator nor Apache Kafka.
     pub(super) fn brings_its_own_clients(&self) -> bool {
-        !self.names.is_empty() && self.names.iter().all(|name| name == REGISTRY || name == CONSOLE)
+        !self.names.is_empty()
+            && self.names.iter().all(|name| [REGISTRY, CONSOLE, BUILDS].contains(&name.as_str()))
     }
 
     fn has_name(&self, name: &str) -> bool {

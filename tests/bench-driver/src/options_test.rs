@@ -141,3 +141,11 @@ fn prebuilt_broker_publishes_only_with_its_commit() {
     assert_eq!(published("scale --binary b --commit abc"), [Page::Scale]);
     assert!(published("scale --binary b --commit abc --quick").is_empty());
 }
+
+#[test]
+fn builds_needs_a_baseline_and_no_other_program() {
+    let words = ["builds", "--baseline", "old"].map(String::from);
+    assert_eq!(Options::parse_arguments(&words[..1]).unwrap_err(), "builds needs --baseline");
+    let options = Options::parse_arguments(&words).unwrap();
+    assert!(!options.needs_generator() && options.brings_its_own_clients() && options.rows().is_empty());
+}
