@@ -134,6 +134,7 @@ fn jars() -> Result<PathBuf, String> {
     let cache_dir = cargo::root().join("target").join("kafka-tools");
     let (libs, pom) = (cache_dir.join("libs"), project.join("pom.xml"));
     let wanted = std::fs::read(&pom).map_err(|why| format!("{}: {why}", pom.display()))?;
+    let _lock = crate::file_lock::lock(&cache_dir)?;
     // The copy of pom.xml is written last, so it marks a complete download of those versions.
     if std::fs::read(cache_dir.join("pom.xml")).ok().as_ref() != Some(&wanted) {
         let mut maven = Command::new("mvn");

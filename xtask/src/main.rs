@@ -18,6 +18,7 @@ mod coverage;
 mod differential;
 mod dist;
 mod docs;
+mod file_lock;
 mod git;
 mod lint;
 mod mutants;

@@ -1,6 +1,7 @@
 //! Installs pinned Python packages in virtual environments under `target`.
 
 use crate::cargo;
+use crate::file_lock::lock;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -20,6 +21,7 @@ pub(crate) fn environment(requirements: &str, name: &str) -> Result<PathBuf, Str
     let (python, installed) = (environment.join("bin").join("python3"), environment.join("requirements.txt"));
     let failed = |path: &Path, why| format!("{}: {why}", path.display());
     let wanted = std::fs::read(&requirements).map_err(|why| failed(&requirements, why))?;
+    let _lock = lock(&environment)?;
     // The copy of requirements.txt is written last, so it marks a complete installation of those versions.
     if std::fs::read(&installed).ok().as_ref() != Some(&wanted) {
         println!("installing {}", requirements.display());
