@@ -1,4 +1,4 @@
-//! Downloads Apache Kafka and its tools ahead of the tests, which otherwise do so on first use.
+//! Downloads Apache Kafka's jars and archives their classes. The tests otherwise do so on first use.
 
 fn main() {
     // Without Java or Maven this prints a notice, or fails if `CI=true`.

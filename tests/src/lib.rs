@@ -18,6 +18,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod broker;
+mod class_archive;
 mod cluster;
 mod mixed_cluster;
 mod peer;

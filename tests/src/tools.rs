@@ -2,6 +2,7 @@
 //!
 //! If a tool is missing, its tests are skipped with a notice. With `CI=true` they fail instead.
 
+use crate::class_archive;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -139,6 +140,12 @@ pub fn kafka_tools() -> Option<Command> {
     }
     let cache_dir = root().join("target").join("kafka-tools");
     command.arg("-cp").arg(cache_dir.join("libs").join("*"));
+    static ARCHIVE: OnceLock<Vec<String>> = OnceLock::new();
+    command.args(ARCHIVE.get_or_init(|| {
+        let mut java = short_lived_java();
+        java.arg("-cp").arg(cache_dir.join("libs").join("*"));
+        class_archive::options(java, &cache_dir)
+    }));
     Some(command)
 }
 
@@ -181,7 +188,7 @@ pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
 }
 
 /// Creates a directory if necessary, and locks it against other threads and processes until the drop.
-fn lock_directory(path: &Path) -> File {
+pub(crate) fn lock_directory(path: &Path) -> File {
     let lock = || {
         std::fs::create_dir_all(path)?;
         let directory = File::open(path)?;

@@ -399,7 +399,7 @@ fn command_reports_unresponsive_broker() {
     let address = broker.address();
     run_ok(&address, &["topics", "create", "tide", "--partitions", "1"], "");
     broker.pause();
-    for command in ["produce", "consume"] {
+    let check = |command: &str| {
         let output = run(&mut tidemark(&address, &[command, "tide"]), b"");
         assert!(
             !output.success
@@ -407,6 +407,11 @@ fn command_reports_unresponsive_broker() {
             "{}",
             output.stderr
         );
-    }
+    };
+    // Each command waits for its timeout.
+    std::thread::scope(|scope| {
+        scope.spawn(|| check("produce"));
+        check("consume");
+    });
     broker.resume();
 }
