@@ -3,22 +3,21 @@
 
 mod fixture;
 
+use super::Programs;
 use super::broker::Broker;
 use super::options::Options;
 use super::registry::loads::Measurement;
 use super::report::{self, Line};
 use super::sample::Spread;
+use super::summary::Group;
 use super::targets::{self, Limit};
 use super::usage::{SECONDS_PER_TICK, Usage};
 use super::wire::{Connection, Request};
-use super::{Programs, page, report_dir};
-use crate::{Outcome, cargo};
+use crate::Outcome;
 use fixture::{Content, Size};
 use std::process::Command;
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
-
-const PAGE: &str = "docs/benchmarks/console.md";
 
 const SIZE: Size = Size { topics: 10_000, groups: 10_000, subjects: 10_000, searched_bytes: 1 << 30 };
 const RUNS: usize = 5;
@@ -74,23 +73,15 @@ struct Figures {
     idle: [f64; 2],
 }
 
-/// Measures the group if it is selected, and writes its page.
+/// Measures the group if it is selected, and writes its results.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if !options.selects_console() {
         return Ok(());
     }
     let tables = tables(&figures(options, programs).map_err(|why| format!("console: {why}"))?);
-    tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
-    let tables = tables.map(|table| report::markdown(&table)).join("\n");
-    let section = format!("Setup: {}; commit {}.\n\n{tables}", programs.setup.machine, programs.setup.commit);
-    let path = report_dir().join("console.md");
-    let written = fs::create_dir_all(report_dir()).and_then(|()| fs::write(&path, &section));
-    written.map_err(|why| format!("{}: {why}", path.display()))?;
-    if options.publishes_rows() {
-        page::record_section(&cargo::root(), PAGE, &section)?;
-        println!("Updated {PAGE}.");
-    }
-    Ok(())
+    let setup = format!("{}; commit {}", programs.setup.machine, programs.setup.commit);
+    let group = Group { name: "console", setup, starves_kafka: false, tables: &tables };
+    group.write(options.publishes_rows())
 }
 
 fn figures(options: &Options, programs: &Programs) -> Measurement<Figures> {

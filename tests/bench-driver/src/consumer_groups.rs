@@ -9,8 +9,6 @@ use super::report::Line;
 use super::targets::{self, Limit};
 use super::{Outcome, Programs};
 
-const PAGE: &str = "docs/benchmarks/consumer-groups.md";
-
 const MEMBERS: u64 = 100;
 const PARTITIONS: u64 = 1000;
 /// The joins of one run.
@@ -20,7 +18,7 @@ const KILLS: usize = 3;
 /// With the default of 5 s, the wait for the next heartbeats would hide any difference between the brokers.
 const HEARTBEAT_MS: u64 = 500;
 
-/// Measures the group if it is selected, and writes its page.
+/// Measures the group if it is selected, and writes its results.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if !options.selects_consumer_groups() {
         return Ok(());
@@ -29,7 +27,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     let size = format!("--partitions {partitions} --members {members} --joins {JOINS}");
     let benchmark = Benchmark {
         title: "consumer groups",
-        page: PAGE,
+        name: "consumer-groups",
         source: "ConsumerGroups.java",
         settings: vec![
             format!("group.consumer.heartbeat.interval.ms={HEARTBEAT_MS}"),

@@ -7,8 +7,9 @@ use super::options::Options;
 use super::report::{self, Line};
 use super::run::Measured;
 use super::sample::{Sample, Spread};
+use super::summary::Group;
 use super::workloads::System;
-use super::{Outcome, Programs, cargo, page, targets};
+use super::{Outcome, Programs, targets};
 use std::num::NonZeroUsize;
 
 pub(super) const NODES: usize = 3;
@@ -24,7 +25,8 @@ const COSTS: [(&str, &str); 4] = [
 /// The benchmark of one kind of group.
 pub(super) struct Benchmark {
     pub(super) title: &'static str,
-    pub(super) page: &'static str,
+    /// The name of its section in the results.
+    pub(super) name: &'static str,
     /// The program in `tests/bench/java`.
     pub(super) source: &'static str,
     /// Broker settings, as `name=value`.
@@ -68,7 +70,7 @@ impl Runs {
 }
 
 impl Benchmark {
-    /// Measures both systems, prints the results and writes the page.
+    /// Measures both systems, and writes the results.
     pub(super) fn measure(&self, options: &Options, programs: &Programs) -> Outcome {
         let ours = self.runs(System::Tidemark, options, programs)?;
         let theirs = programs.kafka.as_ref().map(|_| self.runs(System::Kafka, options, programs));
@@ -76,14 +78,10 @@ impl Benchmark {
         let mut verdicts = (self.verdicts)(&ours, &theirs);
         verdicts.insert(0, targets::HEAD.iter().map(|column| column.to_string()).collect());
         let tables = [verdicts, self.figures(&ours, &theirs)];
-        tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
-        if options.publishes_rows() && programs.kafka.is_some() {
-            let setup = programs.setup.of_verdicts(&Measured { kafka: theirs.loads, ..Measured::default() });
-            let tables = tables.map(|table| report::markdown(&table)).join("\n");
-            page::record_section(&cargo::root(), self.page, &format!("Setup: {setup}.\n\n{tables}"))?;
-            println!("Updated {}.", self.page);
-        }
-        Ok(())
+        let setup = programs.setup.of_group(&Measured { kafka: theirs.loads, ..Measured::default() });
+        let starves_kafka = programs.setup.starves_kafka(NODES);
+        let group = Group { name: self.name, setup, starves_kafka, tables: &tables };
+        group.write(options.publishes_rows() && programs.kafka.is_some())
     }
 
     fn runs(&self, system: System, options: &Options, programs: &Programs) -> Result<Runs, String> {

@@ -11,7 +11,7 @@
 //! receives, appends and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
-//! remain. The page of these rows is updated row by row, and rows that were not measured keep their lines.
+//! remain. Their section is updated row by row, and rows that were not measured keep their lines.
 //!
 //! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
 //! module and page. The group `builds` compares two Tidemark binaries.
@@ -213,7 +213,7 @@ fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outco
     if programs.java_client.is_some() {
         for page in Page::WORKLOADS.into_iter().filter(|page| options.publishes(*page)) {
             summary::publish(&cargo::root(), page, results, &programs.setup)?;
-            println!("Updated {}.", page.path());
+            println!("Updated the section {} of {}.", page.name(), page::RESULTS);
         }
     }
     Ok(())
@@ -259,6 +259,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let java_client = kafka.as_ref().map(Kafka::class_path);
     let setup = Setup {
         machine: machine::description(&cargo::target_dir()),
+        cores: std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
         kafka_version: kafka.as_ref().map(|kafka| kafka.version.clone()),
         commit,
         baseline_commit: options.baseline_commit.clone(),

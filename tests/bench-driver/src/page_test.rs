@@ -8,11 +8,11 @@ fn checked_in(name: &str) -> String {
 }
 
 fn empty_page() -> String {
-    format!("# Benchmarks\n\nwords\n\n{BEGIN}\nanything\n{END}\n\nmore words\n")
+    format!("# Benchmarks\n\nwords\n\n{}\nanything\n{END}\n\nmore words\n", begin("paired"))
 }
 
 fn line(row: &str, metric: &str) -> Line {
-    [row, "page cache", metric, "1", "2", "3", "4", "5", "6"].map(str::to_string).to_vec()
+    [row, "page cache", metric, "1", "2", "3", "4"].map(str::to_string).to_vec()
 }
 
 #[test]
@@ -27,27 +27,14 @@ fn row_replaces_only_its_own_lines_and_other_rows_keep_their_setup() {
         Entry { cells: line(first, "kept"), setup: "one machine".to_string() },
         Entry { cells: line(second, "new"), setup: "another machine".to_string() },
     ];
-    assert_eq!(parse(&text, BEGIN, HEAD).unwrap(), expected);
+    assert_eq!(parse(&text).unwrap(), expected);
 }
 
 #[test]
 fn page_without_markers_or_with_an_unknown_setup_is_rejected() {
     assert!(with_row("# Benchmarks\n", "start", &[], "a machine").is_err());
     let text = with_row(&empty_page(), "start", &[line("start", "a")], "a machine").unwrap();
-    assert!(parse(&text.replace("Setup 1", "Setup 2"), BEGIN, HEAD).is_err());
-}
-
-#[test]
-fn new_result_changes_the_readme() {
-    let mut lines = [Metric::FirstAck, Metric::Resident].map(|metric| line("start", metric.label()));
-    lines[0][3] = "0.01 (0.00–0.02)".to_string();
-    let page = with_row(&checked_in(&Page::Paired.path()), "start", &lines, "a new machine").unwrap();
-    let readme = with_headlines(&checked_in(README), &checked_in(&Page::Traffic.path()), &page).unwrap();
-    assert!(
-        readme.contains("| start to first acknowledgement, ms | page cache | 0.01 | 2 | 6 |"),
-        "{readme}"
-    );
-    assert!(readme.contains(": a new machine\n"), "{readme}");
+    assert!(parse(&text.replace("Setup 1", "Setup 2")).is_err());
 }
 
 #[test]
@@ -55,20 +42,22 @@ fn generated_page_readme_agrees_with_the_benchmark_table() {
     if std::env::var_os("TIDEMARK_UPDATE_DOCS").is_some() {
         update_readme(&cargo::root()).unwrap();
     }
-    let [traffic, paired] = [Page::Traffic, Page::Paired].map(|page| checked_in(&page.path()));
-    let expected = with_headlines(&checked_in(README), &traffic, &paired).unwrap();
-    assert!(checked_in(README) == expected, "README.md differs from docs/benchmarks: run `cargo xtask docs`");
+    let expected = with_headlines(&checked_in(README), &checked_in(RESULTS)).unwrap();
+    assert!(checked_in(README) == expected, "README.md differs from {RESULTS}: run `cargo xtask docs`");
 }
 
 #[test]
-fn traffic_leads_the_readme() {
-    let section = "Setup of the workloads: a machine\n\n\
-                   | keyed-java | 3 | 3 | MB/s | 1 | 2 | 3 | 0.33× |\n\
-                   | keyed-java | 3 | 3 | broker CPU, s/GB | 9 | 9 | 9 | 1.00× |\n\
-                   | keyed-java | 3 | 100 | MB/s | 4 | 5 | failed | – |\n";
-    let traffic = with_generated(&checked_in(&Page::Traffic.path()), WORKLOADS_BEGIN, section).unwrap();
-    let readme = with_headlines(&checked_in(README), &traffic, &checked_in(&Page::Paired.path())).unwrap();
-    let expected = "|---|\n| three replicas, MB/s | 3 / 100 | 1 / 4 | 2 / 5 | 3 / failed |\n\n\
-                    Setup of the workloads: a machine\n\n| metric |";
+fn readme_quotes_the_traffic_of_one_node() {
+    let section = "Setup: a machine\n\n\
+                   | row | nodes | partitions | metric | Tidemark | Apache Kafka |\n\
+                   | keyed-java | 3 | 3 | MB/s | 8 | 8 |\n\
+                   | keyed-java | 1 | 3 | broker CPU, s/GB | 9 | 9 |\n\
+                   | keyed-java | 1 | 3 | MB/s | 1 | 2 |\n\
+                   | keyed-java | 1 | 1000 | MB/s | 4 | failed |\n";
+    let results = with_generated(&checked_in(RESULTS), "traffic", section).unwrap();
+    let readme = with_headlines(&checked_in(README), &results).unwrap();
+    let expected = "| partitions | Tidemark | Apache Kafka |\n|---|---|---|---|\n\
+                    | Java producer, MB/s | 3 | 1 | 2 |\n\
+                    | Java producer, MB/s | 1000 | 4 | failed |\n\nSetup: a machine\n";
     assert!(readme.contains(expected), "{readme}");
 }

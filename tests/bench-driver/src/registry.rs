@@ -4,18 +4,16 @@
 
 pub(super) mod loads;
 
+use super::Programs;
 use super::options::Options;
 use super::report::{self, Line};
 use super::sample::Spread;
+use super::summary::Group;
 use super::targets::{self, Limit};
-use super::{Programs, page, report_dir};
-use crate::{Outcome, cargo};
+use crate::Outcome;
 use loads::{Lookups, Measurement, Produced, Producer, Start};
-use std::fs;
 use std::num::NonZeroUsize;
 use std::time::Duration;
-
-const PAGE: &str = "docs/benchmarks/registry.md";
 
 const LOOKUP_DURATION: Duration = Duration::from_secs(10);
 const STORED_SCHEMAS: u32 = 100_000;
@@ -36,23 +34,15 @@ struct Figures {
     avro: [Vec<Produced>; 3],
 }
 
-/// Measures the group if it is selected, and writes its page.
+/// Measures the group if it is selected, and writes its results.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if !options.selects_registry() {
         return Ok(());
     }
     let tables = tables(&figures(options, programs).map_err(|why| format!("registry: {why}"))?);
-    tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
-    let tables = tables.map(|table| report::markdown(&table)).join("\n");
-    let section = format!("Setup: {}; commit {}.\n\n{tables}", programs.setup.machine, programs.setup.commit);
-    let path = report_dir().join("registry.md");
-    let written = fs::create_dir_all(report_dir()).and_then(|()| fs::write(&path, &section));
-    written.map_err(|why| format!("{}: {why}", path.display()))?;
-    if options.publishes_rows() {
-        page::record_section(&cargo::root(), PAGE, &section)?;
-        println!("Updated {PAGE}.");
-    }
-    Ok(())
+    let setup = format!("{}; commit {}", programs.setup.machine, programs.setup.commit);
+    let group = Group { name: "registry", setup, starves_kafka: false, tables: &tables };
+    group.write(options.publishes_rows())
 }
 
 fn figures(options: &Options, programs: &Programs) -> Measurement<Figures> {

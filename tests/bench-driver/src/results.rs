@@ -11,6 +11,9 @@ use super::workloads::{Case, System, WORKLOADS};
 /// the paired rows, because the kernel's writeback for many files counts as other processes.
 const OTHER_LOAD_MAX: f64 = 30.0;
 
+/// Ends the sentence about a warm-up whose rate was still rising.
+pub(super) const NOT_STEADY: &str = "**not steady**";
+
 /// The results of one command.
 #[derive(Default)]
 pub(super) struct Results {
@@ -65,7 +68,7 @@ impl Results {
 
     /// Adds the warm-up of a cluster, whose first case is `case`.
     pub(super) fn add_warm_up(&mut self, system: System, case: &Case, metric: Metric, rates: &[f64]) {
-        let end = if steady::state(rates) == WarmUp::Steady { "steady" } else { "**not steady**" };
+        let end = if steady::state(rates) == WarmUp::Steady { "steady" } else { NOT_STEADY };
         let rates: Vec<String> = rates.iter().map(|rate| number(*rate)).collect();
         let (system, nodes) = (system.label(), nodes_label(case.nodes));
         let sentence =

@@ -4,7 +4,7 @@ use super::sample::Metric;
 
 /// One benchmark.
 pub(super) struct Row {
-    /// The name on the command line and in `docs/benchmarks/paired.md`.
+    /// The name on the command line and in `docs/results/method.md`.
     pub(super) name: &'static str,
     /// The durability mode.
     pub(super) mode: Mode,

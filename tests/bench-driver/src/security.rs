@@ -3,6 +3,7 @@
 //! The two brokers of a row run in pairs, and take turns to be first. A verdict uses the median of the ratios
 //! within the pairs, which cancels the drift of a shared machine.
 
+use super::Programs;
 use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
 use super::machine::{settle, wait_until_quiet};
 use super::options::Options;
@@ -10,9 +11,9 @@ use super::report::{self, Line};
 use super::rows::{Load, Mode};
 use super::run::{self, Measured, generate, make_ready};
 use super::sample::{Metric, Sample, Spread};
+use super::summary::Group;
 use super::targets::{self, Limit};
-use super::{Programs, page, report_dir};
-use crate::{Outcome, cargo};
+use crate::Outcome;
 use launcher::free_port;
 use launcher::settings::loopback_voters;
 use launcher::storage::CLUSTER_ID;
@@ -21,8 +22,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::process::{Command, Stdio};
-
-const PAGE: &str = "docs/benchmarks/security.md";
 
 const RECORD_BYTES: u64 = 1024;
 const TLS_RECORDS: u64 = 1_000_000;
@@ -42,24 +41,17 @@ const NAMES_PER_USER: usize = 50;
 /// The runs of Tidemark and of the broker that it is compared with. The second list may be empty.
 type Pairs = [Vec<Sample>; 2];
 
-/// Measures the group if it is selected, and writes its page.
+/// Measures the group if it is selected, and writes its results.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if !options.selects_security() {
         return Ok(());
     }
     let [produce, consume] = tls_rows(options, programs)?;
     let tables = tables(&produce, &consume, &acl_row(options, programs)?);
-    tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
-    let setup = programs.setup.of_verdicts(&Measured { kafka: produce[1].clone(), ..Measured::default() });
-    let section = format!("Setup: {setup}.\n\n{}", tables.map(|table| report::markdown(&table)).join("\n"));
-    let path = report_dir().join("security.md");
-    let written = fs::create_dir_all(report_dir()).and_then(|()| fs::write(&path, &section));
-    written.map_err(|why| format!("{}: {why}", path.display()))?;
-    if options.publishes_rows() && programs.kafka.is_some() {
-        page::record_section(&cargo::root(), PAGE, &section)?;
-        println!("Updated {PAGE}.");
-    }
-    Ok(())
+    let setup = programs.setup.of_group(&Measured { kafka: produce[1].clone(), ..Measured::default() });
+    let group =
+        Group { name: "security", setup, starves_kafka: programs.setup.starves_kafka(1), tables: &tables };
+    group.write(options.publishes_rows() && programs.kafka.is_some())
 }
 
 /// A broker, and how the load generator connects to it.

@@ -19,13 +19,3 @@ fn a_verdict_uses_the_median_of_the_ratios_within_pairs() {
     let verdicts: Vec<String> = verdicts[1..].iter().map(|line| line[3..].join(" ")).collect();
     assert_eq!(verdicts, ["1.75 met", "0.57 missed", "– not measured", "– not measured", "0.91 missed"]);
 }
-
-#[test]
-fn the_results_replace_the_generated_part_of_the_page() {
-    let root = tempfile::tempdir().unwrap();
-    let path = root.path().join(PAGE);
-    fs::create_dir_all(path.parent().unwrap()).unwrap();
-    fs::copy(cargo::root().join(PAGE), &path).unwrap();
-    page::record_section(root.path(), PAGE, "new results\n").unwrap();
-    assert!(fs::read_to_string(path).unwrap().contains("-->\n\nnew results\n\n<!-- to here -->\n"));
-}

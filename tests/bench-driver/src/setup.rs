@@ -7,6 +7,8 @@ use super::workloads::{Library, System};
 /// The conditions of one command. A setup line names only the programs that its results used.
 pub(super) struct Setup {
     pub(super) machine: String,
+    /// The cores that the brokers and the clients share.
+    pub(super) cores: usize,
     /// The version of Kafka's jars, which have the broker and the Java client.
     pub(super) kafka_version: Option<String>,
     /// The commit that the broker was built from.
@@ -17,6 +19,12 @@ pub(super) struct Setup {
 }
 
 impl Setup {
+    /// Whether a Kafka cluster lacks a core for each node and one for the client. Its figures then measure
+    /// the competition of the JVMs for the cores.
+    pub(super) fn starves_kafka(&self, nodes: usize) -> bool {
+        self.cores <= nodes
+    }
+
     pub(super) fn of_workloads(&self, results: &Results) -> String {
         let has = |system| results.runs.iter().any(|run| run.system == system);
         let has_java_client = results.runs.iter().any(|run| run.case.library() == Some(Library::Java));
@@ -30,8 +38,8 @@ impl Setup {
         format!("{}; {}", self.machine, self.peer(!measured.kafka.is_empty(), false))
     }
 
-    /// The setup of the verdicts on a paired row.
-    pub(super) fn of_verdicts(&self, measured: &Measured) -> String {
+    /// The setup of a group that has its own module.
+    pub(super) fn of_group(&self, measured: &Measured) -> String {
         format!("{}; {}", self.of_row(measured), self.commits(!measured.baseline.is_empty()))
     }
 

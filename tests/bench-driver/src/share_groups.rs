@@ -9,14 +9,12 @@ use super::report::Line;
 use super::targets::{self, Limit};
 use super::{Outcome, Programs};
 
-const PAGE: &str = "docs/benchmarks/share-groups.md";
-
 const MEMBERS: u64 = 10;
 const RECORDS: u64 = 3_000_000;
 /// The default number of runs of each case.
 const RUNS: usize = 3;
 
-/// Measures the group if it is selected, and writes its page.
+/// Measures the group if it is selected, and writes its results.
 pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     if !options.selects_share_groups() {
         return Ok(());
@@ -24,7 +22,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     let records = format!("--records {}", RECORDS / options.divisor());
     let benchmark = Benchmark {
         title: "share groups",
-        page: PAGE,
+        name: "share-groups",
         source: "ShareGroups.java",
         settings: vec![
             format!("share.coordinator.state.topic.replication.factor={NODES}"),

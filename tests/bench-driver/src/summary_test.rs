@@ -3,17 +3,23 @@
 use super::super::results::tests::{case, rate, sample};
 use super::super::rows::ROWS;
 use super::super::sample::Metric;
-use super::super::workloads::System;
 use super::*;
-use crate::cargo;
 use serde_json::json;
 use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-fn files() -> impl Iterator<Item = String> {
-    Page::ALL.into_iter().map(Page::path).chain([README.to_string()])
-}
+const SECTIONS: [&str; 9] = [
+    "traffic",
+    "scale",
+    "transactions",
+    "paired",
+    "security",
+    "registry",
+    "console",
+    "consumer-groups",
+    "share-groups",
+];
 
 fn read(root: &Path, name: &str) -> String {
     fs::read_to_string(root.join(name)).unwrap()
@@ -21,22 +27,30 @@ fn read(root: &Path, name: &str) -> String {
 
 fn copy_of_pages() -> TempDir {
     let root = TempDir::new().unwrap();
-    fs::create_dir_all(root.path().join("docs/benchmarks")).unwrap();
-    for name in files() {
-        fs::write(root.path().join(&name), read(&cargo::root(), &name)).unwrap();
+    fs::create_dir_all(root.path().join("docs/results")).unwrap();
+    for name in [page::RESULTS, README] {
+        fs::write(root.path().join(name), read(&cargo::root(), name)).unwrap();
     }
     root
 }
 
-fn changed(root: &Path) -> Vec<String> {
-    files().filter(|name| read(root, name) != read(&cargo::root(), name)).collect()
+fn generated(root: &Path, section: &str) -> String {
+    page::split(&read(root, page::RESULTS), section).unwrap().1.to_string()
 }
 
-fn setup(commit: &str) -> Setup {
+/// The sections, and the README, that differ from the checked-in ones.
+fn changed(root: &Path) -> Vec<&'static str> {
+    let sections =
+        SECTIONS.into_iter().filter(|name| generated(root, name) != generated(&cargo::root(), name));
+    sections.chain((read(root, README) != read(&cargo::root(), README)).then_some(README)).collect()
+}
+
+fn setup(cores: usize) -> Setup {
     Setup {
+        cores,
         machine: "a machine".to_string(),
         kafka_version: Some("9.9".to_string()),
-        commit: commit.to_string(),
+        commit: "new".to_string(),
         baseline_commit: Some("old".to_string()),
         seconds: 4,
     }
@@ -60,91 +74,87 @@ fn results() -> Results {
     results
 }
 
-/// Publishes one page, and returns the checkout and the page's generated part.
-fn published(page: Page) -> (TempDir, String) {
+/// Publishes one section, and returns the checkout and the section.
+fn published(page: Page, cores: usize) -> (TempDir, String) {
     let root = copy_of_pages();
-    publish(root.path(), page, &results(), &setup("new")).unwrap();
-    let text = read(root.path(), &page.path());
-    (root, text.split_once(page::WORKLOADS_SETUP).unwrap().1.to_string())
+    publish(root.path(), page, &results(), &setup(cores)).unwrap();
+    let text = generated(root.path(), page.name());
+    assert!(!["verdict", "×", "| baseline"].iter().any(|word| text.contains(word)), "{text}");
+    (root, text)
 }
 
 #[test]
-fn traffic_updates_its_page_its_chart_and_the_readme() {
-    let (root, text) = published(Page::Traffic);
-    assert_eq!(changed(root.path()), [Page::Traffic.path(), README.to_string()]);
+fn traffic_updates_its_section_and_the_readme() {
+    let (root, text) = published(Page::Traffic, 2);
+    assert_eq!(changed(root.path()), ["traffic", README]);
     let setup = "a machine; Apache Kafka 9.9; commit new; baseline commit old; runs of 4 s.\n";
-    assert!(text.starts_with(setup), "{text}");
-    assert!(
-        !["idle-partitions", "transactions", "produce-100b", "Warm-up"].iter().any(|row| text.contains(row))
-    );
-    assert!(text.contains("](../images/bench-cost.svg)"), "{text}");
-    assert!(root.path().join("docs/benchmarks/../images/bench-cost.svg").is_file());
+    assert!(text.contains(setup), "{text}");
+    assert!(!["idle-partitions", "transactions", "Warm-up"].iter().any(|row| text.contains(row)), "{text}");
     let readme = read(root.path(), README);
-    assert!(
-        readme.contains("| 3 / 100 | 11.0 / 11.0 | 12.0 / 12.0 | 13.0 / 13.0 |") && readme.contains(setup)
-    );
+    assert!(readme.contains("| 3 | 11.0 | 12.0 | 13.0 |\n") && readme.contains(setup), "{readme}");
 }
 
 #[test]
-fn scale_has_only_its_own_targets_and_names_no_kafka_broker() {
-    let (root, text) = published(Page::Scale);
-    assert_eq!(changed(root.path()), [Page::Scale.path()]);
-    assert!(text.starts_with("a machine; Java client 9.9; commit new; runs of 4 s.\n"), "{text}");
+fn scale_shows_failures_and_names_no_kafka_broker() {
+    let (root, text) = published(Page::Scale, 2);
+    assert_eq!(changed(root.path()), ["scale"]);
+    assert!(text.contains("a machine; Java client 9.9; commit new; runs of 4 s.\n"), "{text}");
+    assert!(text.contains("| brokers-500 | 500 | 2000 | brokers fenced | failed |\n"), "{text}");
+    assert!(!["keyed", "transactions", "/a/path"].iter().any(|word| text.contains(word)), "{text}");
+}
+
+#[test]
+fn three_kafka_nodes_are_published_only_with_four_cores() {
+    for (cores, figures) in [(3, "| commits/s | 100 |\n"), (4, "| commits/s | 100 | 100 |\n")] {
+        let (root, text) = published(Page::Transactions, cores);
+        assert_eq!(changed(root.path()), ["transactions"]);
+        assert!(text.contains(figures) && text.contains(NOT_STEADY), "{text}");
+    }
+}
+
+#[test]
+fn report_has_the_verdicts_the_charts_and_the_warm_ups() {
+    let dir = TempDir::new().unwrap();
+    write_report(dir.path(), &results(), &Page::WORKLOADS, &setup(4)).unwrap();
+    let text = read(dir.path(), "report.md");
     assert!(text.contains("| brokers-500 | living brokers fenced | ≤ 0 | failed | missed |"), "{text}");
-    assert!(text.contains("| row | nodes | partitions | metric | Tidemark |\n"), "{text}");
-    assert!(!["keyed", "transactions", "produce-100b", "/a/path"].iter().any(|word| text.contains(word)));
-}
-
-#[test]
-fn transactions_have_their_own_targets_and_warm_ups() {
-    let (root, text) = published(Page::Transactions);
-    assert_eq!(changed(root.path()), [Page::Transactions.path()]);
     assert!(text.contains("| commits over Kafka's | ≥ 1.5 | 1.00 / – | missed |"), "{text}");
     assert!(text.contains("- Warm-up of Apache Kafka on three nodes, commits/s: 7.00"), "{text}");
-    assert!(!["keyed", "brokers-500", "produce-100b"].iter().any(|row| text.contains(row)), "{text}");
+    assert!(text.contains("](images/bench-cost.svg)") && dir.path().join("images/bench-cost.svg").is_file());
 }
 
 #[test]
 fn report_of_one_page_lists_no_target_of_another() {
     let dir = TempDir::new().unwrap();
-    write_report(dir.path(), &results().of_page(Page::Scale), &[Page::Scale], &setup("new")).unwrap();
+    write_report(dir.path(), &results().of_page(Page::Scale), &[Page::Scale], &setup(4)).unwrap();
     let text = read(dir.path(), "report.md");
     assert!(text.contains("| brokers-200 | living brokers fenced | ≤ 0 | – | not measured |"), "{text}");
     assert!(!["keyed", "transactions", "produce-100b"].iter().any(|row| text.contains(row)), "{text}");
 }
 
-/// The figure, the verdict and the setup of a target on the page of the paired rows.
-fn verdict(root: &Path, target: &str) -> String {
-    let text = read(root, &Page::Paired.path());
-    let (_, rest) = text.split_once(&format!("| {target} | ")).unwrap();
-    let cells: Vec<&str> = rest.split_once(" |\n").unwrap().0.split(" | ").collect();
-    let prefix = format!("- Setup {}: ", cells[3]);
-    format!(
-        "{} {}: {}",
-        cells[1],
-        cells[2],
-        rest.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap()
-    )
+#[test]
+fn paired_row_has_no_ratio_and_no_figure_of_a_starved_kafka() {
+    let (root, runs) = (copy_of_pages(), |megabytes| vec![rate(megabytes, 1.0).unwrap()]);
+    let measured = Measured { tidemark: runs(200.0), kafka: runs(100.0), ..Measured::default() };
+    for (name, kafka) in [("produce-1k", "100 (100–100)"), ("replicated-1k", "–")] {
+        let row = ROWS.iter().find(|row| row.name == name).unwrap();
+        publish_row(root.path(), row, &measured, &setup(2)).unwrap();
+        let text = generated(root.path(), "paired");
+        let line = format!("| {name} | page cache | MB/s | 200 (200–200) | {kafka} | 1 | new |");
+        assert!(text.contains(&line), "{text}");
+    }
+    assert_eq!(changed(root.path()), ["paired"]);
 }
 
 #[test]
-fn paired_row_replaces_only_the_verdicts_that_it_measured() {
-    let (dir, row) = (copy_of_pages(), ROWS.iter().find(|row| row.name == "produce-100b").unwrap());
-    let (root, runs) = (dir.path(), |megabytes| vec![rate(megabytes, 1.0).unwrap()]);
-    let mut measured =
-        Measured { tidemark: runs(96.0), baseline: runs(120.0), ceiling: runs(100.0), ..Measured::default() };
-    publish_row(root, row, &measured, &setup("first")).unwrap();
-    (measured.baseline, measured.ceiling) = (Vec::new(), runs(192.0));
-    publish_row(root, row, &measured, &setup("second")).unwrap();
-    assert_eq!(
-        verdict(root, "produce-100b | rate over the baseline's"),
-        "0.80 missed: a machine; without Apache Kafka; commit first; baseline commit old"
-    );
-    assert_eq!(
-        verdict(root, "produce-100b | rate over the client's limit (mock)"),
-        "0.50 missed: a machine; without Apache Kafka; commit second"
-    );
-    let other = "consume-1k | CPU per GB over Kafka's";
-    assert_eq!(verdict(root, other), verdict(&cargo::root(), other));
-    assert_eq!(changed(root), [Page::Paired.path()]);
+fn group_publishes_neither_its_verdicts_nor_a_starved_kafka() {
+    let table = |lines: [[&str; 2]; 2]| lines.map(|line| line.map(str::to_string).to_vec()).to_vec();
+    let tables =
+        [[["case", "verdict"], ["queue", "met"]], [["Tidemark", "Apache Kafka"], ["1", "2"]]].map(table);
+    let root = copy_of_pages();
+    let group =
+        Group { name: "share-groups", setup: "a machine".to_string(), starves_kafka: true, tables: &tables };
+    group.publish(root.path()).unwrap();
+    assert_eq!(changed(root.path()), [group.name]);
+    assert_eq!(generated(root.path(), group.name).trim(), "Setup: a machine.\n\n| Tidemark |\n|---|\n| 1 |");
 }

@@ -93,7 +93,7 @@ impl Kind {
 /// One row of the workloads.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Workload {
-    /// The name on the command line and in `docs/benchmarks`.
+    /// The name on the command line and in `docs/results/method.md`.
     pub(super) name: &'static str,
     pub(super) kind: Kind,
     /// The default partition counts.

@@ -11,7 +11,7 @@
 //! * `fuzz`: random and mutated bytes cause no panic and allocate at most 64 KiB plus 32 times their length,
 //!   also as the records of a batch with a valid checksum. `TIDEMARK_FUZZ_FRAMES=1000000` runs a million
 //!   frames.
-//! * `readme`: README.md lists exactly the supported APIs.
+//! * `readme`: README.md links to a list of exactly the supported APIs.
 //! * `bombs`: decompression bombs are scanned in bounded memory.
 
 // The tests read schemas from files and the fuzz frame count from the environment.

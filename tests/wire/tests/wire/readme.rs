@@ -1,23 +1,24 @@
-//! Checks that README.md lists exactly the APIs that the broker supports.
+//! Checks that README.md links to a list of exactly the APIs that the broker supports.
 //!
-//! Users choose a client by the README, and clients negotiate with the broker's API table, so the two must
+//! Users choose a client by that list, and clients negotiate with the broker's API table, so the two must
 //! match.
 
 use std::collections::BTreeSet;
 
-const README: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../README.md");
+const APIS: &str = "docs/reference/apis.md";
 
 #[test]
-fn readme_lists_the_supported_apis() {
-    let text = std::fs::read_to_string(README).expect("README.md");
-    let names = |start: &str, end: &str| {
-        let rows: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix(start)).collect();
-        let [row] = rows[..] else { panic!("expected one row {start:?} in README.md, found {}", rows.len()) };
-        let (names, _) = row.split_once(end).unwrap_or_else(|| panic!("{end:?} follows the API names"));
-        names.split(", ").map(str::to_owned)
+fn readme_links_to_the_list_of_supported_apis() {
+    let read =
+        |name| std::fs::read_to_string(format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"))).expect(name);
+    assert!(read("README.md").contains(&format!("]({APIS})")));
+    let on_broker_listener = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
+        ["", key, name, versions, ..] if key.parse::<i16>().is_ok() && !versions.is_empty() => {
+            Some(name.to_owned())
+        }
+        _ => None,
     };
-    let listed: Vec<String> =
-        names("| APIs | ", ", at every version").chain(names("| placeholder APIs | ", ", which ")).collect();
+    let listed: Vec<String> = read(APIS).lines().filter_map(on_broker_listener).collect();
     let offered: BTreeSet<String> =
         protocol::supported().iter().map(|supported| format!("{:?}", supported.key)).collect();
     assert_eq!(listed.iter().cloned().collect::<BTreeSet<_>>(), offered);
