@@ -319,3 +319,7 @@ fn parse_key_value(text: &str) -> Result<(String, String), String> {
 #[cfg(test)]
 #[path = "arguments_test.rs"]
 mod tests;
+
+#[cfg(test)]
+#[path = "arguments_golden.rs"]
+mod golden;

@@ -27,14 +27,17 @@ fn documented_commands_parse() {
     };
     let pages = [
         read("README.md"),
+        read("docs/getting-started.md"),
         read("docs/use/command-line.md"),
+        read("docs/use/transactions.md"),
+        read("docs/operate/administration.md"),
         read("docs/operate/deployment.md"),
         read("docs/operate/durability.md"),
-        read("docs/getting-started.md"),
         read("docs/operate/monitoring.md"),
         read("docs/operate/recovery.md"),
         read("docs/operate/settings-files.md"),
         read("docs/operate/troubleshooting.md"),
+        read("docs/operate/upgrade.md"),
     ];
     let text = pages.join("\n");
     let documented = [commands(EXAMPLES), commands(&text)].concat();
