@@ -29,6 +29,7 @@ mod quorum_admin;
 mod quotas;
 mod reading;
 mod recoveries;
+mod released_swarm;
 mod retention;
 mod sequence_gaps;
 mod throttle;

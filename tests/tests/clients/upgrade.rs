@@ -1,21 +1,23 @@
-//! Starts the binary on data directories that release c6f19e4 wrote, and reads everything back.
+//! Starts the binary on data directories that earlier releases wrote, and reads everything back.
 //!
-//! The fixtures are in `tests/testdata/format-1`. `generate.py` there made them, and `verify.py` compares a
-//! running cluster with a fixture's manifest. The recorded boot id is all zeros, so the nodes of a killed
-//! fixture recover as they do after a reboot.
+//! Release c6f19e4 wrote the fixtures in `tests/testdata/format-1`, and 8c868d33 those in `format-2`.
+//! `generate.py` in `tests/released` made them, and `verify.py` compares a running cluster with a fixture's
+//! manifest. The recorded boot id is all zeros, so the nodes of a killed fixture recover as they do after a
+//! reboot. In a `power-loss` fixture, the last acknowledged records are only in the journal.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 use tidemark_tests::{Broker, directory, java_transactions, kafka_tools, python, root, run};
 
-fn testdata(name: &str) -> PathBuf {
-    root().join("tests").join("testdata").join("format-1").join(name)
+fn testdata(format: u8, name: &str) -> PathBuf {
+    root().join("tests").join("testdata").join(format!("format-{format}")).join(name)
 }
 
 /// Starts the nodes on free ports and on the directories `node-1`, `node-2`, ... in `data`.
-fn start(data: &Path, count: usize) -> Option<Vec<Broker>> {
-    let properties = std::fs::read_to_string(testdata("node.properties")).expect("reading node.properties");
+fn start(format: u8, data: &Path, count: usize) -> Option<Vec<Broker>> {
+    let properties =
+        std::fs::read_to_string(testdata(format, "node.properties")).expect("reading node.properties");
     let mut settings: Vec<&str> =
         properties.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
     let name = if count == 1 { "node-1" } else { "node-{id}" };
@@ -31,8 +33,8 @@ fn start(data: &Path, count: usize) -> Option<Vec<Broker>> {
 
 /// A `verify.py` command that compares the nodes with a manifest.
 fn verify(python: &Path, manifest: &Path, nodes: &[Broker]) -> Command {
-    let mut command = Command::new(python);
-    command.arg("-B").arg(testdata("verify.py")).arg(manifest).args(nodes.iter().map(Broker::address));
+    let mut command = crate::released::script(python, "verify.py");
+    command.arg(manifest).args(nodes.iter().map(Broker::address));
     command
 }
 
@@ -46,19 +48,20 @@ fn on_all(nodes: &mut [Broker], action: fn(&mut Broker)) {
 }
 
 /// Extracts a fixture into a new directory.
-fn extract(fixture: &str) -> TempDir {
-    let (data, archive) = (directory(), testdata(&format!("{fixture}.tar.gz")));
+fn extract(format: u8, fixture: &str) -> TempDir {
+    let (data, archive) = (directory(), testdata(format, &format!("{fixture}.tar.gz")));
     run(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(data.path()), b"").expect("tar");
     data
 }
 
 /// Reads a fixture back, writes more, restarts all nodes and reads again.
-fn check_upgrade(fixture: &str, count: usize) {
+fn check_upgrade(format: u8, fixture: &str, count: usize) {
     let Some(python) = python() else { return };
-    let data = extract(fixture);
-    let Some(mut nodes) = start(data.path(), count) else { return };
+    let data = extract(format, fixture);
+    let Some(mut nodes) = start(format, data.path(), count) else { return };
 
-    let (stored, extended) = (testdata(&format!("{fixture}.json")), data.path().join("extended.json"));
+    let (stored, extended) =
+        (testdata(format, &format!("{fixture}.json")), data.path().join("extended.json"));
     run(verify(&python, &stored, &nodes).arg("--write-more").arg(&extended), b"")
         .expect("verifying after the upgrade");
 
@@ -69,27 +72,57 @@ fn check_upgrade(fixture: &str, count: usize) {
 
 #[test]
 fn one_stopped_node_keeps_its_data() {
-    check_upgrade("one-node-stopped", 1);
+    check_upgrade(1, "one-node-stopped", 1);
 }
 
 #[test]
 fn one_killed_node_keeps_its_data() {
-    check_upgrade("one-node-killed", 1);
+    check_upgrade(1, "one-node-killed", 1);
 }
 
 #[test]
 fn three_stopped_nodes_keep_their_data() {
-    check_upgrade("three-nodes-stopped", 3);
+    check_upgrade(1, "three-nodes-stopped", 3);
 }
 
 #[test]
 fn three_killed_nodes_keep_their_data() {
-    check_upgrade("three-nodes-killed", 3);
+    check_upgrade(1, "three-nodes-killed", 3);
+}
+
+#[test]
+fn format_2_opens_on_one_node_after_a_clean_shutdown() {
+    check_upgrade(2, "one-node-stopped", 1);
+}
+
+#[test]
+fn format_2_opens_on_one_node_after_a_kill() {
+    check_upgrade(2, "one-node-killed", 1);
+}
+
+#[test]
+fn format_2_opens_on_one_node_after_a_power_loss() {
+    check_upgrade(2, "one-node-power-loss", 1);
+}
+
+#[test]
+fn format_2_opens_on_three_nodes_after_a_clean_shutdown() {
+    check_upgrade(2, "three-nodes-stopped", 3);
+}
+
+#[test]
+fn format_2_opens_on_three_nodes_after_a_kill() {
+    check_upgrade(2, "three-nodes-killed", 3);
+}
+
+#[test]
+fn format_2_opens_on_three_nodes_after_a_power_loss() {
+    check_upgrade(2, "three-nodes-power-loss", 3);
 }
 
 fn raise_transaction_version() -> Option<()> {
-    let data = extract("three-nodes-stopped");
-    let nodes = start(data.path(), 3)?;
+    let data = extract(1, "three-nodes-stopped");
+    let nodes = start(1, data.path(), 3)?;
     let address = nodes[0].address();
     run(&mut java_transactions(&address, &["checks", "0"])?, b"").expect("transactions at level 0");
     let mut features = kafka_tools()?;

@@ -1,24 +1,20 @@
-"""Compares a running cluster with a manifest. tests/tests/clients/upgrade.rs runs it.
+"""Compares a running cluster with a manifest. A failed check raises an exception."""
 
-verify.py MANIFEST ADDRESS... [--write-more NEW_MANIFEST]
-"""
-
-import argparse
-import http.client
 import importlib
 from functools import partial
-from pathlib import Path
 from typing import Any
 
-from client import Client, NotReadyError, equal, retry, succeeded
-from manifest import (
+from cluster.client import Client, NotReadyError, equal, retry, succeeded
+
+from content import groups, schemas, security, transactions
+from content.manifest import (
     BROKER_RESOURCE,
     CODECS,
+    GROUP_RESOURCE,
     TOPIC_RESOURCE,
     Manifest,
     Partition,
     Record,
-    Writer,
     decode,
 )
 
@@ -26,8 +22,8 @@ MEMORY_RECORDS = importlib.import_module("kafka.record.memory_records")
 
 OFFSETS_TOPIC = "__consumer_offsets"
 OFFSET_OUT_OF_RANGE = 1
-# DescribeConfigs' sources of a topic's, a broker's and the cluster's dynamic configs.
-TOPIC_SOURCE, BROKER_SOURCE, CLUSTER_SOURCE = 1, 2, 3
+# DescribeConfigs' sources of a topic's, a broker's, the cluster's and a group's dynamic configs.
+TOPIC_SOURCE, BROKER_SOURCE, CLUSTER_SOURCE, GROUP_SOURCE = 1, 2, 3, 8
 
 
 def read(client: Client, node: int, topic: str, index: int, offsets: range) -> list[Record]:
@@ -102,7 +98,7 @@ def check_metadata(client: Client, node: int, manifest: Manifest) -> None:
         f"{topic.name}-{partition.partition_index}": partition.replica_nodes
         for topic in metadata.topics
         for partition in topic.partitions
-        if topic.name != OFFSETS_TOPIC
+        if topic.name not in (OFFSETS_TOPIC, *manifest.other_topics)
     }
     expected = {name: partition["replicas"] for name, partition in manifest.partitions.items()}
     equal(replicas, expected, f"partitions on node {node}", NotReadyError)
@@ -110,7 +106,8 @@ def check_metadata(client: Client, node: int, manifest: Manifest) -> None:
         kind, name = resource.split("/")
         if int(kind) == BROKER_RESOURCE and name not in ("", str(node)):
             continue
-        source = TOPIC_SOURCE if int(kind) == TOPIC_RESOURCE else BROKER_SOURCE if name else CLUSTER_SOURCE
+        sources = {TOPIC_RESOURCE: TOPIC_SOURCE, GROUP_RESOURCE: GROUP_SOURCE}
+        source = sources.get(int(kind), BROKER_SOURCE if name else CLUSTER_SOURCE)
         resources = [{"resource_type": int(kind), "resource_name": name, "configuration_keys": None}]
         described = succeeded(client.call(node, "DescribeConfigs", 2, resources=resources).results[0])
         dynamic = {
@@ -148,16 +145,14 @@ def check_groups(client: Client, manifest: Manifest) -> None:
             client.fetch(client.leader(OFFSETS_TOPIC, index), OFFSETS_TOPIC, index, 0)
         ).high_watermark
         copies = [read(client, node, OFFSETS_TOPIC, index, range(end)) for node in client.nodes]
-        equal(copies, copies[:1] * len(copies), f"replicas of {OFFSETS_TOPIC}-{index}")
+        # In a fixture older than segment.ms, a commit rolls a segment, which each node then compacts.
+        equal(copies, copies[:1] * len(copies), f"replicas of {OFFSETS_TOPIC}-{index}", NotReadyError)
 
 
 def check_nothing_was_replicated(client: Client) -> None:
     """Checks that each follower served its stored copy, and not one that it fetched again after the start."""
-    for node, address in client.addresses.items():
-        connection = http.client.HTTPConnection(address)
-        connection.request("GET", "/metrics")
-        lines = connection.getresponse().read().decode().splitlines()
-        connection.close()
+    for node in client.nodes:
+        lines = client.http(node, "GET", "/metrics")[1].splitlines()
         counters = [line for line in lines if line.startswith("tidemark_topic_replication_bytes_in_total")]
         equal(bool(counters), True, f"node {node} reports replicated bytes")
         equal(
@@ -168,7 +163,7 @@ def check_nothing_was_replicated(client: Client) -> None:
 
 
 def check_content(client: Client, manifest: Manifest) -> None:
-    """Checks everything in the manifest on every node, without writing."""
+    """Checks the topics, configs, quotas and offsets on every node, without writing."""
     client.wait_for_isr(client.nodes)
     for node in client.nodes:
         retry(partial(check_metadata, client, node, manifest))
@@ -186,34 +181,25 @@ def check_producer(client: Client, manifest: Manifest) -> None:
     equal(client.new_producer_id() > manifest.producer_id, True, "a new producer gets a higher id")
 
 
-def write_more(writer: Writer) -> None:
-    """Adds a topic, records, an offset, a config and a quota. The new topic has a deleted topic's name."""
-    writer.create_topic("deleted", 1, {})
-    writer.client.wait_for_isr(writer.client.nodes)
-    writer.write_round(overwrite_keys=False)
-    writer.commit("standalone", "plain-0", writer.manifest.partitions["plain-0"]["end"])
-    writer.set_config(TOPIC_RESOURCE, "plain", "max.message.bytes", "300000")
-    writer.set_quota("added", "producer_byte_rate", 7e6)
+def describe(client: Client, manifest: Manifest) -> dict[str, Any]:
+    """The current value for `Manifest.descriptions`."""
+    return {
+        **groups.describe(client),
+        **transactions.describe(client, manifest),
+        **security.describe(client),
+        **schemas.describe(client),
+    }
 
 
-def main() -> None:
-    """Runs the checks. A failed check raises an exception."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("manifest", type=Path)
-    parser.add_argument("addresses", nargs="+", help="of the nodes, in the order of their ids")
-    parser.add_argument(
-        "--write-more", type=Path, help="write after the checks, and save the new manifest here"
-    )
-    arguments = parser.parse_args()
-    client, manifest = Client(arguments.addresses), Manifest.load(arguments.manifest)
-    check_content(client, manifest)
-    check_nothing_was_replicated(client)
-    check_producer(client, manifest)
-    if arguments.write_more:
-        write_more(Writer(client, manifest))
-        check_content(client, manifest)
-        manifest.save(arguments.write_more)
+def check_format_2(client: Client, manifest: Manifest) -> None:
+    """Checks the group members, transactions, users, ACLs and schemas."""
 
+    def compare_descriptions() -> None:
+        actual = describe(client, manifest)
+        for name, expected in manifest.descriptions.items():
+            equal(actual[name], expected, name, NotReadyError)
 
-if __name__ == "__main__":
-    main()
+    retry(compare_descriptions)
+    groups.check(client, manifest)
+    transactions.check(client, manifest)
+    security.check(client)

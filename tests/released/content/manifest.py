@@ -1,7 +1,7 @@
 """The expected content of a cluster, and the writes that add to it.
 
-Each write updates the manifest from its request. Only the producer id comes from a response. Bytes are stored
-as Latin-1 strings.
+Each write updates the manifest from its request. Only ids, epochs and `descriptions` come from responses.
+Bytes are stored as Latin-1 strings.
 """
 
 import importlib
@@ -10,13 +10,14 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, TypedDict
 
-from client import TIMEOUT_MS, Client, equal, retry, succeeded
+from cluster.client import TIMEOUT_MS, Client, equal, retry, succeeded
 
 RECORDS = importlib.import_module("kafka.record.default_records")
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 TOPIC_RESOURCE = 2
 BROKER_RESOURCE = 4
+GROUP_RESOURCE = 32
 
 # 2024-01-01. Rounds are further apart than the default segment.ms, so each round rolls a segment.
 FIRST_TIMESTAMP = 1_704_067_200_000
@@ -46,6 +47,15 @@ class Partition(TypedDict):
     records: list[Record]
 
 
+class Transaction(TypedDict):
+    """A transaction, the offset of its batch in each partition, and its producer's current id and epoch."""
+
+    state: str
+    first_offset: int
+    producer_id: int
+    producer_epoch: int
+
+
 @dataclass
 class Manifest:
     """What a cluster must contain."""
@@ -65,6 +75,19 @@ class Manifest:
     # Group -> protocol type.
     groups: dict[str, str] = field(default_factory=dict)
     partitions: dict[str, Partition] = field(default_factory=dict)
+
+    # The manifests of format 1 have none of the following fields.
+    format: int = 1
+    # A super user and its password, if the listeners require SASL.
+    login: list[str] | None = None
+    # The topics whose records are not in `partitions`.
+    other_topics: list[str] = field(default_factory=list)
+    # By transactional id.
+    transactions: dict[str, Transaction] = field(default_factory=dict)
+    # Group -> the id of its member, and the member's epoch or generation.
+    members: dict[str, tuple[str, int]] = field(default_factory=dict)
+    # The responses in which the cluster described its groups, transactions, users, ACLs and schemas.
+    descriptions: dict[str, Any] = field(default_factory=dict)
 
     @staticmethod
     def load(path: Path) -> "Manifest":
@@ -114,6 +137,13 @@ class Writer:
         }
         self.administer("CreateTopics", 4, "topics", topics=[request], timeout_ms=TIMEOUT_MS)
 
+    def create_other_topic(self, topic: str, partitions: int) -> None:
+        """Creates a topic whose records the caller writes and checks."""
+        self.create_topic(topic, partitions, {})
+        for index in range(partitions):
+            del self.manifest.partitions[f"{topic}-{index}"]
+        self.manifest.other_topics.append(topic)
+
     def delete_topic(self, topic: str) -> None:
         """Deletes a topic."""
         self.administer("DeleteTopics", 3, "responses", topic_names=[topic], timeout_ms=TIMEOUT_MS)
@@ -161,8 +191,9 @@ class Writer:
         }
 
         def attempt() -> None:
-            response = self.client.call(self.client.coordinator(group), "OffsetCommit", 7, **fields)
-            succeeded(response.topics[0].partitions[0])
+            # The members of consumer and streams groups need version 9.
+            version = 9 if group in self.manifest.members else 8
+            self.client.call_flexible(self.client.coordinator(group), "OffsetCommit", version, **fields)
 
         retry(attempt)
         self.manifest.offsets.setdefault(group, {})[name] = [offset, 0, metadata]
@@ -220,3 +251,12 @@ class Writer:
 def new_record(timestamp: int, key: str | None, value: str | None, headers: list[list[str | None]]) -> Record:
     """A record without an offset and a codec, which `Writer.append` assigns."""
     return Record(offset=-1, timestamp=timestamp, key=key, value=value, headers=headers, codec="")
+
+
+def batch_of(values: list[str], producer: tuple[int, int] | None = None) -> bytes:
+    """A batch of values. With a producer's id and epoch, it is that producer's first transactional batch."""
+    sequence = (*producer, 0) if producer else (-1, -1, -1)
+    builder = RECORDS.DefaultRecordBatchBuilder(2, 0, producer is not None, *sequence, 1 << 20)
+    for delta, value in enumerate(values):
+        builder.append(delta, FIRST_TIMESTAMP, None, encode(value), [])
+    return bytes(builder.build())

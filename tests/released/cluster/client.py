@@ -1,27 +1,36 @@
-"""Sends single Kafka requests to a chosen node, with kafka-python's codecs.
+"""Sends single Kafka and HTTP requests to a chosen node.
 
 It connects only to the addresses that it is given. Right after a start, Metadata responses can still name
 the addresses that a fixture recorded.
 """
 
+import base64
+import http.client
 import importlib
 import socket
 import time
 from collections.abc import Callable
+from contextlib import closing
 from typing import Any, TypeVar
 
+from cluster import flexible
+
 T = TypeVar("T")
+
+CLIENT_ID = "upgrade"
+# FindCoordinator's key types.
+GROUP, TRANSACTION = 0, 1
 
 TIMEOUT_S = 30
 TIMEOUT_MS = TIMEOUT_S * 1000
 
 # UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, REPLICA_NOT_AVAILABLE, the three
-# coordinator errors, NOT_ENOUGH_REPLICAS, NOT_CONTROLLER and OFFSET_NOT_AVAILABLE.
-RETRIABLE = {3, 5, 6, 9, 14, 15, 16, 19, 41, 78}
+# coordinator errors, NOT_ENOUGH_REPLICAS, NOT_CONTROLLER, CONCURRENT_TRANSACTIONS and OFFSET_NOT_AVAILABLE.
+RETRIABLE = {3, 5, 6, 9, 14, 15, 16, 19, 41, 51, 78}
 
 PROTOCOL = [
     importlib.import_module(f"kafka.protocol.{name}")
-    for name in ("admin", "consumer", "metadata", "producer")
+    for name in ("admin", "consumer", "metadata", "producer", "sasl")
 ]
 
 
@@ -54,6 +63,23 @@ def succeeded(result: Any) -> Any:
     return result
 
 
+def all_succeeded(value: Any) -> Any:
+    """Returns a response that `flexible` decoded, if no part of it has an error code."""
+    if isinstance(value, dict):
+        if "error_code" in value:
+            succeeded(value)
+        all_succeeded(list(value.values()))
+    elif isinstance(value, list):
+        for item in value:
+            all_succeeded(item)
+    return value
+
+
+def basic_authorization(user: str, password: str) -> str:
+    """The value of HTTP's Authorization header."""
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+
 def message_class(name: str) -> Any:
     """kafka-python's class for a request or response."""
     return next(getattr(module, name) for module in PROTOCOL if hasattr(module, name))
@@ -71,28 +97,71 @@ def build(struct: Any, fields: dict[str, Any]) -> Any:
 
 
 class Client:
-    """A client of the nodes at `addresses`, whose ids start at 1."""
+    """A client of the nodes at `addresses`, whose ids start at 1. `login` is a user and its password."""
 
-    def __init__(self, addresses: list[str]) -> None:
+    def __init__(self, addresses: list[str], login: list[str] | None = None) -> None:
+        self.login = login
+        self.connections: dict[int, socket.socket] = {}
         self.addresses = dict(enumerate(addresses, start=1))
         self.nodes = list(self.addresses)
         # The last node stays up during the generator's leader change.
         self.bootstrap = self.nodes[-1]
 
-    def call(self, node: int, api: str, version: int, **fields: Any) -> Any:
-        """Sends one request on a new connection and returns the response."""
-        request = build(message_class(f"{api}Request"), fields)
-        request.API_VERSION = version
-        request.with_header(correlation_id=1, client_id="upgrade")
+    def connect(self, node: int) -> None:
+        """Opens the connection to a node, and logs in with SASL/PLAIN if the client has a login."""
         host, port = self.addresses[node].split(":")
         try:
-            with socket.create_connection((host, int(port)), TIMEOUT_S) as connection:
-                connection.sendall(request.encode(header=True, framed=True))
-                with connection.makefile("rb") as stream:
-                    response = stream.read(int.from_bytes(stream.read(4), "big"))
+            self.connections[node] = socket.create_connection((host, int(port)), TIMEOUT_S)
         except ConnectionRefusedError as error:
             raise NotReadyError(f"node {node} refuses connections") from error
+        if self.login:
+            succeeded(self.call(node, "SaslHandshake", 1, mechanism="PLAIN"))
+            succeeded(
+                self.call(node, "SaslAuthenticate", 1, auth_bytes="\0".join(["", *self.login]).encode())
+            )
+
+    def disconnect(self) -> None:
+        """Closes all connections. The next request opens a new one."""
+        while self.connections:
+            self.connections.popitem()[1].close()
+
+    def exchange(self, node: int, request: bytes) -> bytes:
+        """Sends an encoded request and returns the response without its length."""
+        if node not in self.connections:
+            self.connect(node)
+        self.connections[node].sendall(request)
+        with self.connections[node].makefile("rb") as stream:
+            response = stream.read(int.from_bytes(stream.read(4), "big"))
+        if not response:
+            raise ConnectionError(f"node {node} closed the connection")
+        return response
+
+    def call(self, node: int, api: str, version: int, **fields: Any) -> Any:
+        """Sends one request with kafka-python's codecs and returns the response."""
+        request = build(message_class(f"{api}Request"), fields)
+        request.API_VERSION = version
+        request.with_header(correlation_id=1, client_id=CLIENT_ID)
+        response = self.exchange(node, request.encode(header=True, framed=True))
         return message_class(f"{api}Response").decode(response, version=version, header=True)
+
+    def call_flexible(self, node: int, api: str, version: int, **fields: Any) -> Any:
+        """Like `call`, with the codec of `flexible`. Any error code in the response is an exception."""
+        response = self.exchange(node, flexible.encode_request(api, version, CLIENT_ID, fields))
+        return all_succeeded(flexible.decode_response(api, version, response))
+
+    def call_coordinator(self, key_type: int, key: str, api: str, version: int, **fields: Any) -> Any:
+        """Like `call_flexible`, with retries, to the coordinator of a group or a transactional id."""
+        return retry(lambda: self.call_flexible(self.coordinator(key, key_type), api, version, **fields))
+
+    def http(self, node: int, method: str, path: str, body: str | None = None) -> tuple[int, str]:
+        """Sends an HTTP request, and returns the status and the body of the response."""
+        headers = {"Content-Type": "application/json", "Origin": f"http://{self.addresses[node]}"}
+        if self.login:
+            headers["Authorization"] = basic_authorization(*self.login)
+        with closing(http.client.HTTPConnection(self.addresses[node], timeout=TIMEOUT_S)) as connection:
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
 
     def metadata(self, node: int) -> Any:
         """A node's metadata of all topics."""
@@ -106,9 +175,10 @@ class Client:
                     return int(partition.leader_id)
         raise NotReadyError(f"{topic}-{index} has no leader")
 
-    def coordinator(self, group: str) -> int:
-        """The current coordinator of a group."""
-        return int(succeeded(self.call(self.bootstrap, "FindCoordinator", 2, key=group, key_type=0)).node_id)
+    def coordinator(self, key: str, key_type: int = GROUP) -> int:
+        """The current coordinator of a group or a transactional id."""
+        response = self.call(self.bootstrap, "FindCoordinator", 2, key=key, key_type=key_type)
+        return int(succeeded(response).node_id)
 
     def wait_for_isr(self, nodes: list[int]) -> None:
         """Waits until each of `nodes` reports that exactly these nodes are the ISR of every partition."""

@@ -1,0 +1,1 @@
+"""Starts nodes and sends requests to them."""

@@ -1,0 +1,1 @@
+"""Lists the interfaces of a binary as lines of text, with one module for each kind."""
