@@ -11,6 +11,7 @@
 //! `cargo xtask conformance suites` runs the clients' own test suites, and
 //! `cargo xtask conformance integrations` the examples.
 //! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
+//! `cargo xtask conformance upgrade` upgrades a cluster of the last release under load.
 
 mod avro;
 mod integrations;
@@ -38,6 +39,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some((name, rest)) if name == "suites" => return suites::run(rest),
         Some((name, rest)) if name == "integrations" => return integrations::run(rest),
         Some((name, rest)) if name == "avro" => return avro::run(rest),
+        Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, status),
         _ => {}
     }
     let program = status()?;

@@ -24,6 +24,7 @@ mod lint;
 mod mutants;
 mod npm;
 mod python;
+mod released;
 mod report;
 mod shrink;
 mod simulate;
@@ -69,6 +70,11 @@ const COMMANDS: &[Command] = &[
         name: "conformance",
         help: "runs the same checks with stock clients in many languages",
         run: conformance::run,
+    },
+    Command {
+        name: "record-interfaces",
+        help: "records a release's flags, JSON fields, routes, metrics and settings",
+        run: released::record_interfaces,
     },
     Command {
         name: "differential",
