@@ -37,6 +37,7 @@ const LAYERS: &[Layer] = &[
     Layer::pure("tidemark-model", &[]),
     Layer::shell("tidemark-runtime", &["tidemark-model"]),
     Layer::shell("tidemark-sync", &[]),
+    Layer::pure("tidemark-inspection", &[]),
     Layer::pure("tidemark-records", &["tidemark-model"]),
     Layer::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-sasl", &["tidemark-model"]),
@@ -66,6 +67,7 @@ const LAYERS: &[Layer] = &[
         &[
             "tidemark-client",
             "tidemark-formats",
+            "tidemark-inspection",
             "tidemark-model",
             "tidemark-protocol",
             "tidemark-records",
@@ -98,6 +100,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-controller",
             "tidemark-coordinator",
             "tidemark-http",
+            "tidemark-inspection",
             "tidemark-log",
             "tidemark-model",
             "tidemark-protocol",

@@ -23,6 +23,14 @@ fn import_of_a_higher_layer_is_rejected_in_every_form() {
 }
 
 #[test]
+fn only_the_upper_modules_may_import_the_http_crates() {
+    let text = "use http::Stats;\nfn f(_: &::http::Stats) {}\nuse console as pages;\nuse client::http::Url;";
+    assert_eq!(violations("shard/messages.rs", text), [1, 2, 3]);
+    assert_eq!(violations("diagnostics/timeline.rs", text), [1, 2, 3]);
+    assert_eq!(violations("metrics/http.rs", text), [0; 0]);
+}
+
+#[test]
 fn module_without_a_layer_is_rejected() {
     assert_eq!(violations("tiered/mod.rs", ""), [0]);
 }

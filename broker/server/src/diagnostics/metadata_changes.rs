@@ -4,7 +4,7 @@
 //! shuts down or registers a broker, so the broker's registration in the later image shows the cause.
 
 use controller::{Broker, ClusterImage, Partition};
-use http::inspection::{Change, FenceCause, PartitionCause};
+use inspection::{Change, FenceCause, PartitionCause};
 use model::BrokerId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

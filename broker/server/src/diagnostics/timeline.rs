@@ -9,7 +9,7 @@ use super::ring::Ring;
 use super::truncated;
 use controller::ClusterImage;
 use coordinator::Rebalance;
-use http::inspection::{Change, EventKind, FenceCause, GroupMember, RebalanceCause};
+use inspection::{Change, EventKind, FenceCause, GroupMember, RebalanceCause};
 use model::{BrokerId, LeaderEpoch};
 use runtime::FencingReason;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,8 @@
 //! The ACLs of the inspection calls. `timeline::select` also filters the events one by one.
 
 use crate::security::Access;
-use http::inspection::{InspectionError, TimelineQuery};
+use http::inspection::InspectionError;
+use inspection::TimelineQuery;
 use model::security::AclOperation::Describe;
 use model::security::ResourceType;
 

@@ -1,7 +1,7 @@
 //! Selects a broker's connections for a query, and merges the selections of all brokers into a page.
 
 use crate::diagnostics::connections::{ConnectionStats, ConnectionTable};
-use http::inspection::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
+use inspection::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use serde::{Deserialize, Serialize};

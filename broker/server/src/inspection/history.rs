@@ -1,7 +1,7 @@
 //! Adds the brokers' samples up to the cluster's history.
 
 use crate::diagnostics::samples::{Buckets, INTERVAL_MS, SAMPLES_MAX, Sample};
-use http::inspection::{History, HistoryPoint};
+use inspection::{History, HistoryPoint};
 use runtime::LATENCY_BUCKETS;
 use std::collections::BTreeMap;
 

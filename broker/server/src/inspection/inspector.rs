@@ -10,9 +10,9 @@ use crate::security::Access;
 use crate::support::node_security::NodeSecurity;
 use crate::support::principal::Principal;
 use http::Identity;
-use http::inspection::{
-    ConnectionQuery, Connections, History, Inspected, Inspection, InspectionError, PartitionReplicas,
-    ShareGroupInFlight, Timeline, TimelineQuery,
+use http::inspection::{Inspected, Inspection, InspectionError};
+use inspection::{
+    ConnectionQuery, Connections, History, PartitionReplicas, ShareGroupInFlight, Timeline, TimelineQuery,
 };
 use model::{BrokerId, PartitionIndex};
 use protocol::ApiKey;

@@ -8,7 +8,7 @@ use super::timeline::NodeTimeline;
 use crate::cluster::forwarding::envelope;
 use crate::diagnostics::samples::Sample;
 use crate::registry::Caller;
-use http::inspection::{ConnectionQuery, PartitionInFlight, ReplicaLog, TimelineQuery};
+use inspection::{ConnectionQuery, PartitionInFlight, ReplicaLog, TimelineQuery};
 use model::Uuid;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use crate::context::Context;
 use crate::shard::messages::Message;
 use controller::{ClusterImage, Partition, Topic};
-use http::inspection::{PartitionReplicas, Replica, ReplicaLog, ReplicaState};
+use inspection::{PartitionReplicas, Replica, ReplicaLog, ReplicaState};
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId, Uuid};
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;

@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::security::Access;
-use http::inspection::PartitionInFlight;
+use inspection::PartitionInFlight;
 use model::security::{AclOperation, ResourceType};
 
 /// Leaves out the topics that the user may not describe.

@@ -5,7 +5,7 @@
 
 use crate::diagnostics::timeline::{Entry, Fencing, Recorded};
 use crate::security::Access;
-use http::inspection::{Change, EventKind, FenceCause, Timeline, TimelineEvent, TimelineQuery};
+use inspection::{Change, EventKind, FenceCause, Timeline, TimelineEvent, TimelineQuery};
 use model::security::AclOperation::Describe;
 use model::security::ResourceType;
 use serde::{Deserialize, Serialize};

@@ -15,7 +15,7 @@ use crate::shard::fetch::messages::{DelayFetch, Fetch};
 use crate::shard::fetch::offset_messages::ListOffsets;
 use crate::shard::replica::messages::{AssignReplica, IsrChangeResult, RemoveReplica, ReplicatedData};
 use crate::support::topic_stats::TopicStats;
-use http::inspection::ReplicaLog;
+use inspection::ReplicaLog;
 use model::config::{CleanerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, Instant, LogEnd, Offset, PartitionKey};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Describes one replica for the console.
 
 use crate::shard::partition::Partition;
-use http::inspection::{EpochStart, ReplicaLog};
+use inspection::{EpochStart, ReplicaLog};
 use runtime::Disk;
 
 /// Maximum entries of the leader epoch cache in a description. Replicas diverge in the latest ones.

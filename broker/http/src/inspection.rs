@@ -1,21 +1,10 @@
-//! What the nodes know and the Kafka protocol does not carry: recent history, the state of each replica, the
-//! open connections, and the causes of leader changes and rebalances.
-//!
-//! The nodes send each other these types as JSON.
+//! The queries of what the nodes know and the Kafka protocol does not carry. The server implements them.
 
-mod connections;
-mod history;
-mod replicas;
-mod share_groups;
-mod timeline;
-
-pub use connections::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, ConnectionQuery, Connections};
-pub use history::{History, HistoryPoint};
-pub use replicas::{EpochStart, PartitionReplicas, Replica, ReplicaLog, ReplicaState};
-pub use share_groups::{PartitionInFlight, ShareGroupInFlight};
-pub use timeline::{
-    Change, EventKind, FenceCause, GroupMember, PartitionCause, RebalanceCause, Timeline, TimelineEvent,
-    TimelineQuery,
+pub use inspection::{
+    CONNECTIONS_LISTED_MAX, Change, Connection, ConnectionOrder, ConnectionQuery, Connections, EpochStart,
+    EventKind, FenceCause, GroupMember, History, HistoryPoint, PartitionCause, PartitionInFlight,
+    PartitionReplicas, RebalanceCause, Replica, ReplicaLog, ReplicaState, ShareGroupInFlight, Timeline,
+    TimelineEvent, TimelineQuery,
 };
 
 use crate::node::{BoxFuture, Identity};
