@@ -1,21 +1,21 @@
 //! Command-line arguments: the settings file, setting overrides and subcommands.
 
-use crate::commands::acls::Acls;
-use crate::commands::cluster::Cluster;
-use crate::commands::configs::Configs;
+use crate::commands::admin::acls::Acls;
+use crate::commands::admin::cluster::Cluster;
+use crate::commands::admin::configs::Configs;
+use crate::commands::admin::groups::Groups;
+use crate::commands::admin::quotas::Quotas;
+use crate::commands::admin::reassign::Reassign;
+use crate::commands::admin::schemas::Schemas;
+use crate::commands::admin::status::Status;
+use crate::commands::admin::topics::Topics;
+use crate::commands::admin::transactions::Transactions;
+use crate::commands::admin::users::Users;
 use crate::commands::consume::Consume;
-use crate::commands::groups::Groups;
-use crate::commands::local_control::Action;
+use crate::commands::local::control::Action;
 use crate::commands::manual::{Completions, Man};
 use crate::commands::perf::Perf;
 use crate::commands::produce::Produce;
-use crate::commands::quotas::Quotas;
-use crate::commands::reassign::Reassign;
-use crate::commands::schemas::Schemas;
-use crate::commands::status::Status;
-use crate::commands::topics::Topics;
-use crate::commands::transactions::Transactions;
-use crate::commands::users::Users;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use std::ffi::OsString;

@@ -20,7 +20,7 @@ mod signals;
 mod times;
 
 use arguments::{Arguments, Command};
-use commands::{acls, consume, format, local, produce, schemas, status, topics, users};
+use commands::{admin, consume, format, local, manual, perf, produce};
 use logging::Logging;
 use model::config::BrokerSettings;
 use output::eprintln_escaped;
@@ -28,7 +28,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use tracing::{Level, enabled, error, info, warn};
 
-pub use commands::local_node::READY;
+pub use commands::local::node::READY;
 pub use exit::Exit;
 pub use signals::Signals;
 
@@ -101,24 +101,24 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Local(options)) => local::run(arguments, options),
         Some(Command::Produce(options)) => produce::run(arguments, options),
         Some(Command::Consume(options)) => consume::run(arguments, options),
-        Some(Command::Perf(options)) => commands::perf::run(arguments, options),
-        Some(Command::Status(options)) => status::run(arguments, options),
-        Some(Command::Topics(options)) => topics::run(arguments, options),
-        Some(Command::Groups(options)) => commands::groups::run(arguments, options),
-        Some(Command::Configs(options)) => commands::configs::run(arguments, options),
-        Some(Command::Reassign(options)) => commands::reassign::run(arguments, options),
-        Some(Command::Quotas(options)) => commands::quotas::run(arguments, options),
-        Some(Command::Transactions(options)) => commands::transactions::run(arguments, options),
-        Some(Command::Cluster(options)) => commands::cluster::run(arguments, options),
-        Some(Command::Schemas(options)) => schemas::run(arguments, options),
-        Some(Command::Users(options)) => users::run(arguments, options),
-        Some(Command::Acls(options)) => acls::run(arguments, options),
+        Some(Command::Perf(options)) => perf::run(arguments, options),
+        Some(Command::Status(options)) => admin::status::run(arguments, options),
+        Some(Command::Topics(options)) => admin::topics::run(arguments, options),
+        Some(Command::Groups(options)) => admin::groups::run(arguments, options),
+        Some(Command::Configs(options)) => admin::configs::run(arguments, options),
+        Some(Command::Reassign(options)) => admin::reassign::run(arguments, options),
+        Some(Command::Quotas(options)) => admin::quotas::run(arguments, options),
+        Some(Command::Transactions(options)) => admin::transactions::run(arguments, options),
+        Some(Command::Cluster(options)) => admin::cluster::run(arguments, options),
+        Some(Command::Schemas(options)) => admin::schemas::run(arguments, options),
+        Some(Command::Users(options)) => admin::users::run(arguments, options),
+        Some(Command::Acls(options)) => admin::acls::run(arguments, options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());
             Ok(())
         }
-        Some(Command::Completions(options)) => commands::manual::completions(options),
-        Some(Command::Man(options)) => commands::manual::man(options),
+        Some(Command::Completions(options)) => manual::completions(options),
+        Some(Command::Man(options)) => manual::man(options),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Logger names are module paths. This maps the paths of release c6f19e4 to the modules that now hold their
+//! Logger names are module paths. This maps the paths of earlier releases to the modules that now hold their
 //! code.
 
 const SERVER: &str = "tidemark_server::";
@@ -58,14 +58,19 @@ const MOVED: &[(&str, &str)] = &[
     ("transactions", "storage::open_transactions"),
 ];
 
-/// The current modules that the logger `name` covered in c6f19e4 and does not cover by prefix today.
+/// The only module of `tidemark local` that logs.
+const SUPERVISOR: &str = "tidemark_cli::commands::local::supervisor";
+/// Its paths in c6f19e4 and in 8c868d33.
+const OLD_SUPERVISORS: [&str; 2] = ["tidemark::local", "tidemark_cli::commands::local_supervisor"];
+
+/// The current modules that the logger `name` once covered and does not cover by prefix today.
 pub(super) fn moved_modules(name: &str) -> impl Iterator<Item = String> {
     let prefix = name.strip_prefix(SERVER).filter(|prefix| !prefix.is_empty());
     let is_moved = move |(old, current): &&(&str, &str)| {
         prefix.is_some_and(|prefix| old.starts_with(prefix) && !current.starts_with(prefix))
     };
-    let in_binary = (name == "tidemark::local").then(|| "tidemark::commands::local".to_owned());
-    MOVED.iter().filter(is_moved).map(|(_, current)| format!("{SERVER}{current}")).chain(in_binary)
+    let supervisor = OLD_SUPERVISORS.contains(&name).then(|| SUPERVISOR.to_owned());
+    MOVED.iter().filter(is_moved).map(|(_, current)| format!("{SERVER}{current}")).chain(supervisor)
 }
 
 #[cfg(test)]

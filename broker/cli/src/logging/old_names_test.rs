@@ -1,4 +1,4 @@
-//! Tests that the logger names of release c6f19e4 still set the level of the same code.
+//! Tests that the logger names of earlier releases still set the level of the same code.
 
 use super::*;
 use crate::logging::{changed, level, levels};
@@ -24,6 +24,16 @@ fn old_name_in_the_environment_sets_the_moved_modules_and_the_longest_name_wins(
     assert_eq!(level_of("cluster::broker_lifecycle"), LogLevel::Debug);
     assert_eq!(level_of("kraft::failure_detector"), LogLevel::Error);
     assert_eq!(level_of("cluster::producer_id_manager"), LogLevel::Info);
+}
+
+#[test]
+fn old_names_of_the_local_supervisor_set_its_level() {
+    let module = SUPERVISOR.strip_prefix(env!("CARGO_CRATE_NAME")).expect("a module of this crate");
+    let path = format!("{}/src{}.rs", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
+    assert!(std::fs::read_to_string(path).expect(module).contains("tracing::"));
+    for old in OLD_SUPERVISORS {
+        assert_eq!(level(&levels(&format!("{old}=error")), SUPERVISOR), LogLevel::Error, "{old}");
+    }
 }
 
 #[test]

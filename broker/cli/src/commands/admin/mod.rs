@@ -1,0 +1,15 @@
+//! The commands that describe and administer a running cluster. They share `report` and `selection`.
+
+pub(crate) mod acls;
+pub(crate) mod cluster;
+pub(crate) mod configs;
+pub(crate) mod groups;
+pub(crate) mod quotas;
+pub(crate) mod reassign;
+mod report;
+pub(crate) mod schemas;
+mod selection;
+pub(crate) mod status;
+pub(crate) mod topics;
+pub(crate) mod transactions;
+pub(crate) mod users;

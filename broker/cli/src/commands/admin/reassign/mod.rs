@@ -1,0 +1,344 @@
+//! `tidemark reassign`: plans, starts, follows and cancels partition reassignments.
+
+mod file;
+mod progress;
+
+use super::report::{Output, Report, Table, comma_list, count, format_size, partition_json, split_failures};
+use super::selection::{SELECTION, parse_selection};
+use crate::arguments::Arguments;
+use crate::commands::bootstrap::{self, Bootstrap};
+use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use clap::{Args, Subcommand};
+use client::admin::{
+    Admin, Assignment, PlanGoal, TopicPartition, TopicSelection, assignment_of, plan_reassignment,
+};
+use runtime_tokio::TokioRuntime;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+/// Options of `tidemark reassign`.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example:\n  tidemark reassign plan --add-broker 4 > plan.json\n  tidemark reassign start plan.json --throttle 50MB"
+)]
+pub struct Reassign {
+    /// The subcommand to run. Defaults to `list`.
+    #[command(subcommand)]
+    pub command: Option<Command>,
+
+    #[command(flatten)]
+    pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
+}
+
+/// The subcommands of `tidemark reassign`.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// List the reassignments in progress.
+    List,
+    /// Print a plan in the JSON format of kafka-reassign-partitions. This changes nothing.
+    Plan {
+        #[command(flatten)]
+        goal: Goal,
+        /// Move and count only this topic, or some partitions such as orders:0,2. May be repeated.
+        #[arg(long, value_name = SELECTION, value_parser = parse_selection)]
+        topic: Vec<TopicSelection>,
+    },
+    /// Start the reassignments of a plan, and show their progress until they complete.
+    Start(Start),
+    /// Show the progress until the reassignments complete, and then remove the throttle.
+    Wait {
+        /// Wait only for this plan, and check that its partitions have the planned replicas.
+        file: Option<PathBuf>,
+    },
+    /// Set or change the throttle of the reassignments in progress.
+    Throttle {
+        /// Bytes per second for each broker, such as 50MB.
+        #[arg(value_parser = parse_rate)]
+        rate: u64,
+    },
+    /// Cancel reassignments and remove their throttle. The partitions return to their original replicas.
+    #[group(required = true, multiple = false)]
+    Cancel {
+        /// Cancel the reassignments of this plan.
+        file: Option<PathBuf>,
+        /// Cancel those of this topic, or of some partitions such as orders:0,2. May be repeated.
+        #[arg(long, value_name = SELECTION, value_parser = parse_selection)]
+        topic: Vec<TopicSelection>,
+        /// Cancel all reassignments.
+        #[arg(long)]
+        all: bool,
+    },
+}
+
+/// The purpose of a plan.
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct Goal {
+    /// Give these brokers their share of the replicas.
+    #[arg(long, value_name = "ID,…", value_delimiter = ',')]
+    add_broker: Vec<i32>,
+    /// Move all replicas off these brokers.
+    #[arg(long, value_name = "ID,…", value_delimiter = ',')]
+    drain_broker: Vec<i32>,
+    /// Even out the numbers of replicas of all live brokers.
+    #[arg(long)]
+    balance: bool,
+}
+
+/// Options of `tidemark reassign start`.
+#[derive(Debug, Args)]
+pub struct Start {
+    /// The plan, or - for standard input.
+    file: PathBuf,
+    /// Limit the copying of each broker to this many bytes per second, such as 50MB.
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    throttle: Option<u64>,
+    /// First write a plan that restores the current replicas to this file, which must not exist.
+    #[arg(long, value_name = "FILE")]
+    rollback_file: Option<PathBuf>,
+    /// Return at once. Use `tidemark reassign wait` later, which also removes the throttle.
+    #[arg(long)]
+    no_wait: bool,
+}
+
+/// Runs the subcommand.
+pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    let command = options.command.as_ref().unwrap_or(&Command::List);
+    let file = match command {
+        Command::Start(Start { file, .. }) => Some(file),
+        Command::Wait { file } | Command::Cancel { file, .. } => file.as_ref(),
+        _ => None,
+    };
+    let plan = file.map(|path| file::read(path)).transpose()?;
+    options.bootstrap.run(arguments, "tidemark-reassign", |rt, target| async move {
+        let admin = &mut target.connect(&rt).await?;
+        let report = match command {
+            Command::List => list(admin).await?,
+            Command::Plan { goal, topic } => {
+                return bootstrap::print(&file::format(&generate(admin, goal, topic).await?));
+            }
+            Command::Start(options) => start(&rt, admin, options, plan.unwrap_or_default()).await?,
+            Command::Wait { .. } => wait(&rt, admin, plan).await?,
+            Command::Throttle { rate } => throttle(admin, *rate).await?,
+            Command::Cancel { topic, .. } => cancel(admin, plan, topic).await?,
+        };
+        options.output.print(report)
+    })
+}
+
+async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+    let reassignments = admin.reassignments().await?;
+    let progress = admin.reassignment_progress(&reassignments).await?;
+    let mut table = Table::new(["TOPIC", "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "TOTAL"]);
+    let mut objects = Vec::new();
+    for (at, copy) in reassignments.iter().zip(progress) {
+        let [target, adding, removing] = [&at.target(), &at.adding, &at.removing].map(|ids| comma_list(ids));
+        let [copied, total] = [copy.copied_bytes, copy.total_bytes].map(format_size);
+        table.row([
+            &at.partition.topic,
+            &at.partition.partition,
+            &target,
+            &adding,
+            &removing,
+            &copied,
+            &total,
+        ]);
+        let fields = json!({
+            "target": at.target(), "adding": at.adding, "removing": at.removing,
+            "copied_bytes": copy.copied_bytes, "total_bytes": copy.total_bytes,
+        });
+        objects.push(partition_json(&at.partition, fields));
+    }
+    let text =
+        if objects.is_empty() { "no reassignment is in progress\n".to_owned() } else { table.render() };
+    Ok(Report::new(text, objects.into()))
+}
+
+/// Generates a plan, and summarizes it on standard error.
+async fn generate(
+    admin: &mut Admin<TokioRuntime>,
+    goal: &Goal,
+    selections: &[TopicSelection],
+) -> Result<Assignment, Exit> {
+    let mut current = settled_assignment(admin).await?;
+    if !selections.is_empty() {
+        let selected = admin.selected_partitions(selections).await?;
+        current.retain(|at, _| selected.binary_search(at).is_ok());
+    }
+    let goal = match goal {
+        Goal { balance: true, .. } => PlanGoal::Balance,
+        Goal { add_broker, .. } if !add_broker.is_empty() => PlanGoal::Add(add_broker.clone()),
+        Goal { drain_broker, .. } => PlanGoal::Drain(drain_broker.clone()),
+    };
+    let brokers = admin.brokers().await?;
+    let plan =
+        plan_reassignment(&current, &brokers, &goal).map_err(|error| Exit::Client(error.to_string()))?;
+
+    let mut counts: BTreeMap<i32, [usize; 2]> = brokers.iter().map(|broker| (broker.id, [0, 0])).collect();
+    let mut copies = 0;
+    for (at, before) in &current {
+        let after = plan.get(at).unwrap_or(before);
+        before.iter().for_each(|id| counts.entry(*id).or_default()[0] += 1);
+        after.iter().for_each(|id| counts.entry(*id).or_default()[1] += 1);
+        copies += after.iter().filter(|id| !before.contains(id)).count();
+    }
+    let mut table = Table::new(["BROKER", "REPLICAS", "PLANNED"]);
+    counts.iter().for_each(|(id, [before, after])| table.row([id, before, after]));
+    eprint!("{}", table.render());
+    eprintln_escaped!("the plan moves {} of {}", count(copies, "replica"), count(plan.len(), "partition"));
+    Ok(plan)
+}
+
+/// The replicas that each partition has once the reassignments in progress are complete.
+async fn settled_assignment(admin: &mut Admin<TokioRuntime>) -> Result<Assignment, Exit> {
+    // In this order, a reassignment that completes between the two requests has the same result.
+    let reassignments = admin.reassignments().await?;
+    let mut assignment = assignment_of(&admin.topics().await?);
+    assignment.extend(reassignments.iter().map(|at| (at.partition.clone(), at.target())));
+    Ok(assignment)
+}
+
+async fn start(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    options: &Start,
+    mut plan: Assignment,
+) -> Result<Report, Exit> {
+    let reassignments = admin.reassignments().await?;
+    let mut current = assignment_of(&admin.topics().await?);
+    current.extend(reassignments.iter().map(|at| (at.partition.clone(), at.original())));
+    current.retain(|at, _| plan.contains_key(at));
+    check(admin, &current, &plan).await?;
+    if let Some(path) = &options.rollback_file {
+        file::write_new(path, &current)?;
+    }
+    if let Some(rate) = options.throttle {
+        admin.throttle_reassignment(&current, &plan, rate).await?;
+    }
+    let topics = topics_of(plan.keys());
+    let starting = bootstrap::with_progress(rt, bootstrap::waiting_for_controller, admin.reassign(&plan));
+    let (started, mut failures) = split_failures(starting.await?);
+    let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect();
+    plan.retain(|at, _| started.contains(at));
+    if options.no_wait {
+        let line =
+            format!("started {}: follow with `tidemark reassign wait`", count(plan.len(), "reassignment"));
+        return Ok(Report::lines([line], json!({"started": assignment_json(&plan)})).with_failures(failures));
+    }
+    let mut report = progress::follow(rt, admin, plan).await?;
+    if options.throttle.is_some() {
+        admin.remove_reassignment_throttle(&topics).await?;
+    }
+    failures.append(&mut report.failures);
+    Ok(report.with_failures(failures))
+}
+
+/// Checks a plan against the cluster, so that a mistake in it starts no reassignment at all.
+async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
+    let registered: BTreeSet<i32> = admin.brokers().await?.iter().map(|broker| broker.id).collect();
+    let invalid = |why: String| Exit::Client(format!("{why}; no reassignment was started"));
+    let mut resized = 0;
+    for (at, replicas) in plan {
+        let before = current.get(at).ok_or_else(|| {
+            invalid(format!("partition {} of topic {:?} does not exist", at.partition, at.topic))
+        })?;
+        if let Some(id) = replicas.iter().find(|id| !registered.contains(id) && !before.contains(id)) {
+            return Err(invalid(format!("the plan puts {at} on broker {id}, which is not registered")));
+        }
+        resized += usize::from(before.len() != replicas.len());
+    }
+    if resized > 0 {
+        eprintln_escaped!("the plan changes the replication factor of {}", count(resized, "partition"));
+    }
+    Ok(())
+}
+
+async fn wait(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    plan: Option<Assignment>,
+) -> Result<Report, Exit> {
+    let (plan, topics) = match plan {
+        Some(plan) => (plan.clone(), topics_of(plan.keys())),
+        None => {
+            let reassignments = admin.reassignments().await?;
+            let targets = reassignments.iter().map(|at| (at.partition.clone(), at.target())).collect();
+            // Reassignments that are already complete may have left a throttle on any topic.
+            (targets, admin.topics().await?.into_iter().map(|topic| topic.name).collect())
+        }
+    };
+    let report = progress::follow(rt, admin, plan).await?;
+    admin.remove_reassignment_throttle(&topics).await?;
+    Ok(report)
+}
+
+async fn throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<Report, Exit> {
+    if admin.reassignments().await?.is_empty() {
+        return Err(Exit::Client("no reassignment is in progress".to_owned()));
+    }
+    admin.throttle_reassignment(&Assignment::new(), &Assignment::new(), rate).await?;
+    let line = format!("the throttle is {}/s for each broker", format_size(rate));
+    Ok(Report::lines([line], json!({"bytes_per_second": rate})))
+}
+
+async fn cancel(
+    admin: &mut Admin<TokioRuntime>,
+    plan: Option<Assignment>,
+    selections: &[TopicSelection],
+) -> Result<Report, Exit> {
+    let mut running: Vec<TopicPartition> =
+        admin.reassignments().await?.into_iter().map(|at| at.partition).collect();
+    let selected = match (plan, selections) {
+        (Some(plan), _) => plan.into_keys().collect(),
+        (None, []) => running.clone(),
+        (None, selections) => admin.selected_partitions(selections).await?,
+    };
+    running.retain(|at| selected.binary_search(at).is_ok());
+    let (cancelled, failures) = split_failures(admin.cancel_reassignments(&running).await?);
+    admin.remove_reassignment_throttle(&topics_of(&selected)).await?;
+    let objects: Value = cancelled.iter().map(|(at, ())| partition_json(at, json!({}))).collect();
+    let line = format!("cancelled {}", count(cancelled.len(), "reassignment"));
+    Ok(Report::lines([line], json!({"cancelled": objects})).with_failures(failures))
+}
+
+/// The topics of sorted partitions.
+pub fn topics_of<'a>(partitions: impl IntoIterator<Item = &'a TopicPartition>) -> Vec<String> {
+    let mut topics: Vec<String> = partitions.into_iter().map(|at| at.topic.clone()).collect();
+    topics.dedup();
+    topics
+}
+
+pub fn assignment_json(assignment: &Assignment) -> Value {
+    assignment.iter().map(|(at, replicas)| partition_json(at, json!({"replicas": replicas}))).collect()
+}
+
+/// Parses bytes per second, with an optional decimal or binary unit.
+fn parse_rate(text: &str) -> Result<u64, String> {
+    let text = text.trim().to_ascii_lowercase();
+    let text = text.strip_suffix("/s").unwrap_or(&text);
+    let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
+    let factor = match unit {
+        "" | "b" => Some(1.0),
+        "k" | "kb" => Some(1e3),
+        "m" | "mb" => Some(1e6),
+        "g" | "gb" => Some(1e9),
+        "kib" => Some(f64::from(1 << 10)),
+        "mib" => Some(f64::from(1 << 20)),
+        "gib" => Some(f64::from(1 << 30)),
+        _ => None,
+    };
+    let rate = number.trim().parse::<f64>().ok().zip(factor).map(|(number, factor)| number * factor);
+    let rate = rate.filter(|rate| (1.0..1e18).contains(rate));
+    rate.map(|rate| rate.round() as u64)
+        .ok_or("expected bytes per second, such as 50000000, 50MB or 48MiB".to_owned())
+}
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;

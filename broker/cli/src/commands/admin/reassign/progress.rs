@@ -1,0 +1,177 @@
+//! Follows reassignments until they complete, with a progress bar on a terminal and occasional lines
+//! elsewhere.
+
+use super::{assignment_json, topics_of};
+use crate::commands::admin::report::{Report, comma_list, count, format_duration, format_size};
+use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use client::admin::{Admin, AdminError, Assignment, CopyProgress, TopicPartition, assignment_of};
+use model::time::{Duration, Instant};
+use runtime::Runtime;
+use runtime_tokio::TokioRuntime;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The time between two progress lines if standard error is not a terminal.
+const LINE_INTERVAL: Duration = Duration::from_secs(10);
+/// The time that a broker's metadata may take to show a change that the controller has made.
+const METADATA_DELAY_MAX: Duration = Duration::from_secs(3);
+/// The time for which the command reconnects if its broker fails.
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
+const BAR_WIDTH: usize = 20;
+
+/// The state of a plan.
+struct Progress {
+    partitions: usize,
+    running: usize,
+    /// The last sizes of each partition that the command has seen in progress.
+    copies: BTreeMap<TopicPartition, CopyProgress>,
+}
+
+/// Waits until no partition of `plan` is being reassigned. Reports a failure for each partition that then has
+/// other replicas, because its reassignment was cancelled or replaced.
+pub async fn follow(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    mut plan: Assignment,
+) -> Result<Report, Exit> {
+    let mut progress = Progress { partitions: plan.len(), running: 0, copies: BTreeMap::new() };
+    let mut display = Display::new(rt.now());
+    let (mut last_response, mut last_running) = (rt.now(), rt.now());
+    let actual = loop {
+        match poll(admin, &plan, &mut progress).await {
+            Ok(None) => {
+                (last_response, last_running) = (rt.now(), rt.now());
+                display.show(&progress, rt.now());
+            }
+            Ok(Some(actual)) => {
+                last_response = rt.now();
+                let is_as_planned = plan.iter().all(|(at, replicas)| actual.get(at) == Some(replicas));
+                if is_as_planned || rt.now() >= last_running + METADATA_DELAY_MAX {
+                    break actual;
+                }
+            }
+            Err(error) if error.is_denied() || rt.now() >= last_response + RECONNECT_TIMEOUT => {
+                return Err(Exit::Client(format!("{}; the reassignments continue", Exit::from(error))));
+            }
+            Err(_) => {
+                if let Ok(connected) = admin.connect_again().await {
+                    *admin = connected;
+                }
+            }
+        }
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
+    };
+    drop(display);
+
+    let mut failures = Vec::new();
+    plan.retain(|at, planned| {
+        match actual.get(at) {
+            Some(replicas) if replicas == planned => return true,
+            Some(replicas) => {
+                failures.push(format!(
+                    "{at} has the replicas {}, not {}",
+                    comma_list(replicas),
+                    comma_list(planned)
+                ));
+            }
+            None => failures.push(format!("partition {at} does not exist")),
+        }
+        false
+    });
+    let line = format!("completed {}", count(plan.len(), "reassignment"));
+    Ok(Report::lines([line], json!({"completed": assignment_json(&plan)})).with_failures(failures))
+}
+
+/// Updates `progress`. If no reassignment of the plan is running, returns the replicas of its topics.
+async fn poll(
+    admin: &mut Admin<TokioRuntime>,
+    plan: &Assignment,
+    progress: &mut Progress,
+) -> Result<Option<Assignment>, AdminError> {
+    let mut running = admin.reassignments().await?;
+    running.retain(|at| plan.contains_key(&at.partition));
+    if running.is_empty() {
+        let topics = admin.topics_named(&topics_of(plan.keys())).await?;
+        return Ok(Some(assignment_of(&topics.into_values().flatten().collect::<Vec<_>>())));
+    }
+    let copies = admin.reassignment_progress(&running).await?;
+    // The partitions that are no longer listed are complete.
+    progress.copies.values_mut().for_each(|copy| copy.copied_bytes = copy.total_bytes);
+    progress.running = running.len();
+    progress.copies.extend(running.into_iter().map(|at| at.partition).zip(copies));
+    Ok(None)
+}
+
+impl Progress {
+    fn copied_bytes(&self) -> u64 {
+        self.copies.values().map(|copy| copy.copied_bytes).sum()
+    }
+
+    /// One line that fits in 80 columns. `bytes_per_second` is 0 if it is unknown.
+    fn line(&self, bytes_per_second: f64) -> String {
+        let (copied, total) =
+            (self.copied_bytes(), self.copies.values().map(|copy| copy.total_bytes).sum::<u64>());
+        let (complete, partitions) = (self.partitions - self.running, self.partitions);
+        let fraction =
+            if total > 0 { copied as f64 / total as f64 } else { complete as f64 / partitions as f64 };
+        let bar = "#".repeat((fraction * BAR_WIDTH as f64) as usize);
+        let percent = ((fraction * 100.0) as u32).min(99);
+        let mut line = format!(
+            "[{bar:-<BAR_WIDTH$}] {percent}% of {}, {complete}/{partitions} partitions",
+            format_size(total)
+        );
+        if bytes_per_second > 0.0 && copied < total {
+            line += &format!(
+                ", {} left",
+                format_duration(((total - copied) as f64 / bytes_per_second * 1e3) as u64)
+            );
+        }
+        line
+    }
+}
+
+/// Writes progress to standard error. Dropping it erases the bar.
+struct Display {
+    is_terminal: bool,
+    next_line: Instant,
+    /// The time and the copied bytes at the first update.
+    first: Option<(Instant, u64)>,
+}
+
+impl Display {
+    fn new(now: Instant) -> Display {
+        Display { is_terminal: io::stderr().is_terminal(), next_line: now, first: None }
+    }
+
+    fn show(&mut self, progress: &Progress, now: Instant) {
+        if self.first.is_none() && self.is_terminal {
+            eprintln_escaped!(
+                "after Ctrl-C the reassignments continue; resume with `tidemark reassign wait`"
+            );
+        }
+        let (since, copied_then) = *self.first.get_or_insert((now, progress.copied_bytes()));
+        let seconds = (now - since).as_secs_f64().max(POLL_INTERVAL.as_secs_f64());
+        let line = progress.line(progress.copied_bytes().saturating_sub(copied_then) as f64 / seconds);
+        if self.is_terminal {
+            eprint!("\r{line}\x1b[K");
+        } else if now >= self.next_line {
+            eprintln!("{line}");
+            self.next_line = now + LINE_INTERVAL;
+        }
+    }
+}
+
+impl Drop for Display {
+    fn drop(&mut self) {
+        if self.is_terminal && self.first.is_some() {
+            eprint!("\r\x1b[K");
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "progress_test.rs"]
+mod tests;

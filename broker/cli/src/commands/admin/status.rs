@@ -1,0 +1,163 @@
+//! `tidemark status`: a one-screen summary of a cluster. It counts healthy partitions and lists unhealthy
+//! ones.
+
+use super::report::{Output, count, format_size, json_document, waiting_for_brokers};
+use crate::arguments::Arguments;
+use crate::commands::bootstrap::{self, Bootstrap, Target};
+use crate::exit::Exit;
+use clap::Args;
+use client::admin::PartitionDescription;
+use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
+use model::text::escape;
+use runtime_tokio::TokioRuntime;
+use serde_json::{Value, json};
+use std::fmt::Write as _;
+
+/// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
+const LINES_MAX: usize = 10;
+
+/// Options of `tidemark status`.
+#[derive(Debug, Args)]
+pub struct Status {
+    #[command(flatten)]
+    pub bootstrap: Bootstrap,
+
+    #[command(flatten)]
+    pub output: Output,
+}
+
+/// Prints the cluster's status.
+pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    options.bootstrap.run(arguments, "tidemark-status", |rt, target| status(rt, target, options.output))
+}
+
+async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
+    let status = bootstrap::with_progress(&rt, waiting_for_brokers, admin.status()).await?;
+    bootstrap::print(&if output.is_json() { json_document(&to_json(&status)) } else { render(&status) })?;
+    if status.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+}
+
+/// Unlike the text, the JSON has all unhealthy partitions and all groups.
+fn to_json(status: &ClusterStatus) -> Value {
+    let partitions =
+        || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
+    let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
+        json!({
+            "broker": id, "address": endpoint.as_ref().map(ToString::to_string), "stored_bytes": bytes,
+            "leaders": partitions().filter(|(_, at)| at.leader == Some(*id)).count(),
+            "replicas": partitions().filter(|(_, at)| at.replicas.contains(id)).count(),
+        })
+    };
+    let unhealthy = partitions().filter(|(_, at)| at.is_offline_or_under_replicated()).map(|(topic, at)| {
+        json!({
+            "topic": topic, "partition": at.index, "leader": at.leader, "replicas": at.replicas,
+            "isr": at.in_sync, "under_min_isr": status.is_under_min_isr(topic, at),
+        })
+    });
+    let group = |GroupStatus { name, state, members, lag }: &GroupStatus| json!({"group": name, "state": state, "members": members, "lag": lag});
+    json!({
+        "cluster_id": status.cluster_id, "healthy": status.is_healthy(), "controller": status.controller,
+        "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
+        "brokers": status.brokers.iter().map(broker).collect::<Value>(),
+        "unhealthy_partitions": unhealthy.collect::<Value>(),
+        "groups": status.groups.iter().map(group).collect::<Value>(),
+    })
+}
+
+fn render(status: &ClusterStatus) -> String {
+    let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
+    let mut output = String::new();
+    let mut line =
+        |line: String| writeln!(output, "{}", escape(&line)).expect("writing to a string cannot fail");
+    let cluster = cluster_id.as_deref().unwrap_or("(no ID)");
+    line(match controller {
+        Some(id) => format!("cluster {cluster}, active controller {id}"),
+        None => {
+            format!("cluster {cluster}, no active controller: a majority of the controllers must be running")
+        }
+    });
+    if !behind.is_empty() {
+        line(format!("controllers that are offline or lagging: {}", list(behind)));
+    }
+    line(String::new());
+    line(format!("{:<8}{:<28}{:>8}{:>10}{:>12}", "broker", "address", "leads", "replicas", "stored"));
+    let partitions = || {
+        topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
+    };
+    for BrokerStatus { id, endpoint, bytes } in brokers {
+        let leads = partitions().filter(|(_, partition)| partition.leader == Some(*id)).count();
+        let replicas = partitions().filter(|(_, partition)| partition.replicas.contains(id)).count();
+        let address = endpoint.as_ref().map_or("away".to_owned(), ToString::to_string);
+        let stored = bytes.map_or("no response".to_owned(), format_size);
+        line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
+    }
+    line(String::new());
+    let mut unhealthy: Vec<_> =
+        partitions().filter(|(_, partition)| partition.is_offline_or_under_replicated()).collect();
+    let is_below_min_isr = |name: &str, partition: &PartitionDescription| {
+        partition.leader.is_some() && status.is_under_min_isr(name, partition)
+    };
+    // List offline partitions first, then those below `min.insync.replicas`.
+    unhealthy
+        .sort_by_key(|(name, partition)| (partition.leader.is_some(), !is_below_min_isr(name, partition)));
+    let (topics, all) = (count(topics.len(), "topic"), count(partitions().count(), "partition"));
+    line(match unhealthy.len() {
+        // Without an active controller, the ISRs do not reflect later broker failures.
+        0 if controller.is_none() => {
+            format!("{topics}, {all}: all replicas were in sync when a controller was last active")
+        }
+        0 if !behind.is_empty() => {
+            format!("{topics}, {all}: in sync, but a controller is offline or lagging")
+        }
+        0 => format!("{topics}, {all}: all replicas are in sync"),
+        unhealthy => format!("{topics}, {all}, {unhealthy} offline or under-replicated:"),
+    });
+    for (name, partition) in unhealthy.iter().take(LINES_MAX) {
+        let min_isr_warning = if is_below_min_isr(name, partition) {
+            "; below min.insync.replicas: rejects acks=all"
+        } else {
+            ""
+        };
+        line(format!("  {name}-{}: {}{min_isr_warning}", partition.index, describe_problem(partition)));
+    }
+    overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
+    line(String::new());
+    line(match groups.len() {
+        0 => "no groups".to_owned(),
+        _ => format!("{:<36}{:<22}{:>8}{:>12}", "group", "state", "members", "lag"),
+    });
+    let mut groups: Vec<&GroupStatus> = groups.iter().collect();
+    groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
+    for GroupStatus { name, state, members, lag } in groups.iter().take(LINES_MAX) {
+        // Escaped before it is padded, so that the columns line up.
+        let name = escape(name);
+        line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));
+    }
+    overflow_line(groups.len()).into_iter().for_each(&mut line);
+    output
+}
+
+/// The line that counts the entries beyond [`LINES_MAX`].
+fn overflow_line(all: usize) -> Option<String> {
+    all.checked_sub(LINES_MAX).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
+}
+
+/// Describes the problem of an unhealthy partition.
+fn describe_problem(partition: &PartitionDescription) -> String {
+    match partition.leader {
+        None => "no leader".to_owned(),
+        Some(leader) => {
+            format!("leader {leader}, not in sync: {}", list(&partition.missing().collect::<Vec<_>>()))
+        }
+    }
+}
+
+fn list(ids: &[i32]) -> String {
+    ids.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+#[path = "status_test.rs"]
+mod tests;

@@ -1,0 +1,163 @@
+//! `tidemark topics offsets` and `delete-records`. A deletion is a preview unless `--execute` is given.
+
+use crate::commands::admin::report::{Report, Table, optional, partition_json, split_failures};
+use crate::commands::admin::selection::{SELECTION, parse_selection};
+use crate::exit::Exit;
+use crate::times;
+use clap::{Args, value_parser};
+use client::admin::{Admin, OffsetRange, OffsetSpec, TopicPartition, TopicSelection};
+use runtime_tokio::TokioRuntime;
+use serde_json::json;
+use std::collections::BTreeMap;
+
+/// Options of `tidemark topics offsets`.
+#[derive(Debug, Args)]
+pub struct Offsets {
+    /// Topics, or some partitions such as orders:0,2. Defaults to all topics.
+    #[arg(value_name = SELECTION, value_parser = parse_selection)]
+    topics: Vec<TopicSelection>,
+
+    /// Also show the first offset at or after a time, such as 2026-03-01T12:00:00Z or -2h.
+    #[arg(long, value_name = "TIME", value_parser = times::parse, allow_hyphen_values = true)]
+    time: Option<i64>,
+}
+
+/// Options of `tidemark topics delete-records`.
+#[derive(Debug, Args)]
+pub struct DeleteRecords {
+    /// A topic, or some partitions such as orders:0,2.
+    #[arg(value_name = SELECTION, value_parser = parse_selection)]
+    topic: TopicSelection,
+
+    #[command(flatten)]
+    bound: Bound,
+
+    /// Delete the records. This cannot be undone.
+    #[arg(long)]
+    execute: bool,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+struct Bound {
+    /// Delete the records before this offset.
+    #[arg(long, value_name = "OFFSET", value_parser = value_parser!(i64).range(0..))]
+    before_offset: Option<i64>,
+    /// Delete up to the first record at or after a time, such as 2026-03-01T12:00:00Z or -2h.
+    #[arg(long, value_name = "TIME", value_parser = times::parse, allow_hyphen_values = true)]
+    before_time: Option<i64>,
+    /// Delete all records.
+    #[arg(long)]
+    all: bool,
+}
+
+pub async fn offsets(admin: &mut Admin<TokioRuntime>, options: &Offsets) -> Result<Report, Exit> {
+    let partitions: Vec<TopicPartition> = match options.topics.as_slice() {
+        [] => admin.topics().await?.iter().flat_map(|topic| topic.topic_partitions()).collect(),
+        selections => admin.selected_partitions(selections).await?,
+    };
+    let (ranges, mut failures) = split_failures(admin.offset_ranges(&partitions).await?);
+    let available: Vec<TopicPartition> = ranges.iter().map(|(at, _)| at.clone()).collect();
+    let mut lookup = async |spec| {
+        let (listed, failed) = split_failures(admin.list_offsets(&available, spec).await?);
+        failures.extend(failed);
+        let found = listed.into_iter().filter_map(|(at, listed)| Some((at, listed?.offset)));
+        Ok::<BTreeMap<TopicPartition, i64>, Exit>(found.collect())
+    };
+    let stable = lookup(OffsetSpec::LastStable).await?;
+    let by_time = match options.time {
+        Some(ms) => Some(lookup(OffsetSpec::Timestamp(ms)).await?),
+        None => None,
+    };
+
+    let mut plain = Table::new(["TOPIC", "PARTITION", "START", "STABLE", "END"]);
+    let mut timed = Table::new(["TOPIC", "PARTITION", "START", "STABLE", "END", "AT-TIME"]);
+    let mut objects = Vec::new();
+    for (at, OffsetRange { start, end }) in &ranges {
+        // The leader reported it later than the end offset.
+        let stable = stable.get(at).map(|stable| stable.min(end));
+        let mut fields = json!({"start_offset": start, "last_stable_offset": stable, "end_offset": end});
+        match &by_time {
+            None => plain.row([&at.topic, &at.partition, start, &optional(stable), end]),
+            Some(by_time) => {
+                timed.row([
+                    &at.topic,
+                    &at.partition,
+                    start,
+                    &optional(stable),
+                    end,
+                    &optional(by_time.get(at)),
+                ]);
+                fields["offset_at_time"] = json!(by_time.get(at));
+            }
+        }
+        objects.push(partition_json(at, fields));
+    }
+    let text = if by_time.is_some() { timed.render() } else { plain.render() };
+    Ok(Report::new(text, objects.into()).with_failures(failures))
+}
+
+pub async fn delete_records(
+    admin: &mut Admin<TokioRuntime>,
+    options: &DeleteRecords,
+) -> Result<Report, Exit> {
+    let partitions = admin.selected_partitions(std::slice::from_ref(&options.topic)).await?;
+    let (ranges, failures) = split_failures(admin.offset_ranges(&partitions).await?);
+    fail_before_deleting(failures)?;
+    let ranges: BTreeMap<TopicPartition, OffsetRange> = ranges.into_iter().collect();
+    let mut starts = new_starts(admin, &ranges, &options.bound).await?;
+    let mut failures = Vec::new();
+    if options.execute {
+        let deleted;
+        (deleted, failures) = split_failures(admin.delete_records(&starts).await?);
+        starts = deleted.into_iter().collect();
+    }
+
+    let mut table = Table::new(["TOPIC", "PARTITION", "START", "NEW-START", "END"]);
+    let (mut objects, mut removed) = (Vec::new(), 0);
+    for (at, new) in &starts {
+        let OffsetRange { start, end } = ranges[at];
+        removed += i128::from(new - start);
+        table.row([&at.topic, &at.partition, &start, new, &end]);
+        let fields = json!({"old_start_offset": start, "new_start_offset": new, "end_offset": end});
+        objects.push(partition_json(at, fields));
+    }
+    let outcome = match options.execute {
+        true => format!("deleted the records at {removed} offsets"),
+        false => format!("preview: add --execute to delete the records at {removed} offsets"),
+    };
+    let json = json!({"executed": options.execute, "partitions": objects});
+    Ok(Report::new(format!("{}\n{outcome}\n", table.render()), json).with_failures(failures))
+}
+
+/// The log start offset that each partition gets. It is never beyond the end in `ranges`, so that records
+/// which arrive during the command stay.
+async fn new_starts(
+    admin: &mut Admin<TokioRuntime>,
+    ranges: &BTreeMap<TopicPartition, OffsetRange>,
+    bound: &Bound,
+) -> Result<BTreeMap<TopicPartition, i64>, Exit> {
+    let mut by_time = BTreeMap::new();
+    if let Some(ms) = bound.before_time {
+        let partitions: Vec<TopicPartition> = ranges.keys().cloned().collect();
+        let (listed, failures) =
+            split_failures(admin.list_offsets(&partitions, OffsetSpec::Timestamp(ms)).await?);
+        fail_before_deleting(failures)?;
+        by_time.extend(listed.into_iter().filter_map(|(at, listed)| Some((at, listed?.offset))));
+    }
+    let mut starts = BTreeMap::new();
+    for (at, OffsetRange { start, end }) in ranges {
+        if let Some(offset) = bound.before_offset.filter(|offset| offset > end) {
+            fail_before_deleting(vec![format!("{at} ends at offset {end}, before {offset}")])?;
+        }
+        let wanted = bound.before_offset.or(by_time.get(at).copied()).unwrap_or(*end);
+        starts.insert(at.clone(), wanted.clamp(*start, *end));
+    }
+    Ok(starts)
+}
+
+fn fail_before_deleting(failures: Vec<String>) -> Result<(), Exit> {
+    failures
+        .first()
+        .map_or(Ok(()), |failure| Err(Exit::Client(format!("{failure}; no records were deleted"))))
+}

@@ -1,0 +1,361 @@
+//! `tidemark produce`: writes each line of standard input to a topic as a record, or the records of a CSV
+//! or JSON file.
+
+mod ack_gaps;
+pub(crate) mod file;
+mod input;
+mod record;
+mod report;
+mod stdin_lines;
+mod transactions;
+
+use super::bootstrap;
+use super::bootstrap::{Bootstrap, Target};
+use super::consume;
+use crate::arguments::Arguments;
+use crate::commands::consume::output::Output;
+use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use crate::separator::Separator;
+use crate::signals::Signals;
+use clap::{Args, ValueEnum};
+use client::admin::Admin;
+use client::producer::{Acks, Compression, Producer, ProducerConfig, Record, TransactionConfig};
+use file::FileOptions;
+use input::{Input, Item};
+use model::time::Duration;
+use record::RecordOptions;
+use report::{DeliveryResult, Report};
+use runtime::Runtime;
+use runtime_tokio::TokioRuntime;
+use std::io::IsTerminal;
+use stdin_lines::Reservation;
+use tokio::sync::mpsc;
+
+/// Capacity of the channel for delivery results.
+const RESULTS_MAX: usize = 1_024;
+/// Timeout for the auto-creation of the topic.
+pub const TOPIC_CREATION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A line of up to this many bytes is always sent, and the broker decides whether the topic allows it.
+const LINE_BYTES_MIN: usize = 1 << 20;
+/// The same limit for a compressed line. It is higher because `max.message.bytes` applies to the compressed
+/// batch. It also applies when the broker does not describe the topic.
+const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
+/// An upper bound on the bytes that a record takes in a batch besides its key and value.
+const RECORD_OVERHEAD: usize = 64;
+
+/// Shown at the end of `--help`.
+const EXAMPLES: &str = "\
+Examples:
+  echo alice:1 | tidemark produce scores -K : -H source=shop     a record with a key and a header
+  echo alice: | tidemark produce scores -K : -Z                  a tombstone for that key
+  tidemark produce scores -f '%T,%k,%s' < scores.txt             a timestamp and a key on each line
+  tidemark produce images --one-record < logo.png                a whole file as one record";
+
+/// Options of `tidemark produce`.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Produce {
+    /// The topic to write to.
+    pub topic: String,
+
+    #[command(flatten)]
+    pub bootstrap: Bootstrap,
+
+    /// Write to this partition. By default the key selects the partition, and records without a key go to
+    /// any.
+    #[arg(short, long, value_name = "N")]
+    pub partition: Option<i32>,
+
+    /// Split each line into key and value at this separator, and skip empty lines. By default the whole line
+    /// is the value. Escapes: \t, \r, \0, \\, \xHH and \uHHHH.
+    #[arg(short = 'K', long, value_name = "TEXT", value_parser = Separator::parse)]
+    pub key_separator: Option<Separator>,
+
+    /// Split lines at LF only, and keep every other byte. By default CRLF and CR also end a line, as in
+    /// Kafka's console producer, and a leading byte order mark is dropped.
+    #[arg(long)]
+    pub keep_bytes: bool,
+
+    /// Acknowledgements required before a record counts as delivered.
+    #[arg(
+        long,
+        alias = "request-required-acks",
+        value_enum,
+        default_value = "all",
+        allow_negative_numbers = true
+    )]
+    pub acks: Acknowledgements,
+
+    /// Disable idempotence (enable.idempotence=false), so that retries may duplicate or reorder records.
+    /// Implied by --acks 0 and --acks 1.
+    #[arg(long)]
+    pub no_idempotence: bool,
+
+    /// Compression codec for record batches.
+    #[arg(short = 'z', long, alias = "compression-codec", value_enum, default_value = "none")]
+    pub compression_type: Codec,
+
+    /// Time to wait for more records before sending a batch (linger.ms).
+    #[arg(long, value_name = "MS", default_value_t = 5)]
+    pub linger_ms: u64,
+
+    /// Maximum size of a batch for one partition (batch.size).
+    #[arg(long, value_name = "BYTES", default_value_t = 16_384, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
+    pub batch_size: u32,
+
+    /// Time limit for delivering a record, including retries (delivery.timeout.ms).
+    #[arg(long, value_name = "MS", default_value_t = 120_000)]
+    pub delivery_timeout_ms: u64,
+
+    /// Print the number of delivered records and the longest time without an acknowledgement while records
+    /// were in flight. Also print each such gap of 200 ms or more when it ends. Useful for measuring a
+    /// failover.
+    #[arg(long)]
+    pub report_gaps: bool,
+
+    /// Write all input in one transaction, which commits at the end of the input (transactional.id). An
+    /// invalid line, an undelivered record or a signal aborts it. Fences other producers with this id.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["no_idempotence", "report_gaps"])]
+    pub transactional_id: Option<String>,
+
+    /// Commit a transaction after every N records, instead of only at the end of the input.
+    #[arg(long, value_name = "N", requires = "transactional_id", value_parser = clap::value_parser!(u64).range(1..))]
+    pub transaction_records: Option<u64>,
+
+    /// Time after which the coordinator aborts an open transaction (transaction.timeout.ms).
+    #[arg(long, value_name = "MS", default_value_t = 60_000, requires = "transactional_id")]
+    pub transaction_timeout_ms: u64,
+
+    /// With `json`, print a line for each record: its partition and offset, or why it was not delivered.
+    #[arg(long, value_enum, value_name = "FORMAT", conflicts_with_all = ["transactional_id", "dry_run"])]
+    pub output: Option<Output>,
+
+    #[command(flatten)]
+    pub record: RecordOptions,
+
+    #[command(flatten)]
+    pub file: FileOptions,
+}
+
+/// The values of Kafka's `acks` setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Acknowledgements {
+    /// Do not wait for an acknowledgement.
+    #[value(name = "0")]
+    None,
+    /// Wait for the partition leader.
+    #[value(name = "1")]
+    Leader,
+    /// Wait for all in-sync replicas.
+    #[value(name = "all", alias = "-1")]
+    All,
+}
+
+/// Kafka's compression codecs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Codec {
+    /// No compression.
+    None,
+    Gzip,
+    Snappy,
+    Lz4,
+    Zstd,
+}
+
+impl From<Acknowledgements> for Acks {
+    fn from(acks: Acknowledgements) -> Acks {
+        match acks {
+            Acknowledgements::None => Acks::None,
+            Acknowledgements::Leader => Acks::Leader,
+            Acknowledgements::All => Acks::All,
+        }
+    }
+}
+
+impl From<Codec> for Compression {
+    fn from(codec: Codec) -> Compression {
+        match codec {
+            Codec::None => Compression::None,
+            Codec::Gzip => Compression::Gzip,
+            Codec::Snappy => Compression::Snappy,
+            Codec::Lz4 => Compression::Lz4,
+            Codec::Zstd => Compression::Zstd,
+        }
+    }
+}
+
+/// Produces until standard input ends or a signal arrives.
+pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
+    bootstrap::reject_settings(arguments)?;
+    if let Some(Separator(separator)) = &options.key_separator {
+        if separator.is_empty() {
+            return Err(Exit::Usage("--key-separator must not be empty".to_owned()));
+        }
+        if separator.contains(&b'\n') || (separator.contains(&b'\r') && !options.keep_bytes) {
+            return Err(Exit::Usage("--key-separator must not contain a line ending".to_owned()));
+        }
+    }
+    options.file.check().map_err(Exit::Usage)?;
+    if let Some(transactions) = options.transactions() {
+        transactions
+            .check(&options.config(LINE_BYTES_MIN))
+            .map_err(|error| Exit::Usage(error.to_string()))?;
+    }
+    options.bootstrap.run(arguments, "tidemark-produce", |rt, target| produce(rt, target, options))
+}
+
+async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<(), Exit> {
+    let mut admin = target.connect(&rt).await?;
+    let file = options.file.prepare(&rt, &target, &options.topic).await?;
+    if let Some(file) = file.clone().filter(|_| options.file.dry_run) {
+        return file::dry_run(file).await;
+    }
+    let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
+    let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
+    let topic = topic.map_err(|error| bootstrap::topic_error(&options.topic, &error))?;
+    consume::selected_partitions(&topic, options.partition.as_slice())?;
+    let format = stdin_lines::Format {
+        keep_bytes: options.keep_bytes,
+        bytes_max: line_bytes_max(&mut admin, options).await,
+    };
+    drop(admin);
+    if std::io::stdin().is_terminal() && file.is_none() && !options.record.one_record {
+        eprintln_escaped!(
+            "each line is written to topic {} as a record; press Ctrl-D to finish",
+            options.topic
+        );
+    }
+    let config = options.config(format.bytes_max);
+    let start_input = || match file {
+        Some(file) => Input::file(options, file, format.bytes_max),
+        None => Input::lines(options, format, topic.partitions.len()),
+    };
+    if let Some(transactions) = options.transactions() {
+        return transactions::write(rt, options, target, (config, transactions), start_input).await;
+    }
+    let producer = Producer::start_secured(&rt, target.cluster, target.security, config);
+    let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
+    let (result_sender, results) = mpsc::channel(RESULTS_MAX);
+    let mut produce_loop =
+        ProduceLoop { rt, producer, signals: Signals::listen(), results, report: Report::new(options) };
+    let input_error = produce_loop.run(start_input(), result_sender).await;
+    produce_loop.flush(input_error).await
+}
+
+/// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
+async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> usize {
+    let described = admin.topic_config(&options.topic, "max.message.bytes").await.ok().flatten();
+    let allowed = described.and_then(|text| text.trim().parse().ok()).unwrap_or(COMPRESSED_LINE_BYTES_MIN);
+    allowed.max(if options.compression_type == Codec::None {
+        LINE_BYTES_MIN
+    } else {
+        COMPRESSED_LINE_BYTES_MIN
+    })
+}
+
+/// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
+struct ProduceLoop {
+    rt: TokioRuntime,
+    producer: Producer,
+    signals: Signals,
+    results: mpsc::Receiver<DeliveryResult>,
+    report: Report,
+}
+
+impl ProduceLoop {
+    /// Sends lines until the input ends, a signal arrives or a line is invalid. Returns a message if any
+    /// input was read but not sent.
+    async fn run(
+        &mut self,
+        mut input: Input<'_>,
+        result_sender: mpsc::Sender<DeliveryResult>,
+    ) -> Option<String> {
+        loop {
+            let item = tokio::select! { biased;
+                Some(result) = self.results.recv() => {
+                    self.report.on_result(result, self.rt.now());
+                    continue;
+                }
+                item = input.next() => item?,
+                () = self.signals.next() => return input.unsent_message(false),
+            };
+            match item {
+                Item::Record(record, reservation) => {
+                    if !self.send(input.line(), record, reservation, &result_sender).await {
+                        return input.unsent_message(true);
+                    }
+                }
+                Item::TooLong(why) => self.report.too_long(input.line(), &why),
+                Item::Invalid(why) => return Some(why),
+            }
+        }
+    }
+
+    /// Passes a record to the producer once it has buffer space. The delivery result arrives later on the
+    /// channel. Returns false if a signal arrives first.
+    async fn send(
+        &mut self,
+        number: u64,
+        record: Record,
+        reservation: Reservation,
+        result_sender: &mpsc::Sender<DeliveryResult>,
+    ) -> bool {
+        let mut sending = std::pin::pin!(self.producer.send(record));
+        let delivery = loop {
+            tokio::select! { biased;
+                Some(result) = self.results.recv() => self.report.on_result(result, self.rt.now()),
+                delivery = &mut sending => break delivery,
+                () = self.signals.next() => return false,
+            }
+        };
+        self.report.sent(self.rt.now());
+        let result_sender = result_sender.clone();
+        self.rt.spawn_detached("delivery", async move {
+            let result = delivery.await;
+            // The send fails only if the command has already exited.
+            let _ = result_sender.send((number, result)).await;
+            drop(reservation);
+        });
+        true
+    }
+
+    /// Waits for the delivery results of all sent records. A signal during this wait counts as the second one
+    /// and ends it.
+    async fn flush(mut self, input_error: Option<String>) -> Result<(), Exit> {
+        let mut flushing = std::pin::pin!(self.producer.flush());
+        let mut flushed = false;
+        loop {
+            tokio::select! { biased;
+                result = self.results.recv() => match result {
+                    Some(result) => self.report.on_result(result, self.rt.now()),
+                    None => return self.report.end(input_error),
+                },
+                () = &mut flushing, if !flushed => flushed = true,
+                () = self.signals.next() => return Err(Exit::ClientInterrupted(self.report.interrupted_message(input_error))),
+            }
+        }
+    }
+}
+
+impl Produce {
+    fn transactions(&self) -> Option<TransactionConfig> {
+        let timeout = Duration::from_millis(self.transaction_timeout_ms);
+        Some(TransactionConfig { timeout, ..TransactionConfig::new(self.transactional_id.as_ref()?) })
+    }
+
+    fn config(&self, line_bytes_max: usize) -> ProducerConfig {
+        let (acks, compression) = (self.acks.into(), self.compression_type.into());
+        ProducerConfig {
+            acks,
+            idempotent: acks == Acks::All && !self.no_idempotence,
+            linger: Duration::from_millis(self.linger_ms),
+            batch_bytes: self.batch_size as usize,
+            compression,
+            request_bytes_max: line_bytes_max + RECORD_OVERHEAD + self.record.bytes_max(),
+            delivery_timeout: Duration::from_millis(self.delivery_timeout_ms),
+            ..ProducerConfig::default()
+        }
+    }
+}
