@@ -22,7 +22,7 @@
 //! It then appends only at the offset up to which it has read. If a client's append came first, it reloads.
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
-use super::partition_log::{LogTail, OffsetsLog, PendingAppend, ReloadNeeded, SentBatch};
+use super::partition_log::{CoordinatorLog, LogTail, PendingAppend, ReloadNeeded, SentBatch};
 use super::router::{Inbox, QueuedRequest, Responder};
 use super::txn_writes::TxnWrite;
 use super::write_backoff::WriteBackoff;
@@ -54,7 +54,7 @@ const LOAD_BACKOFF_MAX: Duration = Duration::from_secs(5);
 pub struct EventLoop<R, C> {
     rt: R,
     coordinator: C,
-    log: OffsetsLog,
+    log: CoordinatorLog,
     /// Maximum time for which a response waits for a commit.
     commit_timeout: Duration,
     write_backoff: WriteBackoff,
@@ -101,7 +101,7 @@ struct SentTxnWrite<Response> {
 
 impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
     /// Creates the task for the partition and leader epoch of `log`.
-    pub fn new(rt: R, coordinator: C, log: OffsetsLog, commit_timeout: Duration) -> EventLoop<R, C> {
+    pub fn new(rt: R, coordinator: C, log: CoordinatorLog, commit_timeout: Duration) -> EventLoop<R, C> {
         EventLoop { rt, coordinator, log, commit_timeout, write_backoff: WriteBackoff::default() }
     }
 

@@ -21,6 +21,6 @@ mod write_backoff;
 
 pub use coordinator::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
 pub use event_loop::EventLoop;
-pub use partition_log::OffsetsLog;
+pub use partition_log::CoordinatorLog;
 pub use router::{Inbox, PendingResponse, Router};
 pub use txn_writes::{TxnBatch, TxnWrite};

@@ -1,9 +1,10 @@
 //! Reads and appends a coordinator's records through the shard that owns the partition, in one leader epoch
 //! only.
 //!
-//! A partition of which too few replicas are in sync takes records and commits none. So what is at the end of
-//! the log may be lost, when it is read as well as when it was just written: in both cases it is waited for,
-//! for as long as this broker leads.
+//! While the ISR is smaller than `min.insync.replicas`, the high watermark does not advance, and a leader
+//! change may truncate the records above it. So the coordinator waits for the commit of the records that it
+//! has appended, and also of the uncommitted records that it has loaded. That wait has no timeout: it ends
+//! with the commit, or when this broker stops leading the partition.
 
 use super::coordinator::Loader;
 use super::txn_writes::TxnBatch;
@@ -46,7 +47,7 @@ pub(super) struct ReloadNeeded;
 
 /// One partition of an internal topic in one leader epoch.
 #[derive(Clone)]
-pub struct OffsetsLog {
+pub struct CoordinatorLog {
     shards: Shards,
     key: PartitionKey,
     /// The coordinator's leader epoch. In a later epoch, other brokers may have written to the log.
@@ -126,7 +127,7 @@ impl PendingAppend {
     /// Waits until the records are committed. Safe to drop and call again until it has completed.
     pub(super) async fn committed<R: Runtime>(
         &mut self,
-        offsets_log: &OffsetsLog,
+        log: &CoordinatorLog,
         rt: &R,
     ) -> Result<(), ReloadNeeded> {
         loop {
@@ -140,21 +141,20 @@ impl PendingAppend {
             debug!(code = %rejected.code, "the coordinator's records are not known to be committed");
             // A leader that has lost contact with its followers fails waiting produces. The records in its
             // log may still be committed.
-            self.source =
-                CommitSource::HighWatermark(offsets_log.watch(rt, rejected.appended.ok_or(ReloadNeeded)?));
+            self.source = CommitSource::HighWatermark(log.watch(rt, rejected.appended.ok_or(ReloadNeeded)?));
         }
     }
 }
 
-impl OffsetsLog {
+impl CoordinatorLog {
     /// Creates a handle that reads and writes only while this broker leads `key` in `epoch`.
     pub fn new(
         shards: Shards,
         key: PartitionKey,
         epoch: LeaderEpoch,
         compression: Compression,
-    ) -> OffsetsLog {
-        OffsetsLog { shards, key, epoch, compression }
+    ) -> CoordinatorLog {
+        CoordinatorLog { shards, key, epoch, compression }
     }
 
     /// Appends records in order, in as few batches as possible. The caller must await the commit of each
@@ -173,8 +173,8 @@ impl OffsetsLog {
         appends
     }
 
-    /// As [`OffsetsLog::append`], but only if the log ends at `end`, which then advances. It waits for the
-    /// shard after each batch, so that no batch follows a rejected one.
+    /// As [`CoordinatorLog::append`], but only if the log ends at `end`, which then advances. It waits for
+    /// the shard after each batch, so that no batch follows a rejected one.
     pub(super) async fn append_at(
         &self,
         end: &mut Offset,
@@ -307,8 +307,8 @@ impl OffsetsLog {
     }
 
     async fn offset(&self, target: Target) -> Result<Option<Offset>, ReloadNeeded> {
-        let asker = OffsetRequester::Consumer;
-        let query = OffsetQuery { slot: 0, partition: self.key, epoch: self.epoch, target, requester: asker };
+        let requester = OffsetRequester::Consumer;
+        let query = OffsetQuery { slot: 0, partition: self.key, epoch: self.epoch, target, requester };
         let (reply, response) = oneshot::channel();
         let list = ListOffsets { parts: vec![query], reply };
         self.shards.send(self.shards.shard_of(self.key), Message::ListOffsets(list)).await;
@@ -320,7 +320,7 @@ impl OffsetsLog {
         }
     }
 
-    async fn fetch(&self, from: Offset, from_whom: ServingReplicas) -> Result<PartitionRead, ReloadNeeded> {
+    async fn fetch(&self, from: Offset, served_by: ServingReplicas) -> Result<PartitionRead, ReloadNeeded> {
         let part = FetchPart {
             slot: 0,
             partition: self.key,
@@ -329,7 +329,7 @@ impl OffsetsLog {
             last: LeaderEpoch::UNKNOWN,
             bytes_max: READ_BYTES,
             replica: None,
-            served_by: from_whom,
+            served_by,
             read_committed: false,
         };
         let (reply, response) = oneshot::channel();
@@ -343,14 +343,14 @@ impl OffsetsLog {
 
     /// Waits until everything below `end` is committed, for as long as this leadership lasts.
     fn watch<R: Runtime>(&self, rt: &R, end: Offset) -> CommitWatch {
-        let (offsets_log, rt) = (self.clone(), rt.clone());
+        let (log, rt) = (self.clone(), rt.clone());
         Box::pin(async move {
             loop {
-                let committed = offsets_log.fetch(end, ServingReplicas::Leader).await?.high_watermark;
+                let committed = log.fetch(end, ServingReplicas::Leader).await?.high_watermark;
                 if committed >= end {
                     return Ok(());
                 }
-                offsets_log.wait_beyond(&rt, committed).await;
+                log.wait_beyond(&rt, committed).await;
             }
         })
     }

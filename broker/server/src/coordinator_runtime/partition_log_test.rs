@@ -10,8 +10,8 @@ use std::task::{Context, Poll, Waker};
 fn leads(result: Result<Listing, ErrorCode>) -> Poll<bool> {
     let (sender, mut inbox) = mpsc::channel(1);
     let key = PartitionKey { topic: TopicId(Uuid::ZERO), index: PartitionIndex(0) };
-    let offsets_log = OffsetsLog::new(Shards::new(vec![sender]), key, LeaderEpoch(3), Compression::None);
-    let mut leads = pin!(offsets_log.leads());
+    let log = CoordinatorLog::new(Shards::new(vec![sender]), key, LeaderEpoch(3), Compression::None);
+    let mut leads = pin!(log.leads());
     let mut context = Context::from_waker(Waker::noop());
     assert!(leads.as_mut().poll(&mut context).is_pending());
     let Ok(Message::ListOffsets(ListOffsets { parts, reply })) = inbox.try_recv() else {

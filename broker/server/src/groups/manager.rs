@@ -6,7 +6,7 @@ use super::deleted_topics::deleted;
 use super::memory::GroupMemory;
 use super::request::{ClientRequest, CoordinatorResponse, Request, TxnCommit};
 use super::{OFFSETS_TOPIC, partition_of};
-use crate::coordinator_runtime::{EventLoop, Inbox, OffsetsLog, PendingResponse, Router};
+use crate::coordinator_runtime::{CoordinatorLog, EventLoop, Inbox, PendingResponse, Router};
 use crate::diagnostics::timeline::TimelineRecorder;
 use crate::shard::handle::Shards;
 use ::coordinator::{GroupRequest, Topics};
@@ -142,7 +142,7 @@ impl<R: Runtime> Manager<R> {
     ) {
         let groups = &self.settings.groups;
         let compression = Compression::from_id(groups.topic_compression).expect("the setting was validated");
-        let log = OffsetsLog::new(self.shards.clone(), partition, epoch, compression);
+        let log = CoordinatorLog::new(self.shards.clone(), partition, epoch, compression);
         let (views, memory) = (self.views.clone(), self.coordinators.memory.clone());
         let coordinator = GroupCoordinator::new(
             self.rt.clone(),

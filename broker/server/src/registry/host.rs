@@ -4,7 +4,7 @@
 //! connection, and a slow one delays no other.
 
 use super::coordinator::{Command, RegistryCoordinator, Reply};
-use crate::coordinator_runtime::{EventLoop, OffsetsLog, Router};
+use crate::coordinator_runtime::{CoordinatorLog, EventLoop, Router};
 use crate::shard::handle::Shards;
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
@@ -129,7 +129,7 @@ impl<R: Runtime> Host for RuntimeHost<R> {
                 if partition.index.0 != 0 {
                     return;
                 }
-                let log = OffsetsLog::new(shards.clone(), partition, epoch, Compression::None);
+                let log = CoordinatorLog::new(shards.clone(), partition, epoch, Compression::None);
                 let random = rt.clone();
                 let coordinator = RegistryCoordinator { draw: Box::new(move || random.draw()) };
                 let event_loop = EventLoop::new(rt.clone(), coordinator, log, COMMIT_TIMEOUT);

@@ -4,7 +4,7 @@ use super::coordinator::{ShareCoordinator, StateRequest, StateResponse};
 use super::sessions::Sessions;
 use super::state_client::RemoteCoordinators;
 use super::{BoxFuture, SHARE_STATE_TOPIC};
-use crate::coordinator_runtime::{EventLoop, OffsetsLog, Router};
+use crate::coordinator_runtime::{CoordinatorLog, EventLoop, Router};
 use crate::shard::handle::Shards;
 use crate::support::node_security::NodeSecurity;
 use controller::{ClusterImage, ConfigResource};
@@ -167,7 +167,7 @@ impl ShareService {
 
     fn reconcile<R: Runtime>(self: &Arc<Self>, rt: &R) {
         self.router.reconcile(&self.image.load(), self.settings.node_id, |partition, epoch, inbox| {
-            let log = OffsetsLog::new(self.shards.clone(), partition, epoch, Compression::None);
+            let log = CoordinatorLog::new(self.shards.clone(), partition, epoch, Compression::None);
             let coordinator = ShareCoordinator::new(self.clone(), partition);
             let event_loop = EventLoop::new(rt.clone(), coordinator, log, self.settings.share.write_timeout);
             rt.spawn_detached("share-coordinator", event_loop.run(inbox));

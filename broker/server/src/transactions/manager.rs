@@ -6,7 +6,7 @@ use super::coordinator::TransactionCoordinator;
 use super::handle::TransactionCoordinators;
 use super::markers::{LocalMarkerWriter, MarkerSender};
 use crate::cluster::producer_id_manager::ProducerIds;
-use crate::coordinator_runtime::{EventLoop, OffsetsLog};
+use crate::coordinator_runtime::{CoordinatorLog, EventLoop};
 use crate::shard::handle::Shards;
 use crate::support::node_security::NodeSecurity;
 use ::coordinator::transaction::Settings;
@@ -97,7 +97,7 @@ impl TransactionManager {
                     () = published.notified() => {}
                 }
                 coordinators.router.reconcile(&watch.image.load(), me, |partition, epoch, inbox| {
-                    let log = OffsetsLog::new(shards.clone(), partition, epoch, Compression::None);
+                    let log = CoordinatorLog::new(shards.clone(), partition, epoch, Compression::None);
                     let coordinator = TransactionCoordinator::new(
                         rt.clone(),
                         (partition, epoch),
