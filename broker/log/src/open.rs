@@ -119,18 +119,7 @@ impl<D: Disk> Log<D> {
         config: LogConfig,
         recovery: Recovery,
     ) -> Result<(Log<D>, Recovered), OpenError> {
-        let (entries, created) = match disk.list(&dir).await {
-            Ok(entries) => (entries, false),
-            Err(error) if error.kind == DiskErrorKind::NotFound => {
-                disk.create_dir(&dir).await?;
-                (Vec::new(), true)
-            }
-            Err(error) => return Err(error.into()),
-        };
-        if created || !(recovery.clean || recovery.settled) {
-            // Also if the directory existed: after a kill, its entry may be only in the page cache.
-            disk.sync_dir(dir.parent().unwrap_or(Path::new(""))).await?;
-        }
+        let entries = list_or_create(&disk, &dir, &recovery).await?;
         let DirListing {
             mut segments,
             mut snapshots,
@@ -166,21 +155,8 @@ impl<D: Disk> Log<D> {
             return Ok((log, found));
         }
         // Opening a missing file takes longer than reading an existing one.
-        let mut epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
-        if segments.iter().all(|segment| segment.size == 0) {
-            // An empty log has at most one epoch, at its base offset. A checkpoint with other entries
-            // describes deleted records or the log before a reset (see `reset`), and must be replaced.
-            let others = |known: &LeaderEpochCache| {
-                known.entries().iter().any(|epoch| epoch.start != segments[0].base)
-            };
-            let others = epochs.as_ref().is_some_and(others);
-            epochs = (!others).then(LeaderEpochCache::default);
-        } else {
-            // Batches at or above the log start have epochs, so an empty checkpoint is corrupt.
-            let has_any =
-                segments.iter().any(|segment| segment.size > 0 && segment.base >= recovery.log_start);
-            epochs = epochs.filter(|known| !known.entries().is_empty() || !has_any);
-        }
+        let epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
+        let epochs = usable_epochs(epochs, &segments, recovery.log_start);
         let sealed = &segments[..segments.len() - 1];
         let unindexed =
             sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
@@ -226,6 +202,41 @@ impl<D: Disk> Log<D> {
             rewritten_bytes,
         }
     }
+}
+
+/// Lists `dir`, and creates it if it is missing. On return its entry in its parent is durable.
+async fn list_or_create<D: Disk>(disk: &D, dir: &Path, recovery: &Recovery) -> Result<Vec<Entry>, OpenError> {
+    let (entries, created) = match disk.list(dir).await {
+        Ok(entries) => (entries, false),
+        Err(error) if error.kind == DiskErrorKind::NotFound => {
+            disk.create_dir(dir).await?;
+            (Vec::new(), true)
+        }
+        Err(error) => return Err(error.into()),
+    };
+    if created || !(recovery.clean || recovery.settled) {
+        // Also if the directory existed: after a kill, its entry may be only in the page cache.
+        disk.sync_dir(dir.parent().unwrap_or(Path::new(""))).await?;
+    }
+    Ok(entries)
+}
+
+/// The leader epochs according to the `stored` checkpoint, or `None` if recovery must rebuild them.
+fn usable_epochs(
+    stored: Option<LeaderEpochCache>,
+    segments: &[ListedSegment],
+    log_start: Offset,
+) -> Option<LeaderEpochCache> {
+    if segments.iter().all(|segment| segment.size == 0) {
+        // An empty log has at most one epoch, at its base offset. A checkpoint with other entries
+        // describes deleted records or the log before a reset (see `reset`), and must be replaced.
+        let has_others =
+            stored.is_some_and(|stored| stored.entries().iter().any(|epoch| epoch.start != segments[0].base));
+        return (!has_others).then(LeaderEpochCache::default);
+    }
+    // Batches at or above the log start have epochs, so an empty checkpoint is corrupt.
+    let has_batches = segments.iter().any(|segment| segment.size > 0 && segment.base >= log_start);
+    stored.filter(|stored| !stored.entries().is_empty() || !has_batches)
 }
 
 /// The files in a partition's directory.

@@ -36,6 +36,7 @@ use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, recovery
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -83,69 +84,18 @@ pub(crate) async fn recover<D: Disk>(
         None => 0,
     };
     let mut repair = Repair::new(&disk, &dir, &config);
-    let mut sealed = Vec::new();
-    for (segment, next) in segments[..first].iter().zip(&segments[1..]) {
-        let again = match segment.as_sealed() {
-            Some(sealed) => truncate_moved_batches(&disk, &dir, sealed, next.base).await?,
-            None => None,
-        };
-        sealed.push(match again {
-            Some(sealed) => sealed,
-            None => rebuild_indexes(&disk, &dir, &config, segment, next.base, &mut repair.staged).await?,
-        });
-    }
+    let mut sealed = repair.seal_below_recovery_point(&segments[..=first]).await?;
     let stored = epochs.clone();
-    let mut epochs = epochs.unwrap_or_default();
+    // If all segments are read, any earlier epoch belongs to the log before a reset. See `reset`.
+    let mut epochs = epochs.filter(|_| first > 0).unwrap_or_default();
     // Later epochs are rebuilt from the batches that are kept.
     epochs.truncate_from_end(segments[first].base);
-    if first == 0 {
-        // Any earlier epoch belongs to the log before a reset. See `reset`.
-        epochs = LeaderEpochCache::default();
-    }
-
-    let mut end = segments[first].base;
-    let mut dropped = segments.len();
-    for (index, segment) in segments.iter().enumerate().skip(first) {
-        // Apache Kafka's cleaner leaves gaps between segments.
-        if index > first
-            && is_unexpected_gap(end, segment.base)
-            && segment.base > recovery_point.max(recovery.clean_to)
-        {
-            if recovery.killed {
-                return Err(OpenError::Lost { end, reached: segment.base });
-            }
-            dropped = index;
-            break;
-        }
-        let next = segments.get(index + 1).map(|next| next.base);
-        let validated =
-            validate_segment(&disk, &dir, &config, segment, recovery_point, next, &mut epochs).await?;
-        end = validated.end;
-        // No record is missing if the next segment starts where the valid batches end.
-        if let Some(defect) = validated.defect
-            && next.is_none_or(|next| end < next)
-        {
-            let (path, position) = (segment_file(&dir, segment.base, names::LOG), validated.valid);
-            if end < recovery_point {
-                return Err(OpenError::Damaged { path, position, flaw: defect });
-            }
-            if recovery.killed
-                && (next.is_some() || !corruption::is_partial_write(&disk, &path, position, defect).await?)
-            {
-                return Err(OpenError::Changed { path, position, flaw: defect });
-            }
-        }
-        repair.repair_segment(validated).await?;
-    }
+    let (end, dropped) = repair.validate_and_repair(&segments[first..], &recovery, &mut epochs).await?;
     if end < recovery_point {
         return Err(OpenError::Lost { end, reached: recovery_point });
     }
-    let Repair { mut staged, mut truncated, rewritten, mut kept, .. } = repair;
-    staged.finish().await?;
-    for segment in segments[dropped..].iter().rev() {
-        remove_segment(&disk, &dir, segment.base).await?;
-        truncated += segment.size;
-    }
+    repair.remove_segments(dropped).await?;
+    let Repair { mut staged, truncated, rewritten, mut kept, .. } = repair;
 
     if recovery.log_start > end {
         let bases: Vec<Offset> = sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.base)).collect();
@@ -160,7 +110,7 @@ pub(crate) async fn recover<D: Disk>(
     let last = kept.pop().expect("a segment at least");
     let unvalidated = segments[..first].iter().filter_map(ListedSegment::as_sealed);
     let is_unchanged = recovery.settled
-        && (truncated, rewritten, dropped) == (0, 0, segments.len())
+        && (truncated, rewritten, dropped.len()) == (0, 0, 0)
         && kept.is_empty()
         && sealed.iter().copied().eq(unvalidated);
     for RecoveredSegment { base, size, indexes, .. } in kept {
@@ -169,36 +119,8 @@ pub(crate) async fn recover<D: Disk>(
     staged.finish().await?;
     let start = recovery.log_start.max(segments[0].base);
     epochs.truncate_from_start(start);
-    let mut durability = Durability::new(DurableEnd(end));
-    if stored.as_ref().is_some_and(|stored| stored.within(start, end) == epochs) {
-        // The checkpoint has at most extra entries, such as an epoch without records. The next sync removes
-        // them, as after a clean shutdown.
-        if stored.as_ref() != Some(&epochs) {
-            durability.epochs_changed();
-        }
-    } else if !epochs::store(&disk, &dir, epochs.encode()).await? {
-        durability.epochs_missing();
-    }
-    let file = disk.open(&segment_file(&dir, last.base, names::LOG), OpenMode::Write).await?;
-    // The active segment's indexes are in memory. Stale index files with its name are removed before they
-    // could be trusted. See `roll_at`.
-    if !is_unchanged {
-        // Truncated bytes and removed segments must not reappear, and directory entries may be only in the
-        // page cache.
-        file.sync().await.map_err(non_retriable)?;
-        remove_files(&disk, &dir, last.base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
-        disk.sync_dir(&dir).await?;
-    }
-    let RecoveredSegment { base, size, indexes, is_original_file: worn } = last;
-    let active = ActiveSegment {
-        base,
-        size,
-        torn: false,
-        truncated: false,
-        sync_unreliable: worn,
-        file: Some(file),
-        indexes,
-    };
+    let durability = checkpoint_epochs(&disk, &dir, stored.as_ref(), &epochs, start..end).await?;
+    let active = open_active(&disk, &dir, last, is_unchanged).await?;
     let log = Log {
         disk,
         dir,
@@ -219,13 +141,64 @@ pub(crate) async fn recover<D: Disk>(
     Ok((log, found))
 }
 
+/// Writes the leader epoch checkpoint, unless the `stored` one is correct from `start` to `end`. Returns what
+/// the log's next sync has to do.
+async fn checkpoint_epochs<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    stored: Option<&LeaderEpochCache>,
+    epochs: &LeaderEpochCache,
+    Range { start, end }: Range<Offset>,
+) -> Result<Durability<D>, OpenError> {
+    let mut durability = Durability::new(DurableEnd(end));
+    if stored.is_some_and(|stored| stored.within(start, end) == *epochs) {
+        // The checkpoint has at most extra entries, such as an epoch without records. The next sync removes
+        // them, as after a clean shutdown.
+        if stored != Some(epochs) {
+            durability.epochs_changed();
+        }
+    } else if !epochs::store(disk, dir, epochs.encode()).await? {
+        durability.epochs_missing();
+    }
+    Ok(durability)
+}
+
+/// Opens the last segment for appends. Fsyncs it and the directory, unless the log `is_unchanged`.
+async fn open_active<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    last: RecoveredSegment,
+    is_unchanged: bool,
+) -> Result<ActiveSegment<D>, OpenError> {
+    let file = disk.open(&segment_file(dir, last.base, names::LOG), OpenMode::Write).await?;
+    // The active segment's indexes are in memory. Stale index files with its name are removed before they
+    // could be trusted. See `roll_at`.
+    if !is_unchanged {
+        // Truncated bytes and removed segments must not reappear, and directory entries may be only in the
+        // page cache.
+        file.sync().await.map_err(non_retriable)?;
+        remove_files(disk, dir, last.base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
+        disk.sync_dir(dir).await?;
+    }
+    let RecoveredSegment { base, size, indexes, is_original_file: sync_unreliable } = last;
+    Ok(ActiveSegment {
+        base,
+        size,
+        torn: false,
+        truncated: false,
+        sync_unreliable,
+        file: Some(file),
+        indexes,
+    })
+}
+
 /// Whether records are missing between the end of a segment and the base of the next. A new segment starts at
 /// the log end, unless the gap is too wide for an index. See `Log::append`.
 fn is_unexpected_gap(end: Offset, next_base: Offset) -> bool {
     next_base != end && next_base.0 - end.0 < GAP_MIN
 }
 
-/// Repairs validated segments in order.
+/// Validates and repairs the segments in order.
 struct Repair<'a, D: Disk> {
     disk: &'a D,
     dir: &'a Path,
@@ -248,6 +221,79 @@ impl<'a, D: Disk> Repair<'a, D> {
             truncated: 0,
             rewritten: 0,
         }
+    }
+
+    /// Seals all of `segments` but the last. They are below the recovery point, so their batches are trusted.
+    async fn seal_below_recovery_point(
+        &mut self,
+        segments: &[ListedSegment],
+    ) -> Result<Vec<SealedSegment>, OpenError> {
+        let Repair { disk, dir, config, .. } = *self;
+        let mut sealed = Vec::new();
+        for (segment, next) in segments.iter().zip(&segments[1..]) {
+            let indexed = match segment.as_sealed() {
+                Some(sealed) => truncate_moved_batches(disk, dir, sealed, next.base).await?,
+                None => None,
+            };
+            sealed.push(match indexed {
+                Some(sealed) => sealed,
+                None => rebuild_indexes(disk, dir, config, segment, next.base, &mut self.staged).await?,
+            });
+        }
+        Ok(sealed)
+    }
+
+    /// Validates and repairs `segments` up to the first gap. Returns the log end offset, and the segments
+    /// after the gap.
+    async fn validate_and_repair<'s>(
+        &mut self,
+        segments: &'s [ListedSegment],
+        recovery: &Recovery,
+        epochs: &mut LeaderEpochCache,
+    ) -> Result<(Offset, &'s [ListedSegment]), OpenError> {
+        let Repair { disk, dir, config, .. } = *self;
+        let Recovery { recovery_point, clean_to, killed, .. } = *recovery;
+        let mut end = segments[0].base;
+        for (index, segment) in segments.iter().enumerate() {
+            // Apache Kafka's cleaner leaves gaps between segments.
+            if is_unexpected_gap(end, segment.base) && segment.base > recovery_point.max(clean_to) {
+                if killed {
+                    return Err(OpenError::Lost { end, reached: segment.base });
+                }
+                return Ok((end, &segments[index..]));
+            }
+            let next = segments.get(index + 1).map(|next| next.base);
+            let validated =
+                validate_segment(disk, dir, config, segment, recovery_point, next, epochs).await?;
+            end = validated.end;
+            // No record is missing if the next segment starts where the valid batches end.
+            if let Some(defect) = validated.defect
+                && next.is_none_or(|next| end < next)
+            {
+                let (path, position) = (segment_file(dir, segment.base, names::LOG), validated.valid);
+                if end < recovery_point {
+                    return Err(OpenError::Damaged { path, position, flaw: defect });
+                }
+                if killed
+                    && (next.is_some()
+                        || !corruption::is_partial_write(disk, &path, position, defect).await?)
+                {
+                    return Err(OpenError::Changed { path, position, flaw: defect });
+                }
+            }
+            self.repair_segment(validated).await?;
+        }
+        Ok((end, &[]))
+    }
+
+    /// Finishes the staged copies, and then removes `segments`, the last one first.
+    async fn remove_segments(&mut self, segments: &[ListedSegment]) -> Result<(), OpenError> {
+        self.staged.finish().await?;
+        for segment in segments.iter().rev() {
+            remove_segment(self.disk, self.dir, segment.base).await?;
+            self.truncated += segment.size;
+        }
+        Ok(())
     }
 
     /// Keeps the valid part of a segment and makes it durable.
