@@ -1,0 +1,301 @@
+//! The checkpoint task: applies the messages from its handles, and decides when to write each file.
+
+use super::table::CheckpointTable;
+use super::{CheckpointMessage, CheckpointedState, LogOffsets};
+use crate::storage::dir_failure::LogDirFailure;
+use log::{Directory, PartitionName, Recovery};
+use model::time::Duration;
+use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
+use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tokio::sync::{SetOnce, mpsc};
+use tracing::warn;
+
+/// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
+const WRITE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Delay of a requested early write, so that one write serves all shards that request it.
+const WRITE_SOON: Duration = Duration::from_millis(50);
+
+pub(super) struct CheckpointTask<R: Runtime> {
+    rt: R,
+    directory: Directory<R::Disk>,
+    dir_failure: LogDirFailure,
+    retention_clock: RetentionClock,
+    table: CheckpointTable,
+    /// Recovery state of closed logs that may be reopened. At most one entry for each log.
+    closed_at: BTreeMap<PartitionName, Recovery>,
+    /// Whether the table has changes for the periodic write at `next_write`.
+    changed: bool,
+    next_write: Instant,
+    high_watermarks_every: Duration,
+    /// When to write the high watermarks; `None` while they are unchanged.
+    high_watermarks_at: Option<Instant>,
+}
+
+impl<R: Runtime> CheckpointTask<R> {
+    pub(super) fn new(
+        rt: R,
+        directory: Directory<R::Disk>,
+        dir_failure: LogDirFailure,
+        high_watermarks_every: Duration,
+        retention_clock: RetentionClock,
+    ) -> CheckpointTask<R> {
+        CheckpointTask {
+            rt,
+            table: CheckpointTable::of(&directory),
+            directory,
+            dir_failure,
+            retention_clock,
+            closed_at: BTreeMap::new(),
+            changed: false,
+            next_write: Instant::default(),
+            high_watermarks_every,
+            high_watermarks_at: None,
+        }
+    }
+
+    /// Runs until the broker closes the directory or drops all handles.
+    pub(super) async fn run(
+        mut self,
+        mut inbox: mpsc::Receiver<CheckpointMessage>,
+        marked_unclean: Arc<SetOnce<()>>,
+    ) {
+        self.next_write = self.rt.now() + WRITE_INTERVAL;
+        self.write_first_time().await;
+        let (epoch, reply) = loop {
+            let high_watermarks_at = self.high_watermarks_at.unwrap_or_default();
+            tokio::select! { biased;
+                why = self.dir_failure.wait(), if !marked_unclean.initialized() => {
+                    self.mark_unclean(why).await;
+                    let _ = marked_unclean.set(());
+                }
+                message = inbox.recv() => match message {
+                    Some(CheckpointMessage::Close { epoch, reply }) => break (epoch, reply),
+                    Some(message) => self.apply(message).await,
+                    None => return,
+                },
+                () = self.rt.sleep_until(self.next_write), if self.changed => self.write_changes().await,
+                () = self.rt.sleep_until(high_watermarks_at), if self.high_watermarks_at.is_some() => {
+                    self.write_high_watermarks().await;
+                }
+            }
+        };
+        let closed = self.close(epoch).await.unwrap_or_else(|error| {
+            warn!(%error, "cannot write the clean-shutdown file; the next start will run recovery");
+            false
+        });
+        let _ = reply.send(closed);
+    }
+
+    async fn apply(&mut self, message: CheckpointMessage) {
+        match message {
+            CheckpointMessage::LogOffsets(points) => self.record(points).await,
+            CheckpointMessage::Closed(points) => self.record_closed(points),
+            CheckpointMessage::WriteSoon => self.next_write = self.next_write.min(self.rt.now() + WRITE_SOON),
+            CheckpointMessage::HighWatermarks(offsets) => {
+                self.table.high_watermarks.extend(offsets);
+                self.high_watermarks_at.get_or_insert(self.rt.now() + self.high_watermarks_every);
+            }
+            CheckpointMessage::Cleaned(name, to) => {
+                self.table.cleaned.insert(name, to);
+                (self.table.cleaned_changed, self.changed) = (true, true);
+            }
+            CheckpointMessage::Registering { boot, incarnation, found, reply } => {
+                self.write_boot(&boot, incarnation, found).await;
+                let _ = reply.send(());
+            }
+            CheckpointMessage::Durably { points, truncate_to, reply } => {
+                let _ = reply.send(self.record_durably(points, truncate_to).await);
+            }
+            CheckpointMessage::Starts { offsets, reply } => {
+                let _ = reply.send(self.record_log_starts(offsets).await);
+            }
+            CheckpointMessage::CheckpointedState { name, reply } => {
+                let _ = reply.send(self.checkpointed_state(&name));
+            }
+            CheckpointMessage::Remove { names, reply } => {
+                let _ = reply.send(self.remove(&names).await);
+            }
+            CheckpointMessage::Close { .. } => unreachable!("`run` handles it"),
+        }
+    }
+
+    async fn record(&mut self, points: LogOffsets) {
+        self.mark_recovered(&points.name).await;
+        if !self.changed {
+            self.next_write = self.rt.now() + WRITE_INTERVAL;
+        }
+        self.changed = true;
+        self.table.record(points);
+    }
+
+    fn record_closed(&mut self, points: LogOffsets) {
+        let LogOffsets { name, recovery_point, log_start } = points.clone();
+        let clean_to = self.table.cleaned.get(&name).copied().unwrap_or(Offset::ZERO);
+        let at = Recovery { clean: true, recovery_point, log_start, clean_to, ..Recovery::default() };
+        self.closed_at.insert(name, at);
+        // Include it in the periodic write, so that the next start has less to recover.
+        self.changed = true;
+        self.table.record(points);
+    }
+
+    async fn record_durably(
+        &mut self,
+        points: LogOffsets,
+        truncate_to: Option<Offset>,
+    ) -> Result<(), DiskError> {
+        self.table.remove_cleaned(&points.name);
+        if let Some(to) = truncate_to {
+            self.table.truncate(&points.name, to);
+        }
+        self.table.record(points);
+        if self.dir_failure.has_failed() {
+            return Err(dir_failed_error());
+        }
+        self.table.write(&self.directory).await
+    }
+
+    async fn record_log_starts(&mut self, offsets: Vec<(PartitionName, Offset)>) -> Result<(), DiskError> {
+        self.table.log_starts.extend(offsets);
+        if self.dir_failure.has_failed() {
+            return Ok(());
+        }
+        self.directory.write_log_starts(&self.table.log_starts).await
+    }
+
+    fn checkpointed_state(&mut self, name: &PartitionName) -> CheckpointedState {
+        let recovery = self.closed_at.get(name).copied().unwrap_or_else(|| self.directory.recovery(name));
+        let high_watermark = self.table.high_watermarks.get(name).copied().unwrap_or(Offset::ZERO);
+        CheckpointedState { recovery, high_watermark, journal: self.directory.journal() }
+    }
+
+    async fn remove(&mut self, names: &[PartitionName]) -> Result<(), DiskError> {
+        for name in names {
+            self.table.remove(name);
+            self.directory.discard_checkpoints(name);
+            self.mark_recovered(name).await;
+            self.closed_at.remove(name);
+            // Any remains of this log were not closed cleanly, despite the clean-shutdown file.
+            if self.directory.clean_shutdown().is_some() {
+                self.closed_at.insert(name.clone(), Recovery::default());
+            }
+        }
+        self.table.write_all(&self.directory).await
+    }
+
+    /// Saves the time if the directory has none. Otherwise the next start would accept any wall clock.
+    async fn write_first_time(&mut self) {
+        if self.directory.last_time().is_none()
+            && let Err(error) = self.directory.write_time(Timestamp(self.rt.wall_ms())).await
+        {
+            warn!(%error, "cannot save the time; the next start may not detect a wrong clock");
+            self.handle_write_error(&error);
+        }
+    }
+
+    /// The periodic write of the checkpoints and the current time.
+    async fn write_changes(&mut self) {
+        self.changed = false;
+        self.next_write = self.rt.now() + WRITE_INTERVAL;
+        if self.dir_failure.has_failed() {
+            return;
+        }
+        let wall_time = self.wall_time();
+        let write = async {
+            self.table.write(&self.directory).await?;
+            self.directory.write_time(wall_time).await
+        };
+        if let Err(error) = write.await {
+            warn!(%error, "cannot write the recovery points; the next recovery will take longer");
+            self.handle_write_error(&error);
+        }
+    }
+
+    async fn write_high_watermarks(&mut self) {
+        self.high_watermarks_at = None;
+        if !self.dir_failure.has_failed()
+            && let Err(error) = self.directory.write_high_watermarks(&self.table.high_watermarks).await
+        {
+            warn!(%error, "cannot write the high watermarks; they will be stale after a restart");
+            self.handle_write_error(&error);
+        }
+    }
+
+    async fn write_boot(&mut self, boot: &str, incarnation: Uuid, found: Option<BrokerEpoch>) {
+        if !self.dir_failure.has_failed()
+            && let Err(error) = self.directory.write_boot(boot, incarnation, found).await
+        {
+            warn!(%error, "cannot write the boot marker; a kill of this process will be treated as a power \
+             loss");
+            self.handle_write_error(&error);
+        }
+    }
+
+    /// Records that the log of `name` has been opened or removed, which may write a marker file. Until there
+    /// is space for that file, the next start treats corruption as torn writes, as after a power loss.
+    async fn mark_recovered(&mut self, name: &PartitionName) {
+        if !self.dir_failure.has_failed()
+            && let Err(error) = self.directory.recovered(name).await
+        {
+            self.handle_write_error(&error);
+        }
+    }
+
+    /// Removes the boot marker after an I/O error: the page cache may have lost written data, so the next
+    /// start must not trust it. Other failures leave the same state as a kill. The next start must know that,
+    /// or it would truncate at any corruption.
+    async fn mark_unclean(&mut self, why: OfflineReason) {
+        if matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
+            && let Err(error) = self.directory.remove_boot_file().await
+        {
+            warn!(%error, "cannot remove the boot marker; the next start may treat incomplete replicas as \
+             intact");
+        }
+    }
+
+    /// Writes all checkpoints, and then the clean-shutdown file if no log needs recovery. Returns whether it
+    /// wrote that file.
+    async fn close(mut self, epoch: BrokerEpoch) -> Result<bool, DiskError> {
+        if self.dir_failure.has_failed() {
+            return Ok(false);
+        }
+        let wall_time = self.wall_time();
+        self.table.write_all(&self.directory).await?;
+        self.directory.write_time(wall_time).await?;
+        if !self.directory.journal().is_empty() {
+            // A log that was never opened may need it.
+            return Ok(false);
+        }
+        if epoch.0 < 0 && self.directory.clean_shutdown().is_none() {
+            // A controller-only node opens only the metadata log. Logs that a broker left here may still
+            // need recovery.
+            let unopened = |name: &PartitionName| !self.closed_at.contains_key(name);
+            if self.directory.partitions().await?.iter().any(unopened) {
+                return Ok(false);
+            }
+        }
+        self.directory.close(epoch).await?;
+        Ok(true)
+    }
+
+    fn wall_time(&mut self) -> Timestamp {
+        self.retention_clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()))
+    }
+
+    /// Fails the log directory after an error of a background write, unless the disk is full.
+    fn handle_write_error(&self, error: &DiskError) {
+        if error.kind != DiskErrorKind::NoSpace && self.dir_failure.fail(OfflineReason::WriteFailed) {
+            self.rt.observe(Event::Fenced(OfflineReason::WriteFailed));
+        }
+    }
+}
+
+/// The error for a durable update after a log directory failure. It stops the caller from changing a log,
+/// which would then disagree with the checkpoints.
+fn dir_failed_error() -> DiskError {
+    let detail = "the data directory has failed".to_owned();
+    DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
+}
