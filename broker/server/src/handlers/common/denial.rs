@@ -28,7 +28,8 @@ pub fn is_topic_denied(
     access: &Access,
     operation: AclOperation,
     known: Option<&Arc<Topic>>,
-    (name, by_id): (&str, bool),
+    name: &str,
+    by_id: bool,
 ) -> bool {
     let name = known.map(|topic| &*topic.name).or((!by_id).then_some(name));
     name.is_some_and(|name| !access.authorize(operation, ResourceType::Topic, name))

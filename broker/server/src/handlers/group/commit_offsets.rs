@@ -39,7 +39,7 @@ impl CommitOffsets<'_> {
         let known = find_topic(self.image, name, id);
         let topic = match (self.denied, known) {
             (Some(code), _) => Err(code),
-            _ if denial::is_topic_denied(self.access, AclOperation::Read, known, (name, self.by_id)) => {
+            _ if denial::is_topic_denied(self.access, AclOperation::Read, known, name, self.by_id) => {
                 Err(ErrorCode::TopicAuthorizationFailed)
             }
             (_, Some(topic)) => Ok(topic),

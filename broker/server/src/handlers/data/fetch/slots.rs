@@ -31,10 +31,12 @@ pub(super) enum Readable {
 }
 
 impl Readable {
-    fn denies(&self, known: Option<&Arc<Topic>>, requested: (&str, bool)) -> bool {
+    fn denies(&self, known: Option<&Arc<Topic>>, name: &str, by_id: bool) -> bool {
         match self {
             Readable::Everything => false,
-            Readable::Topics(access) => denial::is_topic_denied(access, AclOperation::Read, known, requested),
+            Readable::Topics(access) => {
+                denial::is_topic_denied(access, AclOperation::Read, known, name, by_id)
+            }
             Readable::Nothing => true,
         }
     }
@@ -50,7 +52,7 @@ impl Readable {
         for (slot, found) in slots.iter().zip(found) {
             let Ok(part) = &slot.part else { continue };
             match image.topic(part.partition.topic) {
-                Some(topic) if !self.denies(Some(topic), (&*topic.name, false)) => {}
+                Some(topic) if !self.denies(Some(topic), &topic.name, false) => {}
                 Some(_) => *found = Err(ErrorCode::TopicAuthorizationFailed),
                 // A deleted topic has no name to authorize.
                 None => *found = Err(ErrorCode::UnknownTopicOrPartition),
@@ -104,7 +106,7 @@ pub(super) fn add_slots(
         let known = find_topic(&image, &topic.name, topic.id);
         // Consecutive partitions of a topic share one decision.
         if slots[first..].last().is_none_or(|last| last.topic != topic) {
-            is_denied = readable.denies(known, (&*topic.name, by_id));
+            is_denied = readable.denies(known, &topic.name, by_id);
         }
         let index = PartitionIndex(partition.partition);
         let part = match known {

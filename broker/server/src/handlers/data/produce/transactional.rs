@@ -48,13 +48,29 @@ pub(super) fn producer(request: &ProduceRequest) -> Result<Option<(ProducerId, i
     Ok(found)
 }
 
-/// Verifies the transactional batches, which belong to `producer`. The topics at the `denied` positions are
-/// left out, because a verification may add its partition to the transaction.
-pub(super) async fn verify_batches(
-    (context, image): (&Context, &ClusterImage),
-    (request, version): (&ProduceRequest, i16),
-    denied: &BTreeSet<usize>,
+/// The transaction of a request for which [`producer`] has found this producer.
+pub(super) fn transaction(
+    request: &ProduceRequest,
+    version: i16,
     (producer_id, producer_epoch): (ProducerId, i16),
+) -> Transaction<'_> {
+    let protocol = match version {
+        ..=10 => ClientProtocol::Legacy,
+        11 => ClientProtocol::Abortable,
+        12.. => ClientProtocol::AddsPartitions,
+    };
+    let transactional_id = request.transactional_id.as_deref().expect("the request has a producer");
+    Transaction { transactional_id, producer_id, producer_epoch, protocol }
+}
+
+/// Verifies the batches of `transaction`. The topics at the `denied` positions are left out, because a
+/// verification may add its partition to the transaction.
+pub(super) async fn verify_batches(
+    context: &Context,
+    image: &ClusterImage,
+    request: &ProduceRequest,
+    denied: &BTreeSet<usize>,
+    transaction: Transaction<'_>,
     memory: &mut Reservation,
 ) -> Checks {
     let batches = request.topic_data.iter().enumerate().flat_map(|(at, topic)| {
@@ -73,13 +89,7 @@ pub(super) async fn verify_batches(
     });
     let (slots, partitions): (Vec<usize>, Vec<_>) =
         batches.enumerate().filter_map(|(slot, batch)| Some((slot, batch?))).unzip();
-    let protocol = match version {
-        ..=10 => ClientProtocol::Legacy,
-        11 => ClientProtocol::Abortable,
-        12.. => ClientProtocol::AddsPartitions,
-    };
-    let transactional_id = request.transactional_id.as_deref().expect("the request has a producer");
-    let transaction = Transaction { transactional_id, producer_id, producer_epoch, protocol };
+    let protocol = transaction.protocol;
     let results = verify(context, transaction, &partitions, Some(memory)).await;
     let failed = |code| TransactionCheck::Failed(produce_error(code, protocol));
     slots.into_iter().zip(results.into_iter().map(|result| result.unwrap_or_else(failed))).collect()
