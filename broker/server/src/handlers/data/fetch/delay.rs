@@ -130,7 +130,8 @@ pub(super) fn watched(
 pub(super) async fn wait_for_change(
     context: &Context,
     session: Option<&mut FetchSession>,
-    (threshold, watched): (WatchedOffset, Vec<(PartitionKey, Offset)>),
+    threshold: WatchedOffset,
+    watched: Vec<(PartitionKey, Offset)>,
     deadline: Instant,
 ) -> Wake {
     let Some(session) = session else {

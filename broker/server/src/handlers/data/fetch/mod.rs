@@ -90,6 +90,13 @@ struct SessionEntry {
     reserved: Reserved,
 }
 
+/// A client's fetch quota when its request arrives.
+struct FetchQuota {
+    account: Option<ClientQuota>,
+    /// Zero unless the quota is exceeded.
+    throttle_time: Duration,
+}
+
 impl FetchState {
     /// Creates the state for a new connection. `random` determines the first session ID.
     pub fn new(random: u64) -> FetchState {
@@ -146,14 +153,22 @@ pub(crate) async fn handle(
         None => Duration::ZERO,
     };
     connection.mute(context.now(), throttle);
-    apply(context, &mut connection.fetches, request_ctx, (account, throttle), readable, request).await
+    apply(
+        context,
+        &mut connection.fetches,
+        request_ctx,
+        FetchQuota { account, throttle_time: throttle },
+        readable,
+        request,
+    )
+    .await
 }
 
 async fn apply(
     context: &Arc<Context>,
     fetches: &mut FetchState,
     request_ctx: RequestContext,
-    (account, throttle_time): (Option<ClientQuota>, Duration),
+    FetchQuota { account, throttle_time }: FetchQuota,
     readable: Readable,
     mut request: FetchRequest,
 ) -> Result<Outcome, RequestError> {

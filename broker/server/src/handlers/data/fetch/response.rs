@@ -1,7 +1,7 @@
 //! Builds a fetch response: reads the records into memory and fills in each partition.
 
 use super::memory::Allowance;
-use super::session::{FetchSession, SessionAction};
+use super::session::{FetchSession, SessionAction, TopicName};
 use super::slots::FetchSlot;
 use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
@@ -105,87 +105,22 @@ pub(super) async fn respond(
     mut session_action: SessionAction,
 ) -> (ResponseResult, Option<FetchSession>) {
     let ResponseOptions { read_committed, account, throttle } = options;
-    let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let image = context.image();
-    let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
-    let mut last = None;
-    let (mut events, mut files) = (Vec::new(), Vec::new());
-    let mut charged = 0;
-    for ((FetchSlot { topic, index, part, throttled }, elsewhere), filled) in
-        slots.into_iter().zip(partitions)
-    {
-        let mut data = PartitionData { partition_index: index, ..PartitionData::default() };
-        data.preferred_read_replica = elsewhere.map_or(-1, |replica| replica.0);
-        let (mut served, is_idle) = (None, filled.as_ref().is_ok_and(|filled| filled.is_idle));
-        match filled {
-            Ok(filled) => {
-                charged += if throttled { filled.records.len() } else { 0 };
-                if let (Ok(part), Some(traffic)) = (&part, &filled.traffic) {
-                    traffic.served(filled.records.len(), part.replica.is_some());
-                }
-                if let Ok(part) = &part
-                    && part.replica.is_none()
-                    && !filled.records.is_empty()
-                {
-                    served = Some(Event::Served {
-                        partition: part.partition,
-                        from: part.from,
-                        to: filled.to,
-                        high_watermark: filled.high_watermark,
-                    });
-                }
-                data.high_watermark = filled.high_watermark.0;
-                data.last_stable_offset = filled.last_stable.0;
-                data.log_start_offset = filled.log_start.0;
-                let from = part.as_ref().map_or(filled.to, |part| part.from);
-                data.aborted_transactions = (read_committed && filled.diverging.is_none())
-                    .then(|| list_aborted(&filled.aborted, from, filled.to));
-                data.records = filled.records;
-                files.extend(filled.file);
-                if let Some(EpochEnd { epoch, end }) = filled.diverging {
-                    data.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
-                }
-            }
-            Err(code) => {
-                data.error_code = error_for_version(code, request_ctx.version) as i16;
-                data.high_watermark = -1;
-                // Kafka returns an empty list only for a partition that it does not know.
-                data.aborted_transactions = part.is_err().then(Vec::new);
-                let elsewhere = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
-                if elsewhere
-                    && request_ctx.version >= HINTS_FROM
-                    && let Some((leader, epoch)) = part.ok().and_then(|part| hints.leader(part.partition))
-                {
-                    data.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
-                }
-            }
-        }
-        let is_included = match &mut session_action {
-            SessionAction::Sessionless => true,
-            SessionAction::Create(session) => {
-                session.record_response(&topic, &data, is_idle);
-                true
-            }
-            SessionAction::Continue(session) => session.record_response(&topic, &data, is_idle),
-        };
-        if !is_included {
-            continue;
-        }
-        events.extend(served);
-        if last.as_ref() != Some(&topic) {
-            topics.push(FetchableTopicResponse {
-                topic: topic.name.to_string(),
-                topic_id: topic.id,
-                ..FetchableTopicResponse::default()
-            });
-        }
-        topics.last_mut().expect("just pushed").partitions.push(data);
-        last = Some(topic);
-    }
-    let session = match session_action {
-        SessionAction::Sessionless => None,
-        SessionAction::Create(session) | SessionAction::Continue(session) => Some(session),
+    let mut builder = ResponseBuilder {
+        version: request_ctx.version,
+        read_committed,
+        hints: LeaderHints::new(&image, request_ctx.listener_name(context)),
+        topics: Vec::new(),
+        last_topic: None,
+        events: Vec::new(),
+        files: Vec::new(),
+        throttled_bytes: 0,
     };
+    for ((slot, read_replica), loaded) in slots.into_iter().zip(partitions) {
+        builder.add(slot, read_replica, loaded, &mut session_action);
+    }
+    let ResponseBuilder { hints, topics, events, files, throttled_bytes, .. } = builder;
+    let session = session_action.into_session();
     let session_id = session.as_ref().map_or(0, FetchSession::id);
     let endpoint = |node: LeaderEndpoint| NodeEndpoint {
         node_id: node.id.0,
@@ -194,9 +129,9 @@ pub(super) async fn respond(
         rack: node.rack,
     };
     let node_endpoints = hints.nodes().map(endpoint).collect();
-    if let Some(throttle) = throttle.filter(|_| charged > 0) {
+    if let Some(throttle) = throttle.filter(|_| throttled_bytes > 0) {
         // The follower gets no throttle time. Its next fetch gets no records of these partitions instead.
-        throttle.charge(&context.quotas, charged, context.now()).await;
+        throttle.charge(&context.quotas, throttled_bytes, context.now()).await;
     }
     let throttle = match account {
         Some(account) => account.charge(context, bytes).await,
@@ -220,6 +155,104 @@ pub(super) async fn respond(
         }
     });
     (response_result, session)
+}
+
+/// Collects the partitions of a response.
+struct ResponseBuilder<'a> {
+    version: i16,
+    read_committed: bool,
+    hints: LeaderHints<'a>,
+    topics: Vec<FetchableTopicResponse>,
+    last_topic: Option<TopicName>,
+    events: Vec<Event>,
+    /// The records that the connection sends from files.
+    files: Vec<FileRecords>,
+    /// Bytes of records that count against the replication throttle.
+    throttled_bytes: usize,
+}
+
+impl ResponseBuilder<'_> {
+    /// Adds a partition, unless the fetch is incremental and the partition is unchanged.
+    fn add(
+        &mut self,
+        slot: FetchSlot,
+        read_replica: Option<BrokerId>,
+        loaded: Result<LoadedPartition, ErrorCode>,
+        session_action: &mut SessionAction,
+    ) {
+        let mut data = PartitionData { partition_index: slot.index, ..PartitionData::default() };
+        data.preferred_read_replica = read_replica.map_or(-1, |replica| replica.0);
+        let is_idle = loaded.as_ref().is_ok_and(|loaded| loaded.is_idle);
+        let served = loaded.as_ref().ok().and_then(|loaded| served_event(&slot, loaded));
+        match loaded {
+            Ok(loaded) => self.set_records(&mut data, &slot, loaded),
+            Err(code) => self.set_error(&mut data, &slot, code),
+        }
+        let topic = slot.topic;
+        let is_included = match session_action {
+            SessionAction::Sessionless => true,
+            SessionAction::Create(session) => {
+                session.record_response(&topic, &data, is_idle);
+                true
+            }
+            SessionAction::Continue(session) => session.record_response(&topic, &data, is_idle),
+        };
+        if !is_included {
+            return;
+        }
+        self.events.extend(served);
+        if self.last_topic.as_ref() != Some(&topic) {
+            self.topics.push(FetchableTopicResponse {
+                topic: topic.name.to_string(),
+                topic_id: topic.id,
+                ..FetchableTopicResponse::default()
+            });
+        }
+        self.topics.last_mut().expect("just pushed").partitions.push(data);
+        self.last_topic = Some(topic);
+    }
+
+    /// Sets a partition's records and offsets, and counts its bytes.
+    fn set_records(&mut self, data: &mut PartitionData, slot: &FetchSlot, loaded: LoadedPartition) {
+        if slot.throttled {
+            self.throttled_bytes += loaded.records.len();
+        }
+        if let (Ok(part), Some(traffic)) = (&slot.part, &loaded.traffic) {
+            traffic.served(loaded.records.len(), part.replica.is_some());
+        }
+        data.high_watermark = loaded.high_watermark.0;
+        data.last_stable_offset = loaded.last_stable.0;
+        data.log_start_offset = loaded.log_start.0;
+        let from = slot.part.as_ref().map_or(loaded.to, |part| part.from);
+        data.aborted_transactions = (self.read_committed && loaded.diverging.is_none())
+            .then(|| list_aborted(&loaded.aborted, from, loaded.to));
+        data.records = loaded.records;
+        self.files.extend(loaded.file);
+        if let Some(EpochEnd { epoch, end }) = loaded.diverging {
+            data.diverging_epoch = EpochEndOffset { epoch: epoch.0, end_offset: end.0 };
+        }
+    }
+
+    /// Sets a partition's error, and its current leader if the client has an outdated one.
+    fn set_error(&mut self, data: &mut PartitionData, slot: &FetchSlot, code: ErrorCode) {
+        data.error_code = error_for_version(code, self.version) as i16;
+        data.high_watermark = -1;
+        // Kafka returns an empty list only for a partition that it does not know.
+        data.aborted_transactions = slot.part.is_err().then(Vec::new);
+        if matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch)
+            && self.version >= HINTS_FROM
+            && let Some((leader, epoch)) = slot.part.ok().and_then(|part| self.hints.leader(part.partition))
+        {
+            data.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
+        }
+    }
+}
+
+/// The event for the records that a consumer gets from one partition, if it gets any.
+fn served_event(slot: &FetchSlot, loaded: &LoadedPartition) -> Option<Event> {
+    let part = slot.part.as_ref().ok().filter(|part| part.replica.is_none() && !loaded.records.is_empty())?;
+    let LoadedPartition { to, high_watermark, .. } = *loaded;
+    Some(Event::Served { partition: part.partition, from: part.from, to, high_watermark })
 }
 
 /// The aborted transactions that a response lists for the records from `from` up to `below`.

@@ -3,20 +3,22 @@
 
 use super::delay::{apply_replication_throttle, can_complete, wait_for_change, watched};
 use super::follower;
-use super::memory::Sizing;
+use super::memory::{Allowance, Sizing};
 use super::replica_selector::{eligible_replicas, preferred_read_replicas, redirect_to_leader};
-use super::response::{ResponseOptions, load, respond};
-use super::session::{FetchSession, ResolvedFetch, SessionAction};
-use super::slots::{CountedRead, Readable, add_slots};
+use super::response::{LoadedRecords, ResponseOptions, load, respond};
+use super::session::{FetchSession, ResolvedFetch, SessionAction, TopicName};
+use super::slots::{CountedRead, FetchSlot, ReadOptions, Readable, add_slots};
 use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
 use crate::handlers::common::{RequestContext, ResponseResult, encode};
+use crate::quotas::Throttle;
 use crate::shard::fetch::messages::{PartitionRead, Wake};
 use crate::shard::purgatory::WatchedOffset;
 use crate::support::client_pools::ReadHistory;
+use model::BrokerId;
 use model::time::Duration;
 use protocol::ErrorCode;
-use protocol::messages::fetch::{FetchRequest, FetchResponse};
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
 use tokio::sync::oneshot;
 
 /// Maximum bytes of records in one response, regardless of the request and `fetch.max.bytes`. It bounds a
@@ -44,132 +46,197 @@ pub(super) async fn serve(
     preempted: oneshot::Receiver<()>,
     Requester { account, history, readable }: Requester,
 ) -> (ResponseResult, Option<FetchSession>) {
-    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
     let allowed = (context.settings.fetch_bytes_max as usize).min(RESPONSE_BYTES_MAX);
     let quota = account.as_ref().map_or(usize::MAX, |account| account.window_amount(context));
     let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(allowed).min(quota);
-    let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0);
-    let eligible_replicas = eligible_replicas(context, &request_ctx, &request);
-    let (mut slots, mut requested, mut throttle) = (Vec::new(), requested, None);
-    let deadline = request_ctx.arrived + wait;
     let read_committed = request.isolation_level == 1;
-    let threshold = match follower(&request) {
-        Some(_) => WatchedOffset::End,
-        None if read_committed => WatchedOffset::Stable,
-        None => WatchedOffset::Committed,
-    };
-    let mut may_wait = !wait.is_zero();
-    let mut counted = Vec::new();
-    let lag_max = Duration::from_millis(context.settings.replication.lag_ms_max);
-    let refresh_period = REFRESH_PERIOD.min(lag_max / 4);
-    let mut preempted = Some(preempted);
-    let is_follower = follower(&request).is_some();
-    let pool = &context.pools.of_fetch(is_follower).responses;
-    let mut sizing = Sizing { pool, history, bytes_max, first_batch: 0 };
+    let served_by = eligible_replicas(context, &request_ctx, &request);
+    let options = ReadOptions { follower: follower(&request), served_by, read_committed };
+    let pool = &context.pools.of_fetch(options.follower.is_some()).responses;
     let acl_changes = request_ctx.access.acl_changes();
     if let Some(session) = session_action.session() {
         session.authorize_again_after(acl_changes);
     }
-    let (mut found, mut allowance, mut read_replicas) = loop {
-        let first_new = slots.len();
-        if let Some(session) = session_action.session() {
-            requested.extend(session.further_partitions(
-                first_new + requested.len(),
-                context.now(),
-                refresh_period,
-            ));
-        }
-        add_slots(
-            context,
-            &request_ctx,
-            (follower(&request), &readable),
-            (eligible_replicas, read_committed),
-            requested.drain(..),
-            &mut slots,
-        );
-        let of_new = apply_replication_throttle(context, follower(&request), &mut slots[first_new..]).await;
-        throttle = throttle.or(of_new);
-        counted.resize(slots.len(), CountedRead::default());
-        let (watchers, has_idle) = match session_action.session() {
-            Some(session) => {
-                (session.take_watchers(|slot| slots[slot].part.is_ok()), session.len() > slots.len())
-            }
-            None => (Vec::new(), false),
-        };
-        // An unknown partition cannot get records during the wait, and does not end the wait for the others.
-        may_wait &= has_idle || slots.iter().any(|slot| slot.part.is_ok());
-        let partial = counted.iter().any(|counted: &CountedRead| counted.to.is_some());
-        let (mut found, allowance) = sizing.query_and_lease(context, &slots, &counted, watchers).await;
-        // A fetch does not wait for more than its response may carry.
-        let bytes_min = bytes_min.min(allowance.bytes_max);
-        let read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
-        let is_redirected = read_replicas.iter().any(Option::is_some);
-        if !may_wait
-            || is_redirected
-            || can_complete(&context.cold_reads, &slots, &mut found, &mut counted, bytes_min).await
-        {
-            if !partial {
-                break (found, allowance, read_replicas);
-            }
-            drop((found, allowance));
-            let (mut found, allowance) = sizing.query_and_lease(context, &slots, &[], Vec::new()).await;
+    let mut fetch = PendingFetch {
+        context,
+        request_ctx: &request_ctx,
+        request: &request,
+        readable: &readable,
+        options,
+        acl_changes,
+        sizing: Sizing { pool, history, bytes_max, first_batch: 0 },
+        requested,
+        slots: Vec::new(),
+        throttle: None,
+    };
+    let Some(reads) = fetch.wait_for_records(&mut session_action, preempted).await else {
+        // The partitions stay active, so the response to the next fetch has their changes.
+        let session = session_action.into_session();
+        let session_id = session.as_ref().map_or(0, FetchSession::id);
+        let response = FetchResponse { session_id, ..FetchResponse::default() };
+        return (encode(&request_ctx, &response, Vec::new()), session);
+    };
+    let (loaded, read_replicas) = fetch.load_records(reads).await;
+    let slots = fetch.slots.into_iter().zip(read_replicas).collect();
+    let options = ResponseOptions { read_committed, account, throttle: fetch.throttle };
+    Box::pin(respond(context, request_ctx, options, slots, loaded, session_action)).await
+}
+
+/// A fetch whose records are not in memory yet.
+struct PendingFetch<'a> {
+    context: &'a Context,
+    request_ctx: &'a RequestContext,
+    request: &'a FetchRequest,
+    readable: &'a Readable,
+    options: ReadOptions,
+    /// The number of ACL changes before the fetch was authorized.
+    acl_changes: u64,
+    sizing: Sizing<'a>,
+    /// The partitions that have no slot yet.
+    requested: Vec<(TopicName, FetchPartition)>,
+    slots: Vec<FetchSlot>,
+    /// The replication throttle that a follower's records are charged to.
+    throttle: Option<Throttle>,
+}
+
+/// The shards' results, one for each slot, and the memory for their records.
+struct Reads {
+    found: Vec<Result<PartitionRead, ErrorCode>>,
+    allowance: Allowance,
+    /// The preferred read replica of each slot.
+    read_replicas: Vec<Option<BrokerId>>,
+}
+
+impl PendingFetch<'_> {
+    /// Queries the shards until the fetch can complete. Returns `None` if the follower's next fetch has
+    /// superseded this one and continues its session.
+    async fn wait_for_records(
+        &mut self,
+        session_action: &mut SessionAction,
+        preempted: oneshot::Receiver<()>,
+    ) -> Option<Reads> {
+        let PendingFetch { context, request, .. } = *self;
+        let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+        let deadline = self.request_ctx.arrived + wait;
+        let mut may_wait = !wait.is_zero();
+        let mut counted = Vec::new();
+        let mut preempted = Some(preempted);
+        loop {
+            self.add_partitions(session_action.session()).await;
+            let slots = &self.slots;
+            counted.resize(slots.len(), CountedRead::default());
+            let (watchers, has_idle) = match session_action.session() {
+                Some(session) => {
+                    (session.take_watchers(|slot| slots[slot].part.is_ok()), session.len() > slots.len())
+                }
+                None => (Vec::new(), false),
+            };
+            // An unknown partition cannot get records during the wait, and does not end it for the others.
+            may_wait &= has_idle || slots.iter().any(|slot| slot.part.is_ok());
+            let partial = counted.iter().any(|counted: &CountedRead| counted.to.is_some());
+            let (mut found, allowance) =
+                self.sizing.query_and_lease(context, slots, &counted, watchers).await;
+            // A fetch does not wait for more than its response may carry.
+            let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0).min(allowance.bytes_max);
             let read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
-            break (found, allowance, read_replicas);
-        }
-        // The delayed fetch holds no data.
-        let watched = if session_action.session().is_none() { watched(&slots, &found) } else { Vec::new() };
-        // Until a watcher reports a change, a follower's idle partitions need no second read.
-        let is_idle = |found: &Result<PartitionRead, _>| found.as_ref().is_ok_and(|found| found.is_idle);
-        let keeps = is_follower && session_action.session().is_some() && found.iter().all(is_idle);
-        let unchanged = keeps.then_some((found, allowance, read_replicas));
-        // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
-        // another wait.
-        let woken = tokio::select! { biased;
-            woken = wait_for_change(context, session_action.session(), (threshold, watched), deadline) => Some(woken),
-            () = next_fetch_arrived(&mut preempted) => None,
-        };
-        // Only a response makes the partitions idle, so a superseded fetch also responds with them.
-        if let Some(unchanged) = unchanged.filter(|_| woken != Some(Wake::Retry)) {
-            break unchanged;
-        }
-        if woken.is_none()
-            && let SessionAction::Continue(session) = session_action
-        {
-            // The partitions stay active, so the response to the next fetch has their changes.
-            let response = FetchResponse { session_id: session.id(), ..FetchResponse::default() };
-            return (encode(&request_ctx, &response, Vec::new()), Some(session));
-        }
-        may_wait = woken == Some(Wake::Retry) && context.now() < deadline;
-    };
-    // Whether this broker is sure to lead still. Checked once, and only for a consumer that is ahead
-    // of its log.
-    let mut leads = None;
-    let loaded = loop {
-        if !is_follower && leads.is_none() && found.iter().any(has_diverged) {
-            drop((found, allowance));
-            leads = Some(context.is_current(request_ctx.arrived).await);
-        } else {
-            let is_current = leads.unwrap_or(true);
-            for found in found.iter_mut().filter(|found| !is_current && has_diverged(found)) {
-                *found = Err(ErrorCode::NotLeaderOrFollower);
+            let is_redirected = read_replicas.iter().any(Option::is_some);
+            if !may_wait
+                || is_redirected
+                || can_complete(&context.cold_reads, slots, &mut found, &mut counted, bytes_min).await
+            {
+                if !partial {
+                    return Some(Reads { found, allowance, read_replicas });
+                }
+                drop((found, allowance));
+                return Some(self.query().await);
             }
-            // The client chooses how long its fetch waits, so it could otherwise outlast a revocation.
-            if request_ctx.access.acl_changes() != acl_changes {
-                readable.withhold_denied(context, &slots, &mut found);
+            // The delayed fetch holds no data.
+            let session = session_action.session();
+            let watched = if session.is_none() { watched(slots, &found) } else { Vec::new() };
+            // Until a watcher reports a change, a follower's idle partitions need no second read.
+            let is_idle = |found: &Result<PartitionRead, _>| found.as_ref().is_ok_and(|found| found.is_idle);
+            let keeps = self.options.follower.is_some() && session.is_some() && found.iter().all(is_idle);
+            let unchanged = keeps.then_some(Reads { found, allowance, read_replicas });
+            // The wait ends on new data, at the deadline, or when the purgatory is full. Only new data allows
+            // another wait.
+            let woken = tokio::select! { biased;
+                woken = wait_for_change(context, session, self.threshold(), watched, deadline) => Some(woken),
+                () = next_fetch_arrived(&mut preempted) => None,
+            };
+            // Only a response makes the partitions idle, so a superseded fetch also responds with them.
+            if let Some(unchanged) = unchanged.filter(|_| woken != Some(Wake::Retry)) {
+                return Some(unchanged);
             }
-            redirect_to_leader(context, &slots, &mut found);
-            // Boxed, like `respond`, to keep the future of a delayed fetch small.
-            match Box::pin(load(context, pool, &slots, found, allowance)).await {
-                Ok(loaded) => break loaded,
-                Err(first_batch) => sizing.first_batch = first_batch,
+            if woken.is_none() && matches!(session_action, SessionAction::Continue(_)) {
+                return None;
             }
+            may_wait = woken == Some(Wake::Retry) && context.now() < deadline;
         }
-        (found, allowance) = sizing.query_and_lease(context, &slots, &[], Vec::new()).await;
-        read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
-    };
-    let slots = slots.into_iter().zip(read_replicas).collect();
-    let terms = ResponseOptions { read_committed, account, throttle };
-    Box::pin(respond(context, request_ctx, terms, slots, loaded, session_action)).await
+    }
+
+    /// Adds slots for the requested partitions, and for those of the session that need a read.
+    async fn add_partitions(&mut self, session: Option<&mut FetchSession>) {
+        let PendingFetch { context, request_ctx, readable, options, .. } = *self;
+        let first_new = self.slots.len();
+        if let Some(session) = session {
+            let lag_max = Duration::from_millis(context.settings.replication.lag_ms_max);
+            let refresh_period = REFRESH_PERIOD.min(lag_max / 4);
+            let next_slot = first_new + self.requested.len();
+            self.requested.extend(session.further_partitions(next_slot, context.now(), refresh_period));
+        }
+        add_slots(context, request_ctx, readable, options, self.requested.drain(..), &mut self.slots);
+        let of_new =
+            apply_replication_throttle(context, options.follower, &mut self.slots[first_new..]).await;
+        self.throttle = self.throttle.take().or(of_new);
+    }
+
+    /// The offset up to which the client may read.
+    fn threshold(&self) -> WatchedOffset {
+        match self.options.follower {
+            Some(_) => WatchedOffset::End,
+            None if self.options.read_committed => WatchedOffset::Stable,
+            None => WatchedOffset::Committed,
+        }
+    }
+
+    /// Queries the shards for the records from each slot's fetch offset on.
+    async fn query(&self) -> Reads {
+        let (mut found, allowance) =
+            self.sizing.query_and_lease(self.context, &self.slots, &[], Vec::new()).await;
+        let read_replicas = preferred_read_replicas(self.context, &self.request.rack_id, &mut found);
+        Reads { found, allowance, read_replicas }
+    }
+
+    /// Reads the records that the client may get into memory. Also returns the preferred read replicas.
+    async fn load_records(&mut self, mut reads: Reads) -> (LoadedRecords, Vec<Option<BrokerId>>) {
+        let PendingFetch { context, request_ctx, .. } = *self;
+        // Whether this broker is sure to lead still. Checked once, and only for a consumer that is ahead
+        // of its log.
+        let mut leads = None;
+        loop {
+            let Reads { mut found, allowance, read_replicas } = reads;
+            if self.options.follower.is_none() && leads.is_none() && found.iter().any(has_diverged) {
+                drop((found, allowance));
+                leads = Some(context.is_current(request_ctx.arrived).await);
+            } else {
+                let is_current = leads.unwrap_or(true);
+                for found in found.iter_mut().filter(|found| !is_current && has_diverged(found)) {
+                    *found = Err(ErrorCode::NotLeaderOrFollower);
+                }
+                // The client chooses how long its fetch waits, so it could otherwise outlast a revocation.
+                if request_ctx.access.acl_changes() != self.acl_changes {
+                    self.readable.withhold_denied(context, &self.slots, &mut found);
+                }
+                redirect_to_leader(context, &self.slots, &mut found);
+                // Boxed, like `respond`, to keep the future of a delayed fetch small.
+                match Box::pin(load(context, self.sizing.pool, &self.slots, found, allowance)).await {
+                    Ok(loaded) => return (loaded, read_replicas),
+                    Err(first_batch) => self.sizing.first_batch = first_batch,
+                }
+            }
+            reads = self.query().await;
+        }
+    }
 }
 
 /// Whether the requester has records that this log does not have.

@@ -135,6 +135,14 @@ pub enum SessionAction {
 }
 
 impl SessionAction {
+    /// The session to keep for the next fetch, if there is one.
+    pub(super) fn into_session(self) -> Option<FetchSession> {
+        match self {
+            SessionAction::Sessionless => None,
+            SessionAction::Create(session) | SessionAction::Continue(session) => Some(session),
+        }
+    }
+
     /// The session, if there is one.
     pub fn session(&mut self) -> Option<&mut FetchSession> {
         match self {

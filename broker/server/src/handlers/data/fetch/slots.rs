@@ -61,6 +61,15 @@ impl Readable {
     }
 }
 
+/// How a fetch reads each of its partitions.
+#[derive(Clone, Copy)]
+pub(super) struct ReadOptions {
+    /// The follower's ID and broker epoch. `None` for a consumer.
+    pub(super) follower: Option<(BrokerId, Option<BrokerEpoch>)>,
+    pub(super) served_by: ServingReplicas,
+    pub(super) read_committed: bool,
+}
+
 /// One requested partition. Slots are in the order in which they are served.
 pub(super) struct FetchSlot {
     pub(super) topic: TopicName,
@@ -92,8 +101,8 @@ impl CountedRead {
 pub(super) fn add_slots(
     context: &Context,
     request_ctx: &RequestContext,
-    (follower, readable): (Option<(BrokerId, Option<BrokerEpoch>)>, &Readable),
-    (eligible_replicas, read_committed): (ServingReplicas, bool),
+    readable: &Readable,
+    ReadOptions { follower, served_by, read_committed }: ReadOptions,
     requested: impl ExactSizeIterator<Item = (TopicName, FetchPartition)>,
     slots: &mut Vec<FetchSlot>,
 ) {
@@ -124,7 +133,7 @@ pub(super) fn add_slots(
                     start: Offset(partition.log_start_offset),
                     throttled: false,
                 }),
-                served_by: eligible_replicas,
+                served_by,
                 read_committed,
             }),
             None if by_id => Err(ErrorCode::UnknownTopicId),
