@@ -162,7 +162,7 @@ impl<R: Runtime> Acceptor<R> {
             let http = self.http.clone();
             self.rt.spawn_detached("connection", async move {
                 tokio::select! { biased;
-                    () = connection::serve(rt.clone(), stream, peer, (context, http), port, login) => {}
+                    () = connection::serve(rt.clone(), stream, peer, context, http, port, login) => {}
                     // Pending responses continue in their own task, which ends with the process.
                     () = force_close.wait() => rt.observe(Event::Disconnected),
                 }

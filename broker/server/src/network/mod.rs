@@ -9,5 +9,6 @@ pub(crate) mod http;
 pub(crate) mod listeners;
 pub(crate) mod login;
 pub(crate) mod progress;
+mod request_loop;
 pub(crate) mod response_queue;
 pub(crate) mod vectored_write;

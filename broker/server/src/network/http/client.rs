@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::handlers::ListenerType;
 use crate::metrics;
+use crate::network::connection::Port;
 use crate::network::login::LoginClient;
 use crate::network::login::http::RequestLogins;
 use crate::support::principal::Principal;
@@ -32,7 +33,7 @@ impl<R: Runtime> HttpClient<R> {
         context: Arc<Context>,
         service: Arc<Service>,
         address: IpAddr,
-        (listener_type, at): (ListenerType, usize),
+        Port { listener_type, listener: at, .. }: Port,
         login: Option<LoginClient>,
     ) -> HttpClient<R> {
         let listener = match listener_type {

@@ -9,10 +9,10 @@ mod sessions;
 
 use self::client::HttpClient;
 use super::acceptor::ConnectionPermits;
+use super::connection::Port;
 use super::login::LoginClient;
 use super::login::pending::PendingLogin;
 use crate::context::Context;
-use crate::handlers::ListenerType;
 use crate::support::node_security::NodeSecurity;
 use console::Console;
 use http::{AllowedHosts, Config, Duplex, Service};
@@ -93,11 +93,11 @@ impl HttpServer {
         rt: &R,
         connection: Box<HttpConnection>,
         peer: IpAddr,
-        listener: (ListenerType, usize),
+        port: Port,
     ) {
         let HttpConnection { stream, ahead, login, pending } = *connection;
         let (context, service) = (self.context.clone(), self.service.clone());
-        let client = Arc::new(HttpClient::new(rt.clone(), context, service, peer, listener, login));
+        let client = Arc::new(HttpClient::new(rt.clone(), context, service, peer, port, login));
         let evicted = async {
             if let Some(pending) = pending {
                 tokio::select! { biased;

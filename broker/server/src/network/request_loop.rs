@@ -1,0 +1,357 @@
+//! Reads the requests of one connection, applies them one at a time, and queues their outcomes for the task
+//! that writes the responses.
+
+use super::frame_reader::{FrameError, FrameReader};
+use super::login::{Reply, Session};
+use super::progress::{Peer, Progress};
+use super::response_queue::{AppliedRequest, InFlight};
+use crate::context::Context;
+use crate::handlers;
+use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, RequestError};
+use crate::support::client_pools::{Class, UNPOOLED_BYTES, pool_time};
+use crate::support::deadline_timer::DeadlineTimer;
+use bytes::Bytes;
+use model::Instant;
+use model::time::Duration;
+use runtime::Runtime;
+use std::pin::pin;
+use std::sync::Arc;
+use sync::Lease;
+use tokio::io::AsyncRead;
+use tokio::sync::{Semaphore, mpsc};
+
+/// Maximum total frame size of one connection's pending requests. A longer request waits until the earlier
+/// ones are complete.
+const PENDING_KIB_MAX: u32 = 1024;
+
+/// The least that a request counts towards [`PENDING_KIB_MAX`] if its response is prepared in advance: a
+/// connection has at most four of them pending.
+const PREPARED_KIB_MIN: u32 = PENDING_KIB_MAX / 4;
+
+/// Maximum time a request waits for the broker to join the cluster, equal to most clients' request timeout.
+/// Without it, the connections of clients that have timed out would stay open until the broker joins.
+const STARTUP_WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// Why a connection stopped reading requests.
+pub(super) enum CloseReason {
+    /// The next frame could not be read.
+    Frame(FrameError),
+    /// A frame is not a valid request.
+    Malformed(RequestError),
+    /// No request arrived within `connections.max.idle.ms`.
+    Idle,
+    /// The broker has not joined the cluster yet.
+    NotReady,
+    /// The broker is shutting down.
+    Closing,
+    /// The session has expired, or a re-authentication has failed.
+    Login,
+    /// The client has begun an HTTP request.
+    Http,
+    /// A response could not be written, or a pool evicted the connection.
+    Unwritable,
+}
+
+impl std::fmt::Display for CloseReason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            CloseReason::Frame(error) => write!(f, "{error}"),
+            CloseReason::Malformed(why) => write!(f, "malformed request: {why}"),
+            CloseReason::Idle => f.write_str("idle for too long"),
+            CloseReason::NotReady => f.write_str("the broker has not joined the cluster yet"),
+            CloseReason::Closing => f.write_str("the broker is shutting down"),
+            CloseReason::Login => f.write_str("the client is no longer logged in"),
+            CloseReason::Http => f.write_str("the client continues with HTTP"),
+            CloseReason::Unwritable => f.write_str("the client stalled or does not read responses"),
+        }
+    }
+}
+
+impl CloseReason {
+    /// Whether the bytes in place of a frame's length begin an HTTP request.
+    fn is_http_request(&self) -> bool {
+        let CloseReason::Frame(FrameError::Length(error)) = self else { return false };
+        http::is_request(error.claimed.to_be_bytes())
+    }
+}
+
+/// The reading side of a connection.
+pub(super) struct RequestLoop<'a, R> {
+    rt: &'a R,
+    context: &'a Arc<Context>,
+    listener_type: ListenerType,
+    peer: &'a Peer,
+    /// The connection's class for request memory.
+    class: Class,
+    /// The unused part of [`PENDING_KIB_MAX`].
+    budget: Arc<Semaphore>,
+    queue: mpsc::Sender<InFlight>,
+}
+
+impl<'a, R: Runtime> RequestLoop<'a, R> {
+    pub(super) fn new(
+        rt: &'a R,
+        context: &'a Arc<Context>,
+        listener_type: ListenerType,
+        peer: &'a Peer,
+        queue: mpsc::Sender<InFlight>,
+    ) -> RequestLoop<'a, R> {
+        let budget = Arc::new(Semaphore::new(PENDING_KIB_MAX as usize));
+        RequestLoop { rt, context, listener_type, peer, class: Class::New, budget, queue }
+    }
+
+    /// Reads and applies requests until the connection must end.
+    pub(super) async fn run<S: AsyncRead + Unpin>(
+        mut self,
+        reader: &mut FrameReader<S>,
+        session: &mut Option<Box<Session>>,
+        connection: &mut ConnectionState,
+        idle_max: Duration,
+    ) -> CloseReason {
+        let RequestLoop { rt, context, listener_type, peer, .. } = self;
+        // Every request waits on these two, and they rarely fire. Reusing them is cheaper than creating them
+        // for each request.
+        let mut closing = pin!(context.closing());
+        let mut idle = DeadlineTimer::new(rt);
+        loop {
+            if let Some(until) = connection.muted_until.take() {
+                connection.stats.activity.with(|activity| activity.muted(rt.now(), until));
+                tokio::select! { biased;
+                    () = &mut closing => return CloseReason::Closing,
+                    () = self.queue.closed() => return CloseReason::Unwritable,
+                    () = rt.sleep_until(until) => {}
+                }
+            }
+            let idle_until = rt.now() + idle_max;
+            let (frame, mut lease) = tokio::select! { biased;
+                () = &mut closing => return CloseReason::Closing,
+                frame = next_frame(rt, reader, context, peer, &mut self.class) => match frame {
+                    Ok(frame) => frame,
+                    Err(end) if end.is_http_request() => return CloseReason::Http,
+                    Err(end) => return end,
+                },
+                () = self.queue.closed() => return CloseReason::Unwritable,
+                () = idle_timeout(&mut idle, idle_until, context, connection) => return CloseReason::Idle,
+            };
+            if listener_type == ListenerType::Broker && !context.is_open() {
+                lease.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
+                if let Some(end) = wait_until_open(rt, context, &self.queue).await {
+                    return end;
+                }
+            }
+            let arrived = rt.now();
+            if let Some(session) = session.as_mut().filter(|session| !session.admits(&frame, arrived)) {
+                let queue = &self.queue;
+                match Box::pin(reauthenticate(rt, context, session, connection, frame.clone(), queue)).await {
+                    Ok(true) => continue,
+                    Ok(false) => {}
+                    Err(end) => return end,
+                }
+            }
+            if let Err(end) = self.apply(connection, frame, lease, arrived).await {
+                return end;
+            }
+        }
+    }
+
+    /// Reserves memory for one request, applies it, and queues its outcome. `lease` is that of the frame.
+    async fn apply(
+        &self,
+        connection: &mut ConnectionState,
+        frame: Bytes,
+        mut lease: Option<Lease>,
+        arrived: Instant,
+    ) -> Result<(), CloseReason> {
+        let RequestLoop { rt, context, listener_type, peer, class, ref budget, ref queue } = *self;
+        let parsed = handlers::parse(frame).map_err(CloseReason::Malformed)?;
+        parsed.count(&connection.stats, connection.is_follower, arrived);
+        let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
+        let mut pending_bytes = parsed.retained_bytes();
+        let kib = pending_kib(pending_bytes).max(least);
+        // Try the semaphore first: polling the other branches registers in wait lists that all connections
+        // share.
+        let mut permit = tokio::select! { biased;
+            permit = budget.clone().acquire_many_owned(kib) => permit.expect("the semaphore is never closed"),
+            () = context.closing() => return Err(CloseReason::Closing),
+            () = queue.closed() => return Err(CloseReason::Unwritable),
+            never = behind_responses(rt, context, peer, class, lease.as_mut()) => match never {},
+        };
+        lease.iter_mut().for_each(Lease::resume);
+        // Reserve before decoding, which may need many times the frame's length. The reservation is held
+        // until the request has been applied; by then its bytes are in a log or freed.
+        connection.memory = tokio::select! { biased;
+            memory = context.request_memory.take(parsed.kind(listener_type), parsed.memory()) => memory,
+            () = context.closing() => return Err(CloseReason::Closing),
+        };
+        drop(lease);
+        let (api, version) = (parsed.api, parsed.version);
+        let applied = handlers::apply(context, connection, parsed, arrived).await;
+        drop(std::mem::take(&mut connection.memory));
+        let outcome = applied.map_err(CloseReason::Malformed)?;
+        if let Outcome::Ready(Ok(response)) = &outcome {
+            pending_bytes = response.parts.iter().map(Bytes::len).sum();
+        }
+        // The client decides how long a request stays pending, by its timeouts or by not reading. So the pool
+        // may evict it.
+        let total_pending = (PENDING_KIB_MAX as usize - budget.available_permits()) * 1024;
+        let is_pooled = pending_bytes > 0 && total_pending.max(pending_bytes) > UNPOOLED_BYTES;
+        let is_node = connection.is_node();
+        let pool = &context.pools.of_fetch(is_node).pending;
+        let pending =
+            is_pooled.then(|| pool.charge_stalled(pending_bytes, &peer.holder, pool_time(rt.now())));
+        // A response that is longer than its request takes the difference, so that the connection is not read
+        // meanwhile.
+        let more = pending_kib(pending_bytes).saturating_sub(kib);
+        if more > 0 {
+            // If the responder ends, it drops the queue and with it all other permits.
+            let more = budget.clone().acquire_many_owned(more).await;
+            permit.merge(more.expect("the semaphore is never closed"));
+        }
+        // While the queue is full the responder is writing, and its wait for the client has a timeout.
+        let in_flight = Box::new(AppliedRequest {
+            api,
+            version,
+            arrived,
+            outcome,
+            permit: Some(permit),
+            pending,
+            is_node,
+        });
+        queue.send(in_flight).await.map_err(|_| CloseReason::Unwritable)
+    }
+}
+
+/// What `bytes` count towards [`PENDING_KIB_MAX`].
+fn pending_kib(bytes: usize) -> u32 {
+    u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(PENDING_KIB_MAX)
+}
+
+/// Completes when a connection has been idle for too long. Meanwhile its fetch session may be evicted.
+async fn idle_timeout<R: Runtime>(
+    timer: &mut DeadlineTimer<'_, R>,
+    idle_until: Instant,
+    context: &Context,
+    connection: &mut ConnectionState,
+) {
+    while let Some(stale_at) = connection.fetches.stale_at().filter(|at| *at < idle_until) {
+        timer.until(stale_at).await;
+        connection.fetches.evict(context);
+    }
+    timer.until(idle_until).await;
+}
+
+/// Waits until the broker has joined the cluster. Returns the reason if the connection ends first.
+async fn wait_until_open<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    queue: &mpsc::Sender<InFlight>,
+) -> Option<CloseReason> {
+    let timeout = rt.sleep_until(rt.now() + STARTUP_WAIT_MAX);
+    tokio::select! { biased;
+        () = context.opened() => None,
+        () = context.closing() => Some(CloseReason::Closing),
+        () = queue.closed() => Some(CloseReason::Unwritable),
+        () = timeout => Some(CloseReason::NotReady),
+    }
+}
+
+/// Passes a frame that `session` does not admit to the login. Returns false if the ordinary handler is to
+/// respond.
+async fn reauthenticate<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    session: &mut Session,
+    connection: &mut ConnectionState,
+    frame: Bytes,
+    queue: &mpsc::Sender<InFlight>,
+) -> Result<bool, CloseReason> {
+    let arrived = rt.now();
+    let api =
+        handlers::parse(frame.clone()).map(|it| (it.api, it.version)).map_err(CloseReason::Malformed)?;
+    let (response, result) = match session.process(rt, context, frame).await {
+        Reply::Serve => return Ok(false),
+        Reply::Send(response) => (response, Ok(true)),
+        Reply::LoggedIn(response, principal) => {
+            connection.set_principal(principal);
+            (response, Ok(true))
+        }
+        Reply::Close(response) => (response, Err(CloseReason::Login)),
+    };
+    if !response.is_empty() {
+        enqueue(queue, api, arrived, response).await?;
+    }
+    result
+}
+
+/// Queues a response that no handler has built, behind those to earlier requests.
+async fn enqueue(
+    queue: &mpsc::Sender<InFlight>,
+    (api, version): (i16, i16),
+    arrived: Instant,
+    parts: Vec<Bytes>,
+) -> Result<(), CloseReason> {
+    let response = EncodedResponse {
+        parts,
+        files: Vec::new(),
+        events: Vec::new(),
+        not_controller: false,
+        lease: None,
+        charge: None,
+    };
+    let outcome = Outcome::Ready(Ok(response));
+    let applied =
+        AppliedRequest { api, version, arrived, outcome, permit: None, pending: None, is_node: false };
+    queue.send(Box::new(applied)).await.map_err(|_| CloseReason::Unwritable)
+}
+
+/// Watches the lease of a frame that has arrived and waits for the responses to earlier requests. Never
+/// completes.
+async fn behind_responses<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    peer: &Peer,
+    class: Class,
+    lease: Option<&mut Lease>,
+) -> std::convert::Infallible {
+    if lease.is_none() {
+        return std::future::pending().await;
+    }
+    let problem = "a request waits for the responses to earlier ones";
+    Progress::new(rt, peer, &context.incidents, class, problem).watch(lease).await
+}
+
+/// The next frame and its lease, if it needs one. Updates the connection's `class` for request memory.
+async fn next_frame<R: Runtime, S: AsyncRead + Unpin>(
+    rt: &R,
+    reader: &mut FrameReader<S>,
+    context: &Context,
+    peer: &Peer,
+    class: &mut Class,
+) -> Result<(Bytes, Option<Lease>), CloseReason> {
+    let length = reader.length().await.map_err(CloseReason::Frame)?;
+    if let Some(frame) = reader.whole(length) {
+        *class = Class::Known.min(*class);
+        return Ok((frame, None));
+    }
+    let mut lease = reader.begin(length, *class);
+    let problem = "the client has sent only part of a request";
+    let mut progress = Progress::new(rt, peer, &context.incidents, *class, problem);
+    loop {
+        if lease.is_none() && reader.needs_lease() {
+            lease = Some(reader.lease(length, *class, rt.now()).await);
+            progress.restart();
+        }
+        tokio::select! { biased;
+            read = reader.read(length) => progress.moved(read.map_err(CloseReason::Frame)?, lease.as_mut()),
+            never = progress.watch(lease.as_mut()) => match never {},
+        }
+        if let Some(frame) = reader.finish(length) {
+            *class = match (progress.has_stalled(), &lease) {
+                (true, _) => Class::Known,
+                (false, Some(_)) => Class::Proven,
+                (false, None) => Class::Known.min(*class),
+            };
+            return Ok((frame, lease));
+        }
+    }
+}
