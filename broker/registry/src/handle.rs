@@ -81,20 +81,8 @@ impl Registry {
     }
 
     fn decide(&self, request: Request, authorize: Authorize) -> Result<Decision, Error> {
-        let open = |subject: &str, action| {
-            let subject = self.follow_alias(subject);
-            require(authorize, Resource::Subject(&subject), action).map(|()| subject)
-        };
-        let scope = |subject: Option<String>, action| {
-            let scope = normalize(&subject.unwrap_or_default());
-            let resource =
-                if subject::is_context(&scope) { Resource::Registry } else { Resource::Subject(&scope) };
-            require(authorize, resource, action)?;
-            if action == Action::Configure && self.is_in_new_context(&scope) {
-                require(authorize, Resource::Registry, action)?;
-            }
-            Ok::<_, Error>(scope)
-        };
+        let open = |subject: &str, action| self.authorized_subject(subject, action, authorize);
+        let scope = |subject, action| self.authorized_scope(subject, action, authorize);
         Ok(match request {
             Request::Resolve(selector) => {
                 Response::Resolved(Box::new(self.resolve(selector, authorize)?)).into()
@@ -142,21 +130,12 @@ impl Registry {
             Request::Lookup { subject, schema, normalize, deleted, view } => {
                 let subject = open(&subject, Action::Read)?;
                 require_references(&subject, &schema, authorize)?;
-                let others = (self.in_other_contexts(&subject).into_iter())
-                    .filter(|other| may_read(authorize, other))
-                    .take(MAX_SEARCHED_CONTEXTS)
-                    .filter(|other| require_references(other, &schema, authorize).is_ok())
-                    .collect();
+                let others = self.lookup_fallbacks(&subject, &schema, authorize);
                 Task::Lookup { subject, others, input: *schema, normalize, deleted, view }.into()
             }
             Request::Register { subject, schema, normalize, view } => {
                 let subject = open(&subject, Action::Write)?;
-                if schema.imported_id().is_some() || self.is_in_new_context(&subject) {
-                    require(authorize, Resource::Registry, Action::Write)?;
-                }
-                require_references(&subject, &schema, authorize)?;
-                schema.rule_set.iter().try_for_each(|rules| rules.validate())?;
-                subject::validate(&subject)?;
+                self.admit_registration(&subject, &schema, authorize)?;
                 Task::Register { subject, input: *schema, normalize, view }.into()
             }
             Request::Compatibility { subject, version, schema, normalize, verbose } => {
@@ -200,6 +179,58 @@ impl Registry {
                 self.delete_context(&normalize(&context))?
             }
         })
+    }
+
+    /// The subject, or the target of its alias, if the client may perform `action` on it.
+    fn authorized_subject(
+        &self,
+        subject: &str,
+        action: Action,
+        authorize: Authorize,
+    ) -> Result<String, Error> {
+        let subject = self.follow_alias(subject);
+        require(authorize, Resource::Subject(&subject), action).map(|()| subject)
+    }
+
+    /// The subject or context of a config or mode, if the client may perform `action` on it.
+    fn authorized_scope(
+        &self,
+        subject: Option<String>,
+        action: Action,
+        authorize: Authorize,
+    ) -> Result<String, Error> {
+        let scope = normalize(&subject.unwrap_or_default());
+        let resource =
+            if subject::is_context(&scope) { Resource::Registry } else { Resource::Subject(&scope) };
+        require(authorize, resource, action)?;
+        if action == Action::Configure && self.is_in_new_context(&scope) {
+            require(authorize, Resource::Registry, action)?;
+        }
+        Ok(scope)
+    }
+
+    /// The subjects of the same name in other contexts in which the client may look up `schema`.
+    fn lookup_fallbacks(&self, subject: &str, schema: &SchemaInput, authorize: Authorize) -> Vec<String> {
+        (self.in_other_contexts(subject).into_iter())
+            .filter(|other| may_read(authorize, other))
+            .take(MAX_SEARCHED_CONTEXTS)
+            .filter(|other| require_references(other, schema, authorize).is_ok())
+            .collect()
+    }
+
+    /// The checks of a registration that precede the parsing of its schema.
+    fn admit_registration(
+        &self,
+        subject: &str,
+        schema: &SchemaInput,
+        authorize: Authorize,
+    ) -> Result<(), Error> {
+        if schema.imported_id().is_some() || self.is_in_new_context(subject) {
+            require(authorize, Resource::Registry, Action::Write)?;
+        }
+        require_references(subject, schema, authorize)?;
+        schema.rule_set.iter().try_for_each(|rules| rules.validate())?;
+        subject::validate(subject)
     }
 }
 
