@@ -94,7 +94,7 @@ impl Service {
         }
         transport.watch.begin_response(true);
         let text = tokio::select! { biased;
-            text = monitoring::respond(&*self.node, &*client, (method, path), header(head, "Authorization")) => text,
+            text = monitoring::respond(&*self.node, &*client, method, path, header(head, "Authorization")) => text,
             () = self.node.sleep_until(arrived + HEAD_TIMEOUT) => return Err(io::ErrorKind::TimedOut.into()),
         };
         self.count(text.status, arrived);

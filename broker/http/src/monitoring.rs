@@ -89,7 +89,8 @@ impl IntoResponse for Text {
 pub(crate) async fn respond(
     node: &dyn Node,
     client: &dyn Client,
-    (method, path): (&[u8], &[u8]),
+    method: &[u8],
+    path: &[u8],
     authorization: Option<&[u8]>,
 ) -> Text {
     match route(method, path) {

@@ -84,7 +84,7 @@ impl Service {
         let (method, path) = (request.method().as_str().as_bytes(), request.uri().path().as_bytes());
         if monitoring::is_responsible(method, path) {
             let authorization = request.headers().get(AUTHORIZATION).map(HeaderValue::as_bytes);
-            let text = monitoring::respond(&*self.node, &**client, (method, path), authorization);
+            let text = monitoring::respond(&*self.node, &**client, method, path, authorization);
             return closing(text.await);
         }
         if let Some(uri) = without_extra_slashes(request.uri()) {

@@ -100,7 +100,8 @@ impl TransactionIndex {
     /// `needs_file`, at least one file remains.
     async fn save<D: Disk>(
         &mut self,
-        (disk, dir): (&D, &Path),
+        disk: &D,
+        dir: &Path,
         bases: &[Offset],
         needs_file: bool,
     ) -> Result<(), DiskError> {
@@ -125,10 +126,10 @@ impl TransactionIndex {
                 }
                 _ => segment.clone(),
             };
-            self.write((disk, dir), *base, &markers).await?;
+            self.write(disk, dir, *base, &markers).await?;
         }
         for (base, segment) in &wanted {
-            self.write((disk, dir), *base, segment).await?;
+            self.write(disk, dir, *base, segment).await?;
         }
         let stale: Vec<Offset> =
             self.files.keys().copied().filter(|base| !wanted.contains_key(base)).collect();
@@ -149,7 +150,8 @@ impl TransactionIndex {
     /// Makes the file at `base` hold the entries of `markers`, unless it does already.
     async fn write<D: Disk>(
         &mut self,
-        (disk, dir): (&D, &Path),
+        disk: &D,
+        dir: &Path,
         base: Offset,
         markers: &Range<Offset>,
     ) -> Result<(), DiskError> {
@@ -220,7 +222,7 @@ impl<D: Disk> Log<D> {
         }
         self.drop_deleted_aborted();
         let bases: Vec<Offset> = self.segment_bases().collect();
-        self.producer_state.transactions.save((&self.disk, &self.dir), &bases, needs_file).await
+        self.producer_state.transactions.save(&self.disk, &self.dir, &bases, needs_file).await
     }
 
     /// Removes the entries of markers at or beyond the log end, durably, before other records take their

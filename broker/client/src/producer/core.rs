@@ -358,7 +358,7 @@ impl Core {
         for (key, id) in in_flight.batches {
             let attempt = attempts.remove(&key).unwrap_or_else(|| others.clone());
             let partition_queue = self.queues.get_mut(&key).expect("partition queues are never removed");
-            partition_queue.on_attempt_ended((request, id), attempt, context, &mut self.take_outcomes);
+            partition_queue.on_attempt_ended(request, id, attempt, context, &mut self.take_outcomes);
         }
     }
 

@@ -212,7 +212,8 @@ impl PartitionQueue {
     /// Applies the result of an attempt.
     pub(super) fn on_attempt_ended(
         &mut self,
-        (request, id): (u64, u64),
+        request: u64,
+        id: u64,
         attempt: Attempt,
         context: QueueContext<'_>,
         outcomes: &mut Vec<RecordOutcome>,

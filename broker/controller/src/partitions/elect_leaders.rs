@@ -76,7 +76,7 @@ pub(crate) fn elect_leaders(
     let mut elect = |topic: &Topic, index: i32| {
         let compared =
             comparisons.get(&topic.key(PartitionIndex(index))).copied().unwrap_or(LogComparison::Pending);
-        let record = elect(image, topic, index, (request.kind, compared), &mut rules)?;
+        let record = elect(image, topic, index, request.kind, compared, &mut rules)?;
         records.push(MetadataRecord::PartitionChange(record));
         Ok(())
     };
@@ -123,7 +123,8 @@ fn elect(
     image: &ClusterImage,
     topic: &Topic,
     index: i32,
-    (kind, compared): (ElectionKind, LogComparison),
+    kind: ElectionKind,
+    compared: LogComparison,
     rules: &mut ElectionRulesCache<'_>,
 ) -> Result<PartitionChangeRecord, ApiError> {
     let Some(partition) = topic.partition(PartitionIndex(index)) else {

@@ -112,8 +112,14 @@ pub(crate) fn change(
         false => sorted(partition.elr.clone()),
     };
     elr.retain(|member| assignment.replicas.contains(member));
-    let (leader, unclean) =
-        elect(partition, &assignment.replicas, (&isr, &elr), (election, compared), rules, may_lead);
+    let (leader, unclean) = elect(
+        partition,
+        Candidates { replicas: &assignment.replicas, isr: &isr, elr: &elr },
+        election,
+        compared,
+        rules,
+        may_lead,
+    );
     if let Some(leader) = leader.filter(|_| leader != partition.leader) {
         if unclean {
             (isr, elr, recovery) = (vec![leader], Vec::new(), LeaderRecovery::Recovering);
@@ -214,12 +220,19 @@ fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
     ids
 }
 
+/// The replicas among which an election chooses, as they are after the change.
+struct Candidates<'a> {
+    replicas: &'a [BrokerId],
+    isr: &'a [BrokerId],
+    elr: &'a [BrokerId],
+}
+
 /// Returns the new leader, and whether it may lack committed records.
 fn elect(
     partition: &Partition,
-    replicas: &[BrokerId],
-    (isr, elr): (&[BrokerId], &[BrokerId]),
-    (election, compared): (Election, LogComparison),
+    Candidates { replicas, isr, elr }: Candidates<'_>,
+    election: Election,
+    compared: LogComparison,
     rules: ElectionRules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> (Option<BrokerId>, bool) {

@@ -45,7 +45,7 @@ impl ConsumerGroup {
             })?;
         let resubscribed = self.apply(update, context);
         self.assign_if_due(context);
-        self.reconcile(&id, (self.members[&id].current.epoch, Some(&owned)), resubscribed, context);
+        self.reconcile(&id, self.members[&id].current.epoch, Some(&owned), resubscribed, context);
         self.set_rebalance_deadline(&id, true, context.now);
         self.renew_session(&id, context);
         Ok(Joined {

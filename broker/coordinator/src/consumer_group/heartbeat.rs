@@ -164,7 +164,7 @@ impl ConsumerGroup {
         let id = update.id.clone();
         let resubscribed = self.apply(update, context);
         self.assign_if_due(context);
-        let changed = self.reconcile(&id, (request.epoch, request.owned.as_ref()), resubscribed, context);
+        let changed = self.reconcile(&id, request.epoch, request.owned.as_ref(), resubscribed, context);
         self.renew_session(&id, context);
         let stale_regex = self.stale_regex(&id, context);
         let current = &self.members[&id].current;

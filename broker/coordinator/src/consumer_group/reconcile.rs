@@ -24,7 +24,8 @@ impl ConsumerGroup {
     pub(super) fn reconcile(
         &mut self,
         id: &str,
-        (known_epoch, owned): (i32, Option<&Partitions>),
+        known_epoch: i32,
+        owned: Option<&Partitions>,
         resubscribed: bool,
         context: &mut StepContext,
     ) -> bool {

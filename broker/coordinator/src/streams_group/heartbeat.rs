@@ -123,7 +123,7 @@ impl StreamsGroup {
             }
         }
         let delayed = self.assign_if_due(context);
-        let changed = self.reconcile(id, (request.epoch, request.owned.as_ref()), context);
+        let changed = self.reconcile(id, request.epoch, request.owned.as_ref(), context);
         self.renew_session(id, context);
         self.record_shutdown(request);
         let (endpoints_epoch, endpoints) = self.endpoints_unless(request.endpoints_epoch);

@@ -47,7 +47,8 @@ impl StreamsGroup {
     pub(super) fn reconcile(
         &mut self,
         id: &str,
-        (known_epoch, owned): (i32, Option<&Tasks>),
+        known_epoch: i32,
+        owned: Option<&Tasks>,
         context: &mut StepContext,
     ) -> bool {
         let member @ Member { current, .. } = &self.members[id];

@@ -66,7 +66,8 @@ impl Embedded {
     /// Converts `raw`, a JSON value inside `body`, to the bytes of a key or value.
     pub fn encode(
         self,
-        (body, raw): (&Bytes, &str),
+        body: &Bytes,
+        raw: &str,
         side: Side,
         writer: Option<&WriterSchema>,
     ) -> Result<Bytes, ApiError> {

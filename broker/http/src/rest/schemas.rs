@@ -80,7 +80,8 @@ pub(super) struct WriterSchema {
 /// The registry parses the schema, after it has checked the ACLs and outside the tasks that serve requests.
 pub(super) async fn writer_schema(
     session: &Session,
-    (topic, side): (&str, Side),
+    topic: &str,
+    side: Side,
     naming: &Naming,
     source: &Source,
 ) -> Result<WriterSchema, ApiError> {

@@ -101,12 +101,12 @@ impl<D: Disk> Cleaning<D> {
     /// Runs the cleaning. The caller must then call [`crate::Log::end_cleaning`], whatever the result.
     pub async fn run(self, params: CleanerParams, host: &mut impl Host<D>) -> Result<Cleaned, CleanerError> {
         let mut last_batches = self.last_batches.clone();
-        let aborted = (&self.aborted, self.aborted_in_files.clone());
-        let transactions = Transactions::new(aborted, self.up_to, self.has_deleted_segments);
+        let in_files = self.aborted_in_files.clone();
+        let transactions = Transactions::new(&self.aborted, in_files, self.up_to, self.has_deleted_segments);
         let (map, mapped) = self.build_offset_map(&params, &transactions, &mut last_batches, host).await?;
         let sources: Vec<Source> =
             self.view.sealed_from(self.start).take_while(|(segment, _)| segment.base < mapped).collect();
-        let mut filter = Filter::new((map, mapped), last_batches, params.now, params.delete_retention_ms)
+        let mut filter = Filter::new(map, mapped, last_batches, params.now, params.delete_retention_ms)
             .dirty_from(self.from)
             .with_transactions(transactions)
             .keeping_tombstones(self.keeps_tombstones);

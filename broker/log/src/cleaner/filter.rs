@@ -86,7 +86,8 @@ pub struct Skipped {
 impl Filter {
     /// `map` covers the dirty range up to `mapped`, which must not exceed the last stable offset.
     pub(super) fn new(
-        (map, mapped): (OffsetMap, Offset),
+        map: OffsetMap,
+        mapped: Offset,
         last_batches: LastBatches,
         now: Timestamp,
         delete_retention_ms: i64,

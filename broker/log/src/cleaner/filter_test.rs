@@ -13,7 +13,7 @@ fn filter(now: i64, keys: &[(&str, i64)], producers: &Producers) -> Filter {
     let mut map = OffsetMap::new(DedupeBuffer { bytes: 1 << 16, load: 0.5 }, 100, 1);
     keys.iter().for_each(|(key, offset)| assert!(map.put(key.as_bytes(), Offset(*offset))));
     let lasts = LastBatches::below(Offset(1000), producers);
-    Filter::new((map, Offset(1000)), lasts, Timestamp(now), RETENTION_MS)
+    Filter::new(map, Offset(1000), lasts, Timestamp(now), RETENTION_MS)
 }
 
 fn batch(builder: BatchBuilder, records: &[(&str, Option<&str>)]) -> Bytes {
@@ -175,7 +175,7 @@ fn record_with_marker_key_does_not_supersede_marker() {
     let key = end.key();
     let mut map = OffsetMap::new(DedupeBuffer { bytes: 1 << 16, load: 0.5 }, 100, 1);
     assert!(map.put(&key, Offset(20)));
-    let mut filter = Filter::new((map, Offset(1000)), LastBatches::default(), Timestamp(0), RETENTION_MS);
+    let mut filter = Filter::new(map, Offset(1000), LastBatches::default(), Timestamp(0), RETENTION_MS);
     let of = |offset| at(offset).producer(ProducerId(5), 2, 0).transactional();
     pass(&mut filter, &batch(of(10), &[("a", Some("1"))]));
     assert_eq!(pass(&mut filter, &marker(of(11), &end)), Retained::Whole);

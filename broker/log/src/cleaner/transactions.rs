@@ -52,7 +52,8 @@ pub(super) enum MarkerUse {
 impl Transactions {
     /// The state for a cleaning up to `up_to`.
     pub(super) fn new(
-        (aborted, in_files): (&AbortedTransactions, BTreeSet<Offset>),
+        aborted: &AbortedTransactions,
+        in_files: BTreeSet<Offset>,
         up_to: Offset,
         has_earlier_batches: bool,
     ) -> Transactions {

@@ -121,7 +121,8 @@ impl SchemaRegistry {
     /// Sends a request to another broker. Without a `caller`, this node makes it on its own behalf.
     pub async fn call(
         &self,
-        (to, lane): (BrokerId, Lane),
+        to: BrokerId,
+        lane: Lane,
         caller: Option<&Caller>,
         request: &PeerRequest,
         deadline: Instant,

@@ -60,12 +60,11 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, PartitionKey};
 use open_files::OpenFiles;
 use outbox::{AssignmentSender, ProposalSender};
-use partition::Partition;
+use partition::{Partition, SyncProgress};
 use produce::delayed_produce::DelayedProduce;
 use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
-use replica::messages::FetchPosition;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::{Disk, Event, OfflineReason, Runtime};
@@ -361,7 +360,7 @@ impl<R: Runtime> Shard<R> {
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            let before = (partition.log.durable_end(), partition.position());
+            let before = partition.sync_progress();
             self.recovery_points.add(key, done.bytes());
             let end = partition.log.finish_sync(done);
             self.became_durable(key, end, before, self.rt.now());
@@ -369,23 +368,16 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Applies a log's new durable end. `before` has the durable end and the follower's fetch position until
-    /// now.
-    fn became_durable(
-        &mut self,
-        key: PartitionKey,
-        end: DurableEnd,
-        before: (DurableEnd, Option<(BrokerId, FetchPosition)>),
-        now: Instant,
-    ) {
+    /// Applies a log's new durable end. `before` is from before the log recorded the fsync.
+    fn became_durable(&mut self, key: PartitionKey, end: DurableEnd, before: SyncProgress, now: Instant) {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         let step = partition.synced(end, now);
-        if end != before.0 {
+        if end != before.durable_end {
             self.rt.observe(Event::Synced { partition: key, end });
         }
         // In page-cache mode the fetcher already has the position. Sending it again late would move the
         // fetcher back.
-        if partition.position() != before.1 {
+        if partition.position() != before.position {
             self.update_fetcher(key);
         }
         self.offsets_changed(key, step);

@@ -109,6 +109,14 @@ pub struct New {
     pub rolled: bool,
 }
 
+/// The offsets of a replica that a completed fsync may advance.
+pub struct SyncProgress {
+    /// The log's durable end.
+    pub durable_end: DurableEnd,
+    /// See [`Partition::position`].
+    pub position: Option<(BrokerId, FetchPosition)>,
+}
+
 impl<D: Disk> Partition<D> {
     /// Creates a partition for a newly opened log, starting from the checkpointed high watermark.
     pub fn new(
@@ -240,6 +248,11 @@ impl<D: Disk> Partition<D> {
         }
     }
 
+    /// The current durable end and fetch position.
+    pub fn sync_progress(&self) -> SyncProgress {
+        SyncProgress { durable_end: self.log.durable_end(), position: self.position() }
+    }
+
     /// The leader and the fetch position. `None` for a leader, or while the follower must not fetch.
     pub fn position(&self) -> Option<(BrokerId, FetchPosition)> {
         let RoleState::Follower(follower) = &self.state else { return None };
@@ -366,7 +379,8 @@ impl<D: Disk> Partition<D> {
     pub async fn append(
         &mut self,
         parts: Vec<ProducePart>,
-        (now, wall): (Instant, Timestamp),
+        now: Instant,
+        wall: Timestamp,
         tail: &mut TailCache,
     ) -> Result<AppendOutcome, AppendError> {
         if let Err(code) = self.leader() {
@@ -386,7 +400,7 @@ impl<D: Disk> Partition<D> {
             verifications: std::mem::take(&mut self.verifications),
         };
         for part in parts {
-            match self.place(part, next, (now, wall), &mut state) {
+            match self.place(part, next, now, wall, &mut state) {
                 Ok(Placement::New { header, entry, placed }) => {
                     next = placed.end;
                     let [head, rest] = entry.pieces.clone();

@@ -233,7 +233,7 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
         None => Input::lines(options, format, topic.partitions.len()),
     };
     if let Some(transactions) = options.transactions() {
-        return transactions::write(rt, options, target, (config, transactions), start_input).await;
+        return transactions::write(rt, options, target, config, transactions, start_input).await;
     }
     let producer = Producer::start_secured(&rt, target.cluster, target.security, config);
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;

@@ -64,7 +64,8 @@ pub async fn write<'a>(
     rt: TokioRuntime,
     options: &'a Produce,
     Target { cluster, security, .. }: Target,
-    (config, transactions): (ProducerConfig, TransactionConfig),
+    config: ProducerConfig,
+    transactions: TransactionConfig,
     start_input: impl FnOnce() -> Input<'a>,
 ) -> Result<(), Exit> {
     let producer = TransactionalProducer::start_secured(&rt, cluster, security, config, transactions);

@@ -52,7 +52,7 @@ pub(super) async fn import(
     let id = |schema: &Option<Registered>| schema.as_ref().map(|schema| schema.id);
     let (key_schema_id, value_schema_id) = (id(&options.key_schema), id(&options.value_schema));
     let (records, lines) =
-        convert(Reader::new(format, options), &body, &mut memory, (&topic, partition)).await?;
+        convert(Reader::new(format, options), &body, &mut memory, &topic, partition).await?;
     let target = producers.target(&session, &topic, partition.as_slice()).await?;
     if let Some(configs) = target.topic.configs {
         records.iter().zip(&lines).try_for_each(|(record, line)| check(record, *line, configs))?;
@@ -111,7 +111,8 @@ async fn convert(
     mut reader: Reader,
     body: &[u8],
     memory: &mut Memory,
-    (topic, partition): (&str, Option<i32>),
+    topic: &str,
+    partition: Option<i32>,
 ) -> Result<(Vec<Record>, Vec<u64>), ApiError> {
     let (mut converted, mut lines, mut yielder) =
         (Converted::new(memory, body.len()), Vec::new(), Yielder::default());

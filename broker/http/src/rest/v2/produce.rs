@@ -100,12 +100,12 @@ async fn produce(
     })?;
     let mut yielder = Yielder::default();
     let request = parse(body, &mut memory, &mut yielder).await?;
-    let key_schema = writer_schema(session, (topic, Side::Key), format, request.key).await?;
-    let value_schema = writer_schema(session, (topic, Side::Value), format, request.value).await?;
+    let key_schema = writer_schema(session, topic, Side::Key, format, request.key).await?;
+    let value_schema = writer_schema(session, topic, Side::Value, format, request.value).await?;
     let mut converted = Converted::new(&mut memory, body.len());
     for raw in request.records {
         let encode = |raw: Option<&str>, side, writer: &Option<WriterSchema>| {
-            raw.map(|raw| format.encode((body.bytes(), raw), side, writer.as_ref())).transpose()
+            raw.map(|raw| format.encode(body.bytes(), raw, side, writer.as_ref())).transpose()
         };
         let record = Record {
             topic: topic.to_owned(),
@@ -180,14 +180,15 @@ fn parse_record<'a>(cursor: &mut Cursor<'a>) -> Result<RawRecord<'a>, ApiError> 
 
 async fn writer_schema(
     session: &Session,
-    at: (&str, Side),
+    topic: &str,
+    side: Side,
     format: Embedded,
     given: GivenSchema,
 ) -> Result<Option<WriterSchema>, ApiError> {
     let Embedded::Schema(format) = format else { return Ok(None) };
     let source = given.id.map(Source::Id).or(given.text.map(|text| Source::Text(format, text)));
     let Some(source) = source else { return Ok(None) };
-    let writer = schemas::writer_schema(session, at, &Naming::TopicName, &source).await?;
+    let writer = schemas::writer_schema(session, topic, side, &Naming::TopicName, &source).await?;
     if writer.schema.format() != format {
         let (id, actual) = (writer.id, writer.schema.format());
         return Err(ApiError::coded(

@@ -109,7 +109,7 @@ impl Converter {
                 (Embedded::Schema(writer.schema.format()), Some(writer))
             }
         };
-        *encoded = raw.map(|raw| format.encode((object, raw), side, writer.as_ref())).transpose()?;
+        *encoded = raw.map(|raw| format.encode(object, raw, side, writer.as_ref())).transpose()?;
         let report = |writer: WriterSchema| SchemaReport {
             subject: writer.subject,
             schema_id: writer.id,
@@ -135,7 +135,7 @@ impl Converter {
         if let Some((_, _, writer, _)) = last.as_ref().filter(is_valid) {
             return Ok(writer.clone());
         }
-        let writer = schemas::writer_schema(&self.session, (&self.topic, side), &naming, &source).await?;
+        let writer = schemas::writer_schema(&self.session, &self.topic, side, &naming, &source).await?;
         *last = Some((naming, source, writer.clone(), node.now() + SCHEMA_AGE_MAX));
         Ok(writer)
     }

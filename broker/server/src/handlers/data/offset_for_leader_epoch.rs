@@ -45,12 +45,12 @@ pub(crate) async fn apply(
         denied.extend(request.topics.extract_if(.., |topic| is_denied(&topic.topic)).map(denied_topic));
     }
     if !has_future_epoch(&context.image(), &request) {
-        return Ok(Outcome::Ready(respond(context, &request_ctx, (request, denied), true).await));
+        return Ok(Outcome::Ready(respond(context, &request_ctx, request, denied, true).await));
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let is_current = context.is_current(request_ctx.arrived).await;
-        respond(&context, &request_ctx, (request, denied), is_current).await
+        respond(&context, &request_ctx, request, denied, is_current).await
     })))
 }
 
@@ -84,7 +84,8 @@ fn has_future_epoch(image: &ClusterImage, request: &OffsetForLeaderEpochRequest)
 async fn respond(
     context: &Context,
     request_ctx: &RequestContext,
-    (request, denied): (OffsetForLeaderEpochRequest, Vec<OffsetForLeaderTopicResult>),
+    request: OffsetForLeaderEpochRequest,
+    denied: Vec<OffsetForLeaderTopicResult>,
     is_current: bool,
 ) -> ResponseResult {
     let image = context.image();

@@ -35,7 +35,8 @@ pub(crate) async fn apply(
         }
         let response = routing::send_if_allowed(
             context,
-            (&access, AclOperation::Delete),
+            &access,
+            AclOperation::Delete,
             &group,
             GroupRequest::Delete(group.clone()),
         )

@@ -32,7 +32,8 @@ pub(crate) async fn apply(
     for group in request.groups {
         let response = routing::send_if_allowed(
             context,
-            (&access, AclOperation::Describe),
+            &access,
+            AclOperation::Describe,
             &group,
             GroupRequest::Describe(group.clone()),
         )

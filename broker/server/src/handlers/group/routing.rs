@@ -37,7 +37,7 @@ pub(crate) async fn describe_each(
                 Err(denial::of_group(access, AclOperation::Describe, "").unwrap_or(ErrorCode::InvalidGroupId))
             }
             true => {
-                send_if_allowed(context, (access, AclOperation::Describe), &group, build(group.clone())).await
+                send_if_allowed(context, access, AclOperation::Describe, &group, build(group.clone())).await
             }
             false => Err(ErrorCode::UnsupportedVersion),
         };
@@ -65,7 +65,8 @@ pub(crate) async fn submit_as_member<T: Response>(
 /// Sends a request to the coordinator of `group`, if the client may perform `operation` on the group.
 pub(crate) async fn send_if_allowed(
     context: &Context,
-    (access, operation): (&Access, AclOperation),
+    access: &Access,
+    operation: AclOperation,
     group: &str,
     group_request: GroupRequest,
 ) -> Result<PendingResponse<CoordinatorResponse>, ErrorCode> {

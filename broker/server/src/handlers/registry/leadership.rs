@@ -41,7 +41,7 @@ pub(super) async fn confirm(context: &Context, view: TopicView) -> Result<(), Fa
 async fn by_brokers(context: &Context, view: TopicView, others: &[BrokerId]) -> bool {
     let deadline = context.now() + VIEW_TIMEOUT;
     let agrees = |broker: BrokerId| async move {
-        match context.registry.call((broker, Lane::View), None, &PeerRequest::View, deadline).await {
+        match context.registry.call(broker, Lane::View, None, &PeerRequest::View, deadline).await {
             Ok(PeerResponse::View(theirs)) => !view.is_outdated_by(&theirs),
             _ => pending().await,
         }

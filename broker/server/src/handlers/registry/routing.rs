@@ -145,7 +145,7 @@ async fn forward(
 ) -> Result<Served, Failure> {
     context.registry.stats.forwarded.add(1);
     let lane = if query.is_point_read() { Lane::PointRead } else { Lane::Other };
-    match context.registry.call((leader, lane), caller, &PeerRequest::Query(query.clone()), deadline).await {
+    match context.registry.call(leader, lane, caller, &PeerRequest::Query(query.clone()), deadline).await {
         Ok(PeerResponse::Query(result)) => result,
         Err(PeerFailure::NotConnected) => {
             Err(Failure::NotApplied(format!("broker {leader}, the leader of {TOPIC}, is unreachable")))

@@ -77,7 +77,7 @@ pub(crate) async fn handle(
     connection.mute(context.now(), throttle);
     let acl_changes = access.acl_changes();
     let history = *connection.fetches.history().load();
-    let mut limits = limits(context, &request_ctx, &request, (account.as_ref(), history));
+    let mut limits = limits(context, &request_ctx, &request, account.as_ref(), history);
     if !throttle.is_zero() {
         limits.demand.records = 0;
     }
@@ -114,7 +114,7 @@ pub(crate) async fn handle(
         if limits.demand.records > 0 {
             await_min_bytes(&context, &applied, &limits).await;
             let is_authorized = || access.acl_changes() == acl_changes;
-            fetch(&context, (is_authorized, history), &applied, limits, &mut results).await;
+            fetch(&context, is_authorized, history, &applied, limits, &mut results).await;
         }
         await_acknowledgements(&mut applied, &mut results).await;
         let bytes = results.values().map(|result| result.records.len()).sum();
@@ -134,7 +134,8 @@ fn limits(
     context: &Context,
     request_ctx: &RequestContext,
     request: &ShareFetchRequest,
-    (account, history): (Option<&ClientQuota>, ReadHistory),
+    account: Option<&ClientQuota>,
+    history: ReadHistory,
 ) -> FetchLimits {
     let allowed = [
         usize::try_from(request.max_bytes).unwrap_or(0),
@@ -225,7 +226,8 @@ async fn await_min_bytes(context: &Context, Applied { fetched, .. }: &Applied, l
 /// Acquires records from the session's partitions, and waits while there are none.
 async fn fetch(
     context: &Context,
-    (is_authorized, history): (impl Fn() -> bool, ReadHistory),
+    is_authorized: impl Fn() -> bool,
+    history: ReadHistory,
     Applied { member, fetched, .. }: &Applied,
     FetchLimits { mut demand, mut bytes_max, arrived, deadline, rotation, .. }: FetchLimits,
     results: &mut Results,

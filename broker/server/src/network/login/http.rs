@@ -102,7 +102,8 @@ impl Remembered {
         header: &str,
         enabled: &[EnabledMechanism],
         users: &dyn Credentials,
-        (now, now_ms): (Instant, i64),
+        now: Instant,
+        now_ms: i64,
     ) -> bool {
         let is_current = |credential| {
             enabled.iter().any(|it| match it.mechanism {
@@ -152,12 +153,7 @@ impl RequestLogins {
         let Some(header) = header else { return Err(challenges(listener)) };
         let (text, now) = (str::from_utf8(header).unwrap_or_default(), context.now());
         if let Some(last) = &*self.last.load()
-            && last.applies(
-                text,
-                &listener.mechanisms,
-                &Users::of(context, listener),
-                (now, context.wall().0),
-            )
+            && last.applies(text, &listener.mechanisms, &Users::of(context, listener), now, context.wall().0)
         {
             return Ok(last.principal.clone());
         }

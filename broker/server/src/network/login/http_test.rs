@@ -65,7 +65,7 @@ fn remembered_header_applies_until_its_credential_changes_or_it_expires() {
         let principal = Principal::new(KafkaPrincipal::user("a"), false).unwrap();
         let last =
             Remembered { header: Secret::new("valid".to_owned()), principal, lookups, until: Instant(10) };
-        last.applies(header, &enabled, &AllUsers, (Instant(now.0), now.1))
+        last.applies(header, &enabled, &AllUsers, Instant(now.0), now.1)
     };
     let scram = |credential| Lookups { credential, ..Lookups::default() };
     let token = || Lookups { token_expires_ms: Some(5), ..Lookups::default() };

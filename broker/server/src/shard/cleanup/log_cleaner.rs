@@ -146,7 +146,7 @@ impl<R: Runtime> Cleaner<R> {
                 // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
                 Err(ReadError::Disk(error)) if error.kind == DiskErrorKind::NoSpace => {}
-                Err(error) => self.read_failed(partition, (up_to, when), error),
+                Err(error) => self.read_failed(partition, up_to, when, error),
             }
         }
         None
@@ -181,7 +181,7 @@ impl<R: Runtime> Cleaner<R> {
                 true
             }
             Err(CleanerError::Unreadable(error)) => {
-                self.read_failed(key, (all, when), error);
+                self.read_failed(key, all, when, error);
                 true
             }
             // The shard has logged the error and failed the log directory.
@@ -190,12 +190,7 @@ impl<R: Runtime> Cleaner<R> {
     }
 
     /// Skips a log: for a while after an I/O error that may be temporary, and otherwise for good.
-    fn read_failed(
-        &mut self,
-        key: PartitionKey,
-        (up_to, when): (Offset, CleanerThresholds),
-        error: ReadError,
-    ) {
+    fn read_failed(&mut self, key: PartitionKey, up_to: Offset, when: CleanerThresholds, error: ReadError) {
         if matches!(error, ReadError::Disk(_)) {
             warn!(partition = %key, %error, "cannot read a log; its compaction will be retried");
             self.waiting.insert(key, (up_to, when, Timestamp(self.rt.wall_ms() + READ_ERROR_BACKOFF_MS)));

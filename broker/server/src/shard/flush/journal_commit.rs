@@ -148,7 +148,7 @@ impl<R: Runtime> Shard<R> {
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            let before = (partition.log.durable_end(), partition.position());
+            let before = partition.sync_progress();
             let was_pinning = partition.log.journal_pin().is_some();
             let Some(end) = partition.log.finish_journal(done) else {
                 self.group_commit.mark(key);

@@ -125,8 +125,8 @@ impl<R: Runtime> Shard<R> {
         let Some(partition) = self.partitions.get_mut(&key) else {
             return all(ErrorCode::NotLeaderOrFollower);
         };
-        let now = (self.rt.now(), Timestamp(self.rt.wall_ms()));
-        match partition.append(parts, now, &mut self.tail).await {
+        let (now, wall) = (self.rt.now(), Timestamp(self.rt.wall_ms()));
+        match partition.append(parts, now, wall, &mut self.tail).await {
             Ok(AppendOutcome { results, new, step }) => {
                 if let Some(New { base, crc, rolled }) = new {
                     let (epoch, end) = (partition.epoch(), partition.log.end());

@@ -36,7 +36,8 @@ impl<D: Disk> Partition<D> {
         &self,
         part: ProducePart,
         base: Offset,
-        (now, wall): (Instant, Timestamp),
+        now: Instant,
+        wall: Timestamp,
         state: &mut WriteState<'_>,
     ) -> Result<Placement, AppendRejection> {
         let ProducePart { batch, keeps_alive, validated, faults_max, led_in, transaction, .. } = part;
@@ -83,10 +84,10 @@ impl<D: Disk> Partition<D> {
         }
         let admission = match transaction {
             TransactionCheck::Marker { transaction_version } => {
-                state.admit_marker((&header, &batch), transaction_version)?
+                state.admit_marker(&header, &batch, transaction_version)?
             }
             check if header.is_transactional() => {
-                self.admit_transactional(state, &header, (origin, check), now)?
+                self.admit_transactional(state, &header, origin, check, now)?
             }
             _ => state.producers.admit(&header).map_err(error_codes::producer)?,
         };

@@ -31,11 +31,7 @@ impl<R: Runtime> Shard<R> {
             let partition =
                 self.partitions.get_mut(&start.partition).ok_or(ErrorCode::NotLeaderOrFollower)?;
             let epoch = partition.leader()?.epoch();
-            partition.verifications.start(
-                start,
-                partition.log.producers().get(start.producer_id),
-                (epoch, now),
-            )
+            partition.verifications.start(start, partition.log.producers().get(start.producer_id), epoch, now)
         });
         // The connection may have closed.
         let _ = reply.send(results.collect());
@@ -46,7 +42,8 @@ impl WriteState<'_> {
     /// Validates a marker that this broker has built.
     pub fn admit_marker(
         &mut self,
-        (header, batch): (&BatchHeader, &Bytes),
+        header: &BatchHeader,
+        batch: &Bytes,
         transaction_version: i8,
     ) -> Result<Admission, AppendRejection> {
         let marker = TransactionMarker::read(header, batch).expect("the sender built a marker");
@@ -62,7 +59,8 @@ impl<D: Disk> Partition<D> {
         &self,
         state: &mut WriteState<'_>,
         header: &BatchHeader,
-        (origin, check): (AppendOrigin, TransactionCheck),
+        origin: AppendOrigin,
+        check: TransactionCheck,
         now: Instant,
     ) -> Result<Admission, AppendRejection> {
         let needs_first = origin == AppendOrigin::Client && state.producers.get(header.producer_id).is_none();

@@ -52,7 +52,8 @@ impl Verifications {
         &mut self,
         start: &VerificationStart,
         producer: Option<&Producer>,
-        (leader_epoch, now): (LeaderEpoch, Instant),
+        leader_epoch: LeaderEpoch,
+        now: Instant,
     ) -> Result<Option<VerificationGuard>, ErrorCode> {
         let VerificationStart { producer_id, producer_epoch, sequence, adds_partition, .. } = *start;
         match producer {

@@ -201,13 +201,13 @@ pub fn run(arguments: &Arguments, options: &Schemas) -> Result<(), Exit> {
                 Command::References { subject, version } => references(registry, subject, version).await,
                 Command::Config { scope, compatibility } => {
                     let change = compatibility.as_ref().map(|level| (json!({"compatibility": level}), ""));
-                    setting(registry, ("/config", "compatibilityLevel"), scope, change).await
+                    setting(registry, "/config", "compatibilityLevel", scope, change).await
                 }
                 Command::Mode { scope, mode, force } => {
                     let change = mode
                         .as_ref()
                         .map(|mode| (json!({"mode": mode}), if *force { "?force=true" } else { "" }));
-                    setting(registry, ("/mode", "mode"), scope, change).await
+                    setting(registry, "/mode", "mode", scope, change).await
                 }
                 Command::Delete { subject, version, permanent } => {
                     delete(registry, subject, *version, *permanent).await
@@ -326,7 +326,8 @@ async fn references(registry: &mut Registry, subject: &str, version: &str) -> Re
 /// Applies `change`, a body and a query, and prints the value that is then in effect.
 async fn setting(
     registry: &mut Registry,
-    (resource, field): (&str, &str),
+    resource: &str,
+    field: &str,
     Scope { subject, reset }: &Scope,
     change: Option<(Value, &str)>,
 ) -> Result<Report, Exit> {

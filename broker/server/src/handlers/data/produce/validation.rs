@@ -100,7 +100,7 @@ impl<'a> Validator<'a> {
         let level = settings.compression_level(overrides, requested);
         let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
         // Boxed, to keep the future of an uncompressed request small.
-        let checked = Box::pin(self.check(part, &rules, (to, level), schemas)).await;
+        let checked = Box::pin(self.check(part, &rules, to, level, schemas)).await;
         let (header, slot) = match checked {
             Ok((header, slot)) => (Ok(header), slot),
             Err(rejected) => (Err(rejected), None),
@@ -145,7 +145,8 @@ impl<'a> Validator<'a> {
         &mut self,
         part: &mut ProducePart,
         rules: &ProduceRules,
-        (to, level): (Compression, Option<i32>),
+        to: Compression,
+        level: Option<i32>,
         schemas: Option<(&str, SchemaValidation)>,
     ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), AppendRejection> {
         if self.processed >= REQUEST_BYTES_MAX {
