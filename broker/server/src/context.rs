@@ -153,47 +153,32 @@ impl Context {
         logins: Logins,
         runtime: impl DynRuntime,
     ) -> Context {
-        let TaskHandles {
-            shards,
-            metadata,
-            forwarder,
-            producer_ids,
-            coordinators,
-            transactions,
-            add_partitions,
-            suspect_leaders,
-            quotas,
-            remote_offsets,
-            registry,
-            shares,
-            diagnostics,
-        } = handles;
         let bytes = settings.requests_bytes_max.unwrap_or(REQUEST_BYTES_MAX);
         let pools = Pools::new(&settings, bytes as usize);
         let frames = FrameMemory::new(pools.arriving.clone(), pools.arriving_large.clone());
         let runtime = Arc::new(runtime);
         let (clock, observer) = (runtime.clone(), runtime.clone());
         let audit = Arc::new(Audit::new(move || clock.now(), move |event| observer.observe(event)));
-        let authorizer =
-            Authorizer::new(settings.security().authorizer, metadata.security_image().clone(), audit.clone());
+        let security_image = handles.metadata.security_image().clone();
+        let authorizer = Authorizer::new(settings.security().authorizer, security_image, audit.clone());
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
             settings,
-            shards,
-            metadata,
+            shards: handles.shards,
+            metadata: handles.metadata,
             frames,
             replicas,
-            forwarder,
-            producer_ids,
-            coordinators,
-            transactions,
-            add_partitions,
-            suspect_leaders,
-            quotas,
-            remote_offsets,
-            registry,
-            shares,
-            diagnostics,
+            forwarder: handles.forwarder,
+            producer_ids: handles.producer_ids,
+            coordinators: handles.coordinators,
+            transactions: handles.transactions,
+            add_partitions: handles.add_partitions,
+            suspect_leaders: handles.suspect_leaders,
+            quotas: handles.quotas,
+            remote_offsets: handles.remote_offsets,
+            registry: handles.registry,
+            shares: handles.shares,
+            diagnostics: handles.diagnostics,
             image,
             request_settings,
             logins,
