@@ -6,6 +6,7 @@
 // A build tool needs real files, processes and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod api;
 mod arguments;
 mod bench;
 mod cargo;
@@ -53,6 +54,7 @@ const COMMANDS: &[Command] = &[
         help: "checks the source rules: crate layers, headers, file sizes, banned calls",
         run: tidy::run,
     },
+    Command { name: "api", help: "checks that programs using the released Rust API compile", run: api::run },
     Command { name: "dist", help: "writes a tarball and a Debian package to target/dist", run: dist::run },
     Command { name: "simulate", help: "runs scenarios in the deterministic simulator", run: simulate::run },
     Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },

@@ -60,6 +60,9 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(mutants::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
+        if file.path.starts_with(crate::api::GENERATED) {
+            continue;
+        }
         violations.extend(server_layers::check(file));
         violations.extend(wording::check(file));
         if file.path.ends_with(".rs") {
