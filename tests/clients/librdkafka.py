@@ -35,6 +35,8 @@ def consumer(bootstrap, **config):
     """By assignment: the group's name is never sent to a broker."""
     fixed = {"bootstrap.servers": bootstrap, "group.id": "by-assignment", "enable.auto.commit": False}
     fixed |= {"enable.partition.eof": True, "auto.offset.reset": "error", "check.crcs": True}
+    # The end of a partition is reported only after a fetch has waited this long.
+    fixed |= {"fetch.wait.max.ms": 50}
     return Consumer(fixed | dotted(config))
 
 

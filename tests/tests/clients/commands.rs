@@ -29,10 +29,13 @@ fn run_ok(address: &str, arguments: &[&str], input: &str) -> Output {
 
 /// Runs a command that must fail and returns its stderr.
 fn run_failing(address: &str, arguments: &[&str], input: &str) -> String {
+    let output = tidemark(address, arguments).stdin(Stdio::null()).output().expect("the binary");
+    assert_eq!(output.status.code(), Some(CLIENT_FAILED), "{arguments:?}: {output:?}");
+    if input.is_empty() {
+        return String::from_utf8_lossy(&output.stderr).into_owned();
+    }
     let output = run(&mut tidemark(address, arguments), input.as_bytes());
     assert!(!output.success, "{arguments:?} did not fail:\n{}", output.text());
-    let status = tidemark(address, arguments).stdin(Stdio::null()).output().expect("the binary").status;
-    assert_eq!(status.code(), Some(CLIENT_FAILED), "{arguments:?}");
     output.stderr
 }
 

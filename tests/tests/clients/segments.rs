@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use tidemark_tests::{Broker, dump, files, kafka_tools, kcat, run, wait_until};
+use std::process::Command;
+use tidemark_tests::{Broker, binary, dump, files, kafka_tools, kcat, run, wait_until};
 
 const RECORDS: usize = 4000;
 
@@ -125,8 +126,9 @@ fn with_snapshots(keep_all: bool) -> Option<(Broker, PathBuf)> {
     let every = "metadata.log.max.record.bytes.between.snapshots=500";
     let mut broker = Broker::start_own(&[every, &retention, "num.partitions=2"])?;
     for topic in 0..12 {
-        let arguments = ["-P", "-t", &format!("topic-{topic}"), "-p", "0"];
-        run(&mut kcat(&broker.address(), &arguments)?, b"x\n").expect("producing");
+        // kcat would wait a second for the metadata of each new topic.
+        let arguments = ["produce", &format!("topic-{topic}"), "-p", "0", "-b", &broker.address()];
+        run(Command::new(binary()).args(arguments), b"x\n").expect("producing");
     }
     broker.stop();
     let directory = broker.data().join("__cluster_metadata-0");

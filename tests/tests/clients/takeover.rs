@@ -9,13 +9,16 @@ const RECORD_FORMAT: &str = "%p %o %T %k %h %s\n";
 /// Records per topic, enough to need several batches.
 const RECORDS: usize = 3000;
 
+/// kcat finds the end of a partition with a fetch that waits this long.
+const SHORT_FETCH: &str = "fetch.wait.max.ms=10";
+
 /// Runs kcat and returns its output.
 fn run_kcat(address: &str, arguments: &[&str], input: &str) -> Option<String> {
     Some(run(&mut kcat(address, arguments)?, input.as_bytes()).expect("kcat").text())
 }
 
 fn read(address: &str, topic: &str) -> Option<String> {
-    run_kcat(address, &["-C", "-t", topic, "-e", "-q", "-f", RECORD_FORMAT], "")
+    run_kcat(address, &["-C", "-t", topic, "-e", "-q", "-X", SHORT_FETCH, "-f", RECORD_FORMAT], "")
 }
 
 /// Consumes the records after the group's committed offsets.
