@@ -51,7 +51,8 @@ pub struct CommittedOffsets {
 }
 
 impl CommittedOffsets {
-    /// Creates a checker. `calm` is whether the scenario is [calm](sim_scenario::scenario::Scenario::is_calm).
+    /// Creates a checker. `calm` is whether the scenario is
+    /// [calm](sim_scenario::scenario::Scenario::is_calm).
     pub fn new(calm: bool) -> CommittedOffsets {
         CommittedOffsets { calm, commits: BTreeMap::new(), fetch_starts: BTreeMap::new(), clock: 0 }
     }
