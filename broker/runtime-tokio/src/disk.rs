@@ -4,7 +4,8 @@ use crate::buffers::BufferPool;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::file_system;
-use crate::sync_strategy::{SYNC_THREADS, Strategy, dirty_bytes, sync_with};
+use crate::sync_state::SyncState;
+use crate::sync_strategy::{SYNC_THREADS, Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
 use crate::threads::join_blocking;
 use runtime::{Disk, DiskError, Entry, EntryKind, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -22,8 +23,11 @@ const SYNC_ALL_DIRTY_BYTES_MAX: u64 = 64 << 20;
 /// The tree below the data directory. All clones refer to the same tree.
 #[derive(Clone, Debug)]
 pub struct TokioDisk {
-    /// The data directory, opened once before any write. [`Strategy::FileSystem`] explains why that matters.
+    /// The data directory, opened once before any write. A `syncfs` on a later descriptor would miss the
+    /// errors that another process has seen meanwhile.
     root: Arc<OwnedFd>,
+    /// The state of `syncfs` on `root`.
+    syncfs_state: Arc<SyncState>,
     /// Whether `syncfs` reports all writeback errors on this file system.
     syncfs_reports_errors: bool,
     /// Whether opening a file whose path is in the kernel's cache never blocks.
@@ -53,20 +57,38 @@ impl TokioDisk {
             (file_system::syncfs_reports_errors(&root), file_system::is_local(&root));
         let (root, buffers) = (Arc::new(root), BufferPool::default());
         let sync_threads = Arc::new(Semaphore::new(SYNC_THREADS));
-        Ok(TokioDisk { root, syncfs_reports_errors, can_open_inline, handle, buffers, sync_threads })
+        Ok(TokioDisk {
+            root,
+            syncfs_state: Arc::default(),
+            syncfs_reports_errors,
+            can_open_inline,
+            handle,
+            buffers,
+            sync_threads,
+        })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
     /// as failed for every file.
     pub async fn sync_by(&self, strategy: Strategy, files: Vec<TokioFile>) -> Result<(), DiskError> {
-        sync_with(
-            strategy,
-            files,
-            &self.root,
-            &self.handle,
-            &Arc::new(Semaphore::new(Semaphore::MAX_PERMITS)),
-        )
-        .await
+        self.sync_with(strategy, files, &Arc::new(Semaphore::new(Semaphore::MAX_PERMITS))).await
+    }
+
+    async fn sync_with(
+        &self,
+        strategy: Strategy,
+        files: Vec<TokioFile>,
+        permits: &Arc<Semaphore>,
+    ) -> Result<(), DiskError> {
+        match strategy {
+            Strategy::InTurn => sync_in_parallel(files, 1, &self.handle, permits).await,
+            Strategy::AtOnce(threads) => sync_in_parallel(files, threads, &self.handle, permits).await,
+            Strategy::FileSystem => {
+                let (root, state) = (self.root.clone(), self.syncfs_state.clone());
+                join_blocking(self.handle.spawn_blocking(move || sync_file_system(&root, &state, files)))
+                    .await
+            }
+        }
     }
 
     /// Runs `call` with the root's descriptor on a blocking thread.
@@ -161,20 +183,18 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_many(&self, files: Vec<TokioFile>) -> Result<(), DiskError> {
-        let strategy = Strategy::for_round(files.len(), || {
-            if self.syncfs_reports_errors { dirty_bytes() } else { u64::MAX }
-        });
-        sync_with(strategy, files, &self.root, &self.handle, &self.sync_threads).await
+        self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.sync_threads).await
     }
 
     async fn sync_all(&self) -> bool {
         if !self.syncfs_reports_errors {
             return false;
         }
-        let synced = self.blocking("sync_all", Path::new(""), |root, _| {
+        let state = self.syncfs_state.clone();
+        let synced = self.blocking("sync_all", Path::new(""), move |root, _| {
             let use_syncfs = dirty_bytes() <= SYNC_ALL_DIRTY_BYTES_MAX && is_single_file_system(root)?;
             if use_syncfs {
-                file_system::sync_all(root)?;
+                state.run(|| file_system::sync_all(root))?;
             }
             Ok(use_syncfs)
         });

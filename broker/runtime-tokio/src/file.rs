@@ -3,6 +3,7 @@
 
 use crate::buffers::{BufferPool, PooledBuffer};
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
+use crate::sync_state::SyncState;
 use crate::threads::join_blocking;
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
@@ -55,6 +56,7 @@ pub struct TokioFile {
 #[derive(Debug)]
 struct OpenFile {
     fd: OwnedFd,
+    sync_state: SyncState,
     path: PathBuf,
     handle: Handle,
     buffers: BufferPool,
@@ -73,7 +75,15 @@ impl Drop for OpenFile {
 
 impl TokioFile {
     pub(crate) fn new(fd: OwnedFd, path: &Path, handle: Handle, buffers: BufferPool) -> TokioFile {
-        TokioFile { open: Arc::new(OpenFile { fd, path: path.to_path_buf(), handle, buffers }) }
+        TokioFile {
+            open: Arc::new(OpenFile {
+                fd,
+                sync_state: SyncState::default(),
+                path: path.to_path_buf(),
+                handle,
+                buffers,
+            }),
+        }
     }
 
     /// Runs `call` on a blocking thread.
@@ -208,7 +218,8 @@ impl OpenFile {
 
     /// Syncs data and length. `fdatasync` also flushes the inode if the file has grown or shrunk.
     fn sync(&self) -> Result<(), DiskError> {
-        uninterrupted(|| rustix::fs::fdatasync(&self.fd)).map_err(|errno| sync_error(&self.path, errno))
+        let synced = self.sync_state.run(|| uninterrupted(|| rustix::fs::fdatasync(&self.fd)));
+        synced.map_err(|errno| sync_error(&self.path, errno))
     }
 
     fn write(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {

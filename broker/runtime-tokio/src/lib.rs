@@ -8,6 +8,7 @@
 //! file.rs           an open file: inline and blocking I/O
 //! config_file.rs    files outside the data directory, such as keystores
 //! buffers.rs        the buffer pool for large reads
+//! sync_state.rs     reports a failed sync to all users of a descriptor
 //! sync_strategy.rs  group commits, with the strategy that measured fastest
 //! file_system.rs    the type of a file system and its guarantees
 //! errno.rs          error numbers as DiskErrors
@@ -35,6 +36,7 @@ mod file;
 mod file_system;
 mod net;
 mod process_stats;
+mod sync_state;
 mod sync_strategy;
 mod threads;
 

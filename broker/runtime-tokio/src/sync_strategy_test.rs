@@ -16,10 +16,10 @@ fn small_group_commit_does_not_check_dirty_bytes() {
 }
 
 #[test]
-fn large_group_commit_avoids_syncfs_when_much_is_dirty() {
-    assert_eq!(Strategy::for_round(1000, || 16_000 << 10), Strategy::FileSystem);
-    assert_eq!(Strategy::for_round(1000, || (16_000 << 10) + 1), Strategy::AtOnce(16));
-    assert_eq!(Strategy::for_round(128, || u64::MAX), Strategy::AtOnce(16));
+fn large_group_commit_never_uses_syncfs() {
+    for dirty_bytes in [0, u64::MAX] {
+        assert_eq!(Strategy::for_round(1000, || dirty_bytes), Strategy::AtOnce(16));
+    }
 }
 
 #[test]
