@@ -54,6 +54,8 @@ pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 pub use inspect::inspect;
+#[doc(hidden)]
+pub use journal::RestoreError;
 pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
 };

@@ -84,7 +84,7 @@ impl Fixture {
     }
 
     /// Waits until a node has quarantined its log, and all replicas are in sync and readable from offset 0.
-    async fn wait_repaired(&self, node: usize) {
+    pub(super) async fn wait_repaired(&self, node: usize) {
         for _ in 0..60 {
             if self.has_quarantined_log(node) && self.leader().await.1 == 3 {
                 for node in 0..3 {

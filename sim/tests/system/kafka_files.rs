@@ -3,12 +3,13 @@
 
 use super::kafka_peers::read_frame;
 use super::*;
+use crate::retention::{PRODUCE, topic};
 use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use ::client::{Connection, single};
 use ::runtime::{Disk, File, Listener, OpenMode, Runtime};
 use bytes::Bytes;
-use model::Timestamp;
 use model::time::Duration;
+use model::{PartitionIndex, Timestamp};
 use protocol::messages::api_versions::ApiVersionsResponse;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::vote::{VoteRequest, VoteResponse};
@@ -23,14 +24,14 @@ use tokio::sync::oneshot;
 
 const SEGMENT: &str = "__cluster_metadata-0/00000000000000000000.log";
 
-struct Fixture {
-    world: World,
-    node: NodeHandle,
+pub(super) struct Fixture {
+    pub(super) world: World,
+    pub(super) node: NodeHandle,
     client: SimRuntime,
 }
 
 /// Runs `main` on a node that has created the topic `t` and has stopped cleanly.
-fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
+pub(super) fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
     let finished = run_seed(seed, WorldParams::default(), move |world| async move {
         let mut client = None;
         world.node("client").boot(|runtime| {
@@ -50,7 +51,10 @@ fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + 
 
 impl Fixture {
     /// Starts the node. The result is the error of the start, or a sender whose drop stops the node cleanly.
-    fn start(&self, overrides: &[(&str, &str)]) -> oneshot::Receiver<Result<oneshot::Sender<()>, String>> {
+    pub(super) fn start(
+        &self,
+        overrides: &[(&str, &str)],
+    ) -> oneshot::Receiver<Result<oneshot::Sender<()>, String>> {
         let ip = self.node.ip();
         let listeners = format!("PLAINTEXT://{ip}:9092,CONTROLLER://{ip}:{CONTROLLER_PORT}");
         let own = [
@@ -77,19 +81,27 @@ impl Fixture {
         started
     }
 
-    async fn call<Q: Request>(&self, port: u16, version: i16, request: &Q) -> Q::Response {
+    pub(super) async fn call<Q: Request>(&self, port: u16, version: i16, request: &Q) -> Q::Response {
         let (addr, deadline) =
             (SocketAddr::new(self.node.ip(), port), self.client.now() + Duration::from_secs(10));
         let mut connection = Connection::open(&self.client, addr, "test", deadline).await.unwrap();
         connection.call(version, request, deadline).await.unwrap()
     }
 
-    fn files(&self) -> BTreeMap<PathBuf, Bytes> {
+    /// Produces one record to `t` with acks=all. Returns its offset, or -1 after an error.
+    pub(super) async fn produce(&self, partition: i32) -> i64 {
+        let mut batch = BatchBuilder::produced();
+        batch.push(Timestamp(self.client.wall_ms()), None, Some(b"value"));
+        let request = single::produce(&topic(), PartitionIndex(partition), -1, 5000, batch.build());
+        single::produced(&self.call(9092, PRODUCE, &request).await).unwrap().base_offset
+    }
+
+    pub(super) fn files(&self) -> BTreeMap<PathBuf, Bytes> {
         let disk = self.node.disk().live();
         disk.files().map(|(path, _)| (path.to_owned(), disk.read(path).unwrap())).collect()
     }
 
-    fn metadata_batches(&self) -> Vec<Bytes> {
+    pub(super) fn metadata_batches(&self) -> Vec<Bytes> {
         let is_segment = |path: &Path| {
             path.starts_with("__cluster_metadata-0") && path.extension().is_some_and(|end| end == "log")
         };
@@ -98,7 +110,7 @@ impl Fixture {
     }
 
     /// Replaces the batches of the stopped node's metadata log, and removes the lock file as Kafka does.
-    async fn write_metadata(&self, batches: Vec<Bytes>) {
+    pub(super) async fn write_metadata(&self, batches: Vec<Bytes>) {
         self.node.boot(|runtime| async move {
             let file = runtime.disk().open(Path::new(SEGMENT), OpenMode::Truncate).await.unwrap();
             file.write_at(0, batches).await.unwrap();

@@ -19,6 +19,7 @@ mod failovers;
 mod following;
 mod group_versions;
 mod isolation;
+mod journal_corruption;
 mod kafka_files;
 mod kafka_peers;
 mod leaderless;

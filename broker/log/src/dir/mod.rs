@@ -202,7 +202,6 @@ impl<D: Disk> Directory<D> {
             let stale = JournalReplay::without_entries(&listing);
             if !stale.is_empty() {
                 stale.remove_files(&self.disk).await?;
-                self.disk.sync_dir(Path::new("")).await?;
             }
         }
         if let (Some(boot), Some(Predecessor::Stopped(epoch))) = (boot, self.predecessor(boot)) {

@@ -1,7 +1,8 @@
 //! Compares logs that share a journal with lists of batches, under kills, power losses at any operation,
 //! failed fsyncs and full disks.
 //!
-//! The properties: no batch below a reported durable end is lost or replaced, and no truncated batch returns.
+//! The properties: no batch below a reported durable end is lost or replaced, no truncated batch returns, and
+//! no start reports corruption.
 
 use super::tests::batch;
 use crate::memory_disk::{MemoryDisk, run};
@@ -39,6 +40,9 @@ enum Step {
     Reset(usize),
     CloseFile(usize),
     RemoveSpare,
+    UpdateManifest,
+    /// Removes the journal of earlier processes.
+    RemoveReplayed,
     /// The disk stops after this many further operations, and then loses power.
     StopAfter(u64),
     Kill,
@@ -59,6 +63,8 @@ fn step() -> impl Strategy<Value = Step> {
         1 => log().prop_map(Step::Reset),
         2 => log().prop_map(Step::CloseFile),
         2 => Just(Step::RemoveSpare),
+        2 => Just(Step::UpdateManifest),
+        2 => Just(Step::RemoveReplayed),
         1 => (0..40u64).prop_map(Step::StopAfter),
         1 => Just(Step::Kill),
         2 => any::<u64>().prop_map(Step::PowerLoss),
@@ -78,6 +84,7 @@ struct Expected {
 /// The state that a crash destroys.
 struct Process {
     logs: Vec<Log<MemoryDisk>>,
+    journal: JournalReplay,
     writer: JournalWriter<MemoryDisk>,
     tickets: Vec<(usize, JournalTicket)>,
     syncs: [Option<SyncTicket<MemoryDisk>>; LOGS],
@@ -109,7 +116,7 @@ impl Model {
             let dir = PathBuf::from(format!("t-{index}"));
             let (mut log, _) =
                 run(Log::open(self.disk.clone(), dir, self.config.clone(), recovery))?.unwrap();
-            run(log.replay_journal(&journal))?.unwrap();
+            run(log.restore_from_journal(&journal, false))?.unwrap();
             log.use_journal(true);
             let mut found = Vec::new();
             while (found.len() as i64) < log.end().0.0 {
@@ -124,7 +131,7 @@ impl Model {
             logs.push(log);
         }
         let writer = JournalWriter::new(self.disk.clone(), journal.next_number(), 8192, 3);
-        Some(Process { logs, writer, tickets: Vec::new(), syncs: Default::default() })
+        Some(Process { logs, journal, writer, tickets: Vec::new(), syncs: Default::default() })
     }
 
     /// Returns `None` if the process must be restarted.
@@ -184,6 +191,8 @@ impl Model {
             Step::BeginSync(_) | Step::Truncate { .. } | Step::Reset(_) => {}
             Step::CloseFile(log) => _ = process.logs[log].close_file(),
             Step::RemoveSpare => _ = run(process.writer.remove_spare())?.unwrap(),
+            Step::UpdateManifest => run(process.writer.update_manifest())?.unwrap(),
+            Step::RemoveReplayed => run(process.journal.remove_files(&self.disk))?.unwrap(),
             Step::StopAfter(operations) => self.disk.stop_after(Some(operations)),
             Step::Kill => return None,
             Step::PowerLoss(seed) => {

@@ -11,6 +11,9 @@
 //! A frame's checksum is the CRC-32C of the file's salt, the frame's position, and the bytes from `entries`
 //! to the last entry. A reused file gets a new salt, which invalidates its old frames. Clients do not know
 //! the salt, so they cannot send records that look like a frame.
+//!
+//! An entry also states that its log was durable up to `from`. If the log was not, an entry without batches
+//! precedes it, whose `from` and `to` are the durable end.
 
 use bytes::{Buf, BufMut, Bytes};
 use model::Offset;

@@ -17,7 +17,7 @@ pub(crate) fn batch(base: Offset, epoch: i32, value: &[u8]) -> AppendBatch {
     AppendBatch::whole(BatchHeader::parse(&bytes).unwrap(), bytes)
 }
 
-fn append(log: &mut TestLog, value: &[u8]) {
+pub(super) fn append(log: &mut TestLog, value: &[u8]) {
     finish(log.append(&[batch(log.end().0, 0, value)])).unwrap();
 }
 
@@ -39,14 +39,14 @@ fn join(log: &mut TestLog, token: u64) {
     }
 }
 
-fn joined(disk: &MemoryDisk, index: usize) -> TestLog {
+pub(super) fn joined(disk: &MemoryDisk, index: usize) -> TestLog {
     let mut log = open(disk, index);
     join(&mut log, index as u64);
     log
 }
 
 /// Appends a record to each log, and returns whether the journal made them durable.
-fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog]) -> bool {
+pub(super) fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog]) -> bool {
     logs.iter_mut().for_each(|log| append(log, b"journaled"));
     let tickets: Vec<_> = logs.iter_mut().map(|log| log.begin_journal().unwrap()).collect();
     let salt = writer.next_number() + 77;
@@ -54,12 +54,12 @@ fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog]) -> bool 
     logs.iter_mut().zip(tickets).all(|(log, ticket)| log.finish_journal(ticket.done(pin.clone())).is_some())
 }
 
-fn journal_files(disk: &MemoryDisk) -> Vec<String> {
+pub(super) fn journal_files(disk: &MemoryDisk) -> Vec<String> {
     disk.paths().into_iter().filter(|path| path.ends_with(".journal")).collect()
 }
 
 /// Cuts the first log's segment to `len` bytes, as a power loss may.
-fn lose_segment(disk: &MemoryDisk, len: u64) {
+pub(super) fn lose_segment(disk: &MemoryDisk, len: u64) {
     let path = "t-0/00000000000000000000.log";
     disk.put(path, &disk.content(path).unwrap()[..len as usize]);
 }

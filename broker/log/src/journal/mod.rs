@@ -18,18 +18,27 @@
 //! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
 //! | `writer` | writes frames, and reuses the files that no log needs |
 //! | `replay` | reads the files of an earlier process, and appends their batches to a log |
+//! | `manifest` | the list of the files that the logs need, with their fsynced lengths |
+//! | `integrity` | distinguishes corruption from a torn write |
+//! | `removal` | removes or quarantines the files of an earlier process |
 
 mod format;
+mod integrity;
+mod manifest;
+mod removal;
 mod replay;
 mod tickets;
 mod writer;
 
 pub(crate) use format::parse_token;
-pub use replay::{JournalReplay, Replayed};
+pub use replay::{JournalReplay, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};
 pub use writer::{JournalPin, JournalWriter};
 
+#[cfg(test)]
+#[path = "corruption_test.rs"]
+mod corruption_tests;
 #[cfg(test)]
 #[path = "crash_prop.rs"]
 mod crash_properties;

@@ -3,15 +3,24 @@
 //! A start reads only the frames' entries. A log reads the batches above its recovered end, so after a kill
 //! it reads none. An invalid frame is skipped and the search continues at the next block, so corruption of
 //! one frame does not hide the later ones.
+//!
+//! A log that may lack fsynced records keeps its tokens, and the directory keeps the journal. So every start
+//! reports the loss, until the log is replaced or an operator accepts the loss.
 
 use super::format::{self, BLOCK, Entry, FileId};
+use super::integrity::{Integrity, Location};
+use super::manifest::{self, Manifest};
+use super::removal::{self, ACCEPT_LOSS_FILE, QUARANTINE_FILE};
+use crate::names::TEMPORARY;
 use crate::{AppendBatch, AppendError, Log, SPAN_MAX};
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchHeader, crc32c, split};
-use runtime::{Disk, DiskError, DiskErrorKind, EntryKind, File, OpenMode};
+use runtime::{Disk, DiskError, EntryKind, File, OpenMode};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
 /// Bytes per read in the search for frames.
 const READ_LEN: usize = 64 << 10;
@@ -23,6 +32,15 @@ pub struct JournalReplay {
     files: Vec<FileId>,
     /// The entries of each key, oldest first.
     entries: BTreeMap<u64, Vec<StoredEntry>>,
+    /// The names of the manifests and of their temporary files.
+    manifests: Vec<String>,
+    /// Above the number of every file and manifest, and of every file that a manifest lists.
+    next_number: u64,
+    integrity: Integrity,
+    is_loss_accepted: bool,
+    is_quarantine_requested: bool,
+    /// Lets the logs see when the directory has removed this journal.
+    alive: Arc<()>,
 }
 
 #[derive(Debug)]
@@ -32,6 +50,34 @@ struct StoredEntry {
     file: usize,
     /// The position of its batches.
     position: u64,
+    /// An offset up to which the log was durable before the entry was written.
+    durable: Offset,
+}
+
+/// Why [`Log::restore_from_journal`] has failed.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    /// The disk failed.
+    #[error(transparent)]
+    Disk(#[from] DiskError),
+    /// The log lacks records that were fsynced, or may lack some. The text is the evidence.
+    #[error(
+        "{0}. If no other replica has the records, restore the files from a copy, or create the file \
+         {ACCEPT_LOSS_FILE} in log.dirs to start without the records"
+    )]
+    Loss(String),
+}
+
+/// The result of appending a log's entries.
+#[derive(Default)]
+struct Applied {
+    /// The size of the appended batches.
+    bytes: u64,
+    /// The location of fsynced batches that the log needs and that are invalid.
+    corrupt: Option<Location>,
+    /// Whether a program that ignores the journal has replaced the end of the log.
+    is_rewritten: bool,
 }
 
 /// The result of [`Log::replay_journal`].
@@ -56,25 +102,47 @@ impl JournalReplay {
         listing: &[runtime::Entry],
     ) -> Result<JournalReplay, DiskError> {
         let mut replay = JournalReplay::without_entries(listing);
+        let (mut frames, mut manifests) = (BTreeMap::new(), BTreeMap::new());
         for index in 0..replay.files.len() {
-            replay.read_file(disk, index).await?;
+            frames.insert(replay.files[index].number, replay.read_file(disk, index).await?);
         }
+        for name in &replay.manifests {
+            if let Some(number) = manifest::parse_name(name)
+                && let Some(manifest) = Manifest::read(disk, name).await?
+            {
+                replay.next_number = replay.next_number.max(manifest.end());
+                manifests.insert(number, manifest);
+            }
+        }
+        replay.integrity = Integrity::of(&frames, &manifests);
         Ok(replay)
     }
 
     /// Lists the journal files, but reads none.
     pub(crate) fn without_entries(listing: &[runtime::Entry]) -> JournalReplay {
-        let files = listing.iter().filter(|entry| entry.kind != EntryKind::Dir);
+        let mut replay = JournalReplay::default();
         // The listing is sorted by name, and the numbers have a fixed width.
-        let files = files.filter_map(|entry| FileId::parse(&entry.name)).collect();
-        JournalReplay { files, entries: BTreeMap::new() }
+        for runtime::Entry { name, .. } in listing.iter().filter(|entry| entry.kind != EntryKind::Dir) {
+            if let Some(id) = FileId::parse(name) {
+                replay.files.push(id);
+                replay.next_number = id.number + 1;
+            } else if let Some(number) = manifest::parse_name(name.trim_end_matches(TEMPORARY)) {
+                replay.manifests.push(name.clone());
+                replay.next_number = number + 1;
+            }
+            replay.is_loss_accepted |= name == ACCEPT_LOSS_FILE;
+            replay.is_quarantine_requested |= name == QUARANTINE_FILE;
+        }
+        replay
     }
 
-    async fn read_file<D: Disk>(&mut self, disk: &D, index: usize) -> Result<(), DiskError> {
+    /// Adds a file's entries, and returns the byte ranges of their frames.
+    async fn read_file<D: Disk>(&mut self, disk: &D, index: usize) -> Result<Vec<Range<u64>>, DiskError> {
         let id = self.files[index];
         let file = disk.open(&id.path(), OpenMode::Read).await?;
         let size = file.len().await?;
         let (mut position, mut buffer, mut may_reread) = (0, Bytes::new(), true);
+        let mut frames = Vec::new();
         while position < size {
             if buffer.len() < format::HEADER_LEN {
                 buffer = file.read_at(position, READ_LEN).await?;
@@ -91,49 +159,116 @@ impl JournalReplay {
                 continue;
             }
             let step = entries.as_deref().map_or(BLOCK, format::frame_len);
-            let mut batches_at = position + table.len() as u64;
-            for entry in entries.unwrap_or_default() {
-                let stored = StoredEntry { entry, file: index, position: batches_at };
-                self.entries.entry(entry.key).or_default().push(stored);
-                batches_at += u64::from(entry.len);
+            if let Some(entries) = entries {
+                frames.push(position..position + step);
+                self.add_entries(entries, index, position + table.len() as u64);
             }
             position += step;
             buffer = buffer.slice(buffer.len().min(step as usize)..);
         }
-        Ok(())
+        Ok(frames)
+    }
+
+    /// Adds the entries of a frame whose batches start at `position`.
+    fn add_entries(&mut self, entries: Vec<Entry>, file: usize, mut position: u64) {
+        let mut stated_durable = None;
+        for entry in entries {
+            if entry.len == 0 {
+                stated_durable = Some(entry.to);
+                continue;
+            }
+            let durable = stated_durable.take().unwrap_or(entry.from);
+            self.entries.entry(entry.key).or_default().push(StoredEntry { entry, file, position, durable });
+            position += u64::from(entry.len);
+        }
+    }
+
+    fn location(&self, stored: &StoredEntry) -> Location {
+        Location { file: self.files[stored.file].number, position: stored.position }
     }
 
     /// Whether there are no files.
     pub fn is_empty(&self) -> bool {
         self.files.is_empty()
+            && self.manifests.is_empty()
+            && !self.is_loss_accepted
+            && !self.is_quarantine_requested
+    }
+
+    /// Whether an operator allows logs to open after a [`RestoreError::Loss`].
+    #[doc(hidden)]
+    pub fn is_loss_accepted(&self) -> bool {
+        self.is_loss_accepted
     }
 
     /// The number for the first file of a new [`JournalWriter`](super::JournalWriter).
     pub fn next_number(&self) -> u64 {
-        self.files.last().map_or(0, |last| last.number + 1)
+        self.next_number
     }
 
-    /// Removes the files, which no log may need any more.
+    /// Durably removes or quarantines the files, which no log may need any more.
     pub(crate) async fn remove_files<D: Disk>(&self, disk: &D) -> Result<(), DiskError> {
-        for id in &self.files {
-            match disk.remove_file(&id.path()).await {
-                Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
-        }
-        Ok(())
+        removal::remove(disk, &self.files, &self.manifests).await
     }
 }
 
 impl<D: Disk> Log<D> {
-    /// Durably appends the batches that only the journal has. Call it first after
-    /// [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
+    /// Durably appends the batches that only the journal has, up to the first that is torn or corrupt. Call
+    /// it first after [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
     pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
+        let applied = self.apply_entries(journal).await?;
+        self.finish_replay(journal, applied).await
+    }
+
+    /// As [`Log::replay_journal`], but fails if the log may lack records that were fsynced. To accept that
+    /// loss, call [`Log::replay_journal`] next. `was_killed` is
+    /// [`Recovery::killed`](crate::Recovery::killed).
+    #[doc(hidden)]
+    pub async fn restore_from_journal(
+        &mut self,
+        journal: &JournalReplay,
+        was_killed: bool,
+    ) -> Result<Replayed, RestoreError> {
+        let applied = self.apply_entries(journal).await?;
+        if let Some(evidence) = self.find_loss(journal, &applied, was_killed) {
+            removal::request_quarantine(&self.disk).await?;
+            return Err(RestoreError::Loss(format!("the log ends at offset {}, but {evidence}", self.end)));
+        }
+        Ok(self.finish_replay(journal, applied).await?)
+    }
+
+    fn journal_entries<'a>(&self, journal: &'a JournalReplay) -> Vec<&'a StoredEntry> {
         let keys = self.durability.journal.tokens.iter().map(|token| format::key(&self.dir, *token));
-        let entries: Vec<&StoredEntry> = keys.filter_map(|key| journal.entries.get(&key)).flatten().collect();
+        keys.filter_map(|key| journal.entries.get(&key)).flatten().collect()
+    }
+
+    /// Describes the evidence, if there is any, that fsynced records follow the log end.
+    fn find_loss(&self, journal: &JournalReplay, applied: &Applied, was_killed: bool) -> Option<String> {
+        if self.durability.journal.tokens.is_empty() || applied.is_rewritten {
+            return None;
+        }
+        if let Some(at) = applied.corrupt {
+            return Some(format!("its next records are corrupt at {at}"));
+        }
+        let entries = self.journal_entries(journal);
+        // The segments have the records of lost frames after a kill, or if they reach a later entry.
+        if let Some(at) = journal.integrity.last_lost
+            && !was_killed
+            && !entries.iter().any(|stored| journal.location(stored) > at && stored.entry.from <= self.end.0)
+        {
+            return Some(format!("frames that may have had later records are corrupt or missing from {at}"));
+        }
+        let durable = entries.iter().map(|stored| stored.durable).max()?;
+        (durable > self.end.0)
+            .then(|| format!("the journal shows that it was fsynced up to offset {durable}"))
+    }
+
+    /// Durably appends the entries that continue the log.
+    async fn apply_entries(&mut self, journal: &JournalReplay) -> Result<Applied, DiskError> {
         let mut open: Option<(usize, D::File)> = None;
-        let mut replayed = 0;
-        for StoredEntry { entry, file: index, position } in &entries {
+        let mut applied = Applied::default();
+        for stored in self.journal_entries(journal) {
+            let StoredEntry { entry, file: index, position, .. } = stored;
             // An entry that starts after the log end follows one that was torn or is corrupt.
             if entry.to <= self.end.0 || entry.from > self.end.0 {
                 continue;
@@ -142,25 +277,44 @@ impl<D: Disk> Log<D> {
                 Some((_, file)) => file,
                 None => self.disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
+            applied.corrupt = Some(journal.location(stored)).filter(|at| journal.integrity.was_fsynced(*at));
             for _attempt in 0..2 {
                 let bytes = file.read_at(*position, entry.len as usize).await?;
                 if bytes.len() == entry.len as usize && crc32c(&bytes) == entry.crc {
-                    replayed += self.append_entry(bytes).await?;
+                    let appended = self.append_entry(bytes).await?;
+                    applied = Applied {
+                        bytes: applied.bytes + appended,
+                        corrupt: None,
+                        is_rewritten: appended == 0,
+                    };
                     break;
                 }
             }
             open = Some((*index, file));
         }
-        if replayed > 0 {
+        if applied.bytes > 0 {
             self.sync_now().await?;
             self.opened_end = self.end.0;
         }
+        Ok(applied)
+    }
+
+    /// Ensures that a later replay of the same journal neither changes the log nor reports a loss.
+    async fn finish_replay(
+        &mut self,
+        journal: &JournalReplay,
+        applied: Applied,
+    ) -> Result<Replayed, DiskError> {
+        if journal.integrity.last_lost.is_some() {
+            self.durability.journal.corrupt_journal = Arc::downgrade(&journal.alive);
+        }
+        let entries = self.journal_entries(journal);
         let unreached = entries.iter().map(|stored| stored.entry.to).max().filter(|to| *to > self.end.0);
-        if unreached.is_some() {
-            // The log will get other records at these offsets, and a later replay must not mix the two.
+        if unreached.is_some() || journal.integrity.last_lost.is_some() {
+            // The log may get other records at its entries' offsets, and a replay must not mix the two.
             self.leave_journal().await?;
         }
-        Ok(Replayed { bytes: replayed, unreached })
+        Ok(Replayed { bytes: applied.bytes, unreached })
     }
 
     /// Appends the batches of an entry that are above the log end, and returns their size.

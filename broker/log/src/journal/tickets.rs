@@ -17,6 +17,7 @@ use model::{DurableEnd, Offset};
 use records::batch::crc32c_append;
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::path::Path;
+use std::sync::Weak;
 
 /// Maximum bytes in one ticket. Writing more than this twice costs more than an fsync of the segment.
 pub const TICKET_BYTES_MAX: usize = 256 << 10;
@@ -30,6 +31,9 @@ pub(crate) struct JournalState {
     pub(crate) tokens: Vec<u64>,
     /// The token that the next fsync of the log creates.
     pub(crate) next_token: Option<u64>,
+    /// Alive while the directory has an earlier journal with lost frames. The log creates no token meanwhile,
+    /// because the next start would have to assume that those frames had entries with that token.
+    pub(super) corrupt_journal: Weak<()>,
     /// The appends that no ticket covers. They end at the log end.
     pending: Option<Appends>,
     /// Whether the next append needs an fsync of the segments.
@@ -87,6 +91,8 @@ impl JournalState {
 pub struct JournalTicket {
     token: u64,
     key: u64,
+    /// The durable end when the ticket was issued.
+    durable: Offset,
     appends: Appends,
     to: Offset,
 }
@@ -113,10 +119,14 @@ impl JournalTicket {
         JournalDone { token: self.token, from: self.appends.from, to: self.to, pin }
     }
 
-    pub(super) fn entry(&self) -> format::Entry {
+    pub(super) fn entries(&self) -> impl Iterator<Item = format::Entry> {
         let Appends { from, ref pieces, bytes } = self.appends;
         let crc = pieces.iter().fold(0, |crc, piece| crc32c_append(crc, piece));
-        format::Entry { key: self.key, from, to: self.to, len: bytes as u32, crc }
+        let JournalTicket { key, durable, to, .. } = *self;
+        // The journal may decline the previous ticket. A replay must not report its records as lost.
+        let empty =
+            (durable < from).then_some(format::Entry { key, from: durable, to: durable, len: 0, crc: 0 });
+        empty.into_iter().chain([format::Entry { key, from, to, len: bytes as u32, crc }])
     }
 
     pub(super) fn pieces(&self) -> &[Bytes] {
@@ -133,7 +143,10 @@ impl<D: Disk> Log<D> {
     /// Makes the next fsync create a token with a `random` value, if the log has small appends and needs one.
     pub fn prepare_journal(&mut self, random: impl FnOnce() -> u64) {
         let journal = &mut self.durability.journal;
-        if journal.tokens.is_empty() && journal.pending.is_some() {
+        if journal.tokens.is_empty()
+            && journal.pending.is_some()
+            && journal.corrupt_journal.strong_count() == 0
+        {
             journal.next_token = Some(random());
         }
     }
@@ -148,7 +161,7 @@ impl<D: Disk> Log<D> {
         let appends =
             journal.pending.take_if(|pending| pending.from <= durable || Some(pending.from) == issued)?;
         journal.issued = Some(self.end.0);
-        Some(JournalTicket { token, key: format::key(&self.dir, token), appends, to: self.end.0 })
+        Some(JournalTicket { token, key: format::key(&self.dir, token), durable, appends, to: self.end.0 })
     }
 
     /// Completes a ticket. Returns the durable end, or `None` if the ticket's appends need an fsync of the

@@ -7,11 +7,13 @@
 //! An fsync of overwritten blocks changes no file metadata, so it takes half the time of one after an append.
 
 use super::format::{self, FileId};
+use super::manifest::{self, Manifest};
+use super::removal::remove_durably;
 use super::tickets::JournalTicket;
-use crate::checkpoint::non_retriable;
+use crate::checkpoint::{non_retriable, replace_or_remove};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::VecDeque;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Keeps a journal file and all later ones from being reused or removed. Cheap to clone.
@@ -25,6 +27,18 @@ impl JournalPin {
     }
 }
 
+struct JournalFile {
+    pin: JournalPin,
+    /// The end of its last fsynced frame.
+    fsynced: u64,
+}
+
+impl JournalFile {
+    fn is_unpinned(&self) -> bool {
+        Arc::strong_count(&self.pin.0) == 1
+    }
+}
+
 /// The journal files of this process.
 pub struct JournalWriter<D: Disk> {
     disk: D,
@@ -33,9 +47,12 @@ pub struct JournalWriter<D: Disk> {
     files_max: usize,
     next_number: u64,
     /// All files, oldest first.
-    files: VecDeque<JournalPin>,
+    files: VecDeque<JournalFile>,
     /// The last of `files` and the position of its next frame, unless it is full.
     active: Option<(D::File, u64)>,
+    manifest_name: String,
+    /// The manifest on the disk, if there is one.
+    manifest: Option<Manifest>,
 }
 
 impl<D: Disk> JournalWriter<D> {
@@ -49,6 +66,8 @@ impl<D: Disk> JournalWriter<D> {
             next_number: first_number,
             files: VecDeque::new(),
             active: None,
+            manifest_name: manifest::name(first_number),
+            manifest: None,
         }
     }
 
@@ -78,8 +97,9 @@ impl<D: Disk> JournalWriter<D> {
             None if self.files.len() >= self.files_max && !self.has_spare() => return Ok(None),
             None => (self.next_file(random()).await?, 0),
         };
-        let pin = self.files.back().expect("the active file is listed").clone();
-        let entries: Vec<_> = tickets.iter().map(JournalTicket::entry).collect();
+        let last = self.files.back_mut().expect("the active file is listed");
+        let pin = last.pin.clone();
+        let entries: Vec<_> = tickets.iter().flat_map(JournalTicket::entries).collect();
         let frame = format::encode(
             (pin.0.salt, position),
             &entries,
@@ -88,15 +108,49 @@ impl<D: Disk> JournalWriter<D> {
         file.write_at(position, frame).await?;
         file.sync().await.map_err(non_retriable)?;
         let next = position + format::frame_len(&entries);
+        last.fsynced = next;
         self.active = (next < self.file_bytes).then_some((file, next));
+        if position == 0 {
+            self.update_manifest().await?;
+        }
         Ok(Some(pin))
+    }
+
+    /// Durably records which files the logs need and how much of them is fsynced, if that has changed. Until
+    /// then, a replay treats corruption of the last frames as a torn write. After an error the caller must
+    /// take the log directory offline.
+    #[doc(hidden)]
+    pub async fn update_manifest(&mut self) -> Result<(), DiskError> {
+        // The active file is always listed, because a log may pin it with the next frame.
+        let inactive = self.files.len() - usize::from(self.active.is_some());
+        let spares = self.files.iter().take(inactive).take_while(|file| file.is_unpinned()).count();
+        let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
+        let manifest = self.files.get(spares).map(|file| Manifest { first: file.pin.number(), lengths });
+        if manifest == self.manifest {
+            return Ok(());
+        }
+        let (disk, name) = (&self.disk, &self.manifest_name);
+        self.manifest = match manifest {
+            Some(new) => replace_or_remove(disk, Path::new(""), name, new.encode()).await?.then_some(new),
+            None => remove_durably(disk, &[name]).await.map(|()| None)?,
+        };
+        Ok(())
+    }
+
+    /// Removes the oldest file from the manifest, and returns its path. It must be spare and inactive.
+    async fn unlist_spare(&mut self) -> Result<PathBuf, DiskError> {
+        let spare = *self.files[0].pin.0;
+        if self.manifest.as_ref().is_some_and(|manifest| manifest.first <= spare.number) {
+            self.update_manifest().await?;
+        }
+        Ok(spare.path())
     }
 
     /// Reuses a spare file or creates one, and makes its name durable.
     async fn next_file(&mut self, salt: u64) -> Result<D::File, DiskError> {
         let id = FileId { number: self.next_number, salt };
         let file = if self.has_spare() {
-            let spare = self.files[0].0.path();
+            let spare = self.unlist_spare().await?;
             let file = self.disk.open(&spare, OpenMode::Write).await?;
             self.disk.rename(&spare, &id.path()).await?;
             self.files.pop_front();
@@ -105,14 +159,14 @@ impl<D: Disk> JournalWriter<D> {
             self.disk.open(&id.path(), OpenMode::CreateNew).await?
         };
         self.next_number += 1;
-        self.files.push_back(JournalPin(Arc::new(id)));
+        self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0 });
         self.disk.sync_dir(Path::new("")).await.map_err(non_retriable)?;
         Ok(file)
     }
 
     /// Whether no log needs the oldest file.
     fn has_spare(&self) -> bool {
-        self.files.front().is_some_and(|oldest| Arc::strong_count(&oldest.0) == 1)
+        self.files.front().is_some_and(JournalFile::is_unpinned)
     }
 
     /// The number of the next new file.
@@ -131,10 +185,11 @@ impl<D: Disk> JournalWriter<D> {
         if !self.has_spare() {
             return Ok(false);
         }
-        let spare = self.files.pop_front().expect("there is a spare file");
-        if self.files.is_empty() {
+        if self.files.len() == 1 {
             self.active = None;
         }
-        self.disk.remove_file(&spare.0.path()).await.map(|()| true)
+        let spare = self.unlist_spare().await?;
+        self.files.pop_front();
+        self.disk.remove_file(&spare).await.map(|()| true)
     }
 }

@@ -167,6 +167,10 @@ impl<R: Runtime> JournalTask<R> {
                     if now >= written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
                         self.remove_spares().await;
                     }
+                    // The update takes two fsyncs, for which a busy journal's tickets should not wait.
+                    if now >= written_at + CHECK_INTERVAL {
+                        self.update_manifest(&mut stall_timer).await;
+                    }
                     continue;
                 }
                 request = inbox.recv() => match request {
@@ -247,6 +251,14 @@ impl<R: Runtime> JournalTask<R> {
                 Ok(false) => return,
                 Err(error) => self.fail(&error, OfflineReason::WriteFailed),
             }
+        }
+    }
+
+    async fn update_manifest(&mut self, timer: &mut DeadlineTimer<'_, R>) {
+        if !self.health.failure.has_failed()
+            && let Err(error) = self.health.stall.watch(&self.rt, timer, self.writer.update_manifest()).await
+        {
+            self.fail(&error, OfflineReason::WriteFailed);
         }
     }
 

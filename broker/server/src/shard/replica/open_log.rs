@@ -7,7 +7,7 @@ use crate::storage::dir_rename;
 use crate::storage::dir_rename::DirOwner;
 use log::{
     CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, RenameReason, Replayed,
-    partition_metadata,
+    RestoreError, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Offset, PartitionKey};
@@ -101,7 +101,15 @@ pub async fn open<D: Disk>(
     let CheckpointedState { recovery, high_watermark, journal } =
         checkpoints.checkpointed_state(name.clone()).await;
     let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
-    let Replayed { bytes, unreached } = log.replay_journal(&journal).await?;
+    let Replayed { bytes, unreached } = match log.restore_from_journal(&journal, recovery.killed).await {
+        Ok(replayed) => replayed,
+        Err(RestoreError::Disk(error)) => return Err(error.into()),
+        Err(RestoreError::Loss(loss)) if journal.is_loss_accepted() => {
+            warn!(dir = %name, loss, "the operator has accepted a loss of records; keeping the journal as *.journal-corrupt");
+            log.replay_journal(&journal).await?
+        }
+        Err(loss) => return Err(OpenLogError::Corrupt(loss.to_string())),
+    };
     if bytes > 0 {
         debug!(dir = %name, bytes, end = %log.end(), "restored records from the journal");
     }
