@@ -34,6 +34,7 @@ mod released_swarm;
 mod retention;
 mod sequence_gaps;
 mod throttle;
+mod tiered_topics;
 mod unregistered;
 mod whole_runs;
 

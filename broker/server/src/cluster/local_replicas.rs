@@ -22,6 +22,7 @@ use crate::storage::dir_deletion::DirDeleter;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::DirOwner;
+use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
     Changes, ClusterImage, ConfigResource, METADATA_TOPIC, Partition, PartitionChange, ReplicaChange,
@@ -92,6 +93,7 @@ impl<R: Runtime> LocalReplicas<R> {
         let before = match self.applied_image.take() {
             Some(before) => before,
             None => {
+                self.reject_tiered_topics(image)?;
                 self.rename_strays(image).await?;
                 ClusterImage::new(image.cluster_id().clone())
             }
@@ -108,6 +110,17 @@ impl<R: Runtime> LocalReplicas<R> {
             .retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
         self.applied_image = Some(image.clone());
         Ok(())
+    }
+
+    /// Ends the start before any replica is opened if the cluster has tiered topics. The startup checks miss
+    /// those that the local metadata log did not have yet.
+    fn reject_tiered_topics(&self, image: &ClusterImage) -> Result<(), ShardStopped> {
+        let Some(error) = tiered_topics::start_error(image) else { return Ok(()) };
+        error!("cannot start: {error}");
+        if self.dir_failure.fail(OfflineReason::MetadataFailed) {
+            self.rt.observe(Event::Fenced(OfflineReason::MetadataFailed));
+        }
+        Err(ShardStopped)
     }
 
     /// Sends the brokers eligible for an ISR to the shards, if they have changed.

@@ -10,6 +10,7 @@
 use super::startup::election_state;
 use super::timestamps::has_deltas;
 use crate::storage::bootstrap::{self, Bootstrap};
+use crate::storage::tiered_topics;
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use bytes::Bytes;
@@ -158,7 +159,8 @@ async fn latest_snapshot<D: Disk>(disk: &D, dir: &Path) -> (Findings, Offset) {
 
 /// What the records so far contain that this software cannot replay.
 struct Findings {
-    /// Holds features, configs, quotas, ACLs and credentials. Topics and brokers never prevent a start.
+    /// Holds features, topics, configs, quotas, ACLs and credentials. Partitions and brokers never prevent a
+    /// start.
     image: ClusterImage,
     /// Finalized features that change the format of records, with their last unsupported level.
     formats: BTreeMap<String, i16>,
@@ -208,6 +210,8 @@ impl Findings {
             | M::DelegationToken(_)
             | M::RemoveDelegationToken(_)
             | M::FeatureLevel(_)
+            | M::Topic(_)
+            | M::RemoveTopic(_)
             | M::Config(_)
             | M::ClientQuota(_)
             | M::BeginTransaction(_)
@@ -249,7 +253,8 @@ impl Findings {
                  {DEAD_LETTER_TOPIC} with Apache Kafka"
             )
         });
-        formats.chain(unsupported).chain(dead_letters).chain(unknown).collect()
+        let tiered = tiered_topics::start_error(self.image.visible());
+        formats.chain(unsupported).chain(dead_letters).chain(tiered).chain(unknown).collect()
     }
 }
 

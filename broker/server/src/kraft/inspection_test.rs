@@ -3,7 +3,8 @@
 use super::*;
 use records::metadata::{
     AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord, ClientQuotaRecord,
-    ConfigRecord, EntityData, FeatureLevelRecord, RemoveUserScramCredentialRecord,
+    ConfigRecord, EntityData, FeatureLevelRecord, RemoveTopicRecord, RemoveUserScramCredentialRecord,
+    TopicRecord,
 };
 
 fn feature(name: &str, feature_level: i16) -> MetadataRecord {
@@ -44,6 +45,29 @@ fn dead_letter_topic_prevents_a_start_until_its_config_is_deleted() {
         "{refusals:?}"
     );
     assert_eq!(findings(&[config(Some("dlq")), config(None)]).errors(), [""; 0]);
+}
+
+#[test]
+fn tiered_topic_prevents_a_start_until_it_is_deleted_or_no_longer_tiered() {
+    let topic_id = model::Uuid([7; 16]);
+    let topic = MetadataRecord::Topic(TopicRecord { name: "archive".to_owned(), topic_id });
+    let tiered = |value: &str| {
+        let (resource_name, name) = ("archive".to_owned(), "remote.storage.enable".to_owned());
+        MetadataRecord::Config(ConfigRecord {
+            resource_type: 2,
+            resource_name,
+            name,
+            value: Some(value.to_owned()),
+        })
+    };
+    let errors =
+        |later: &[MetadataRecord]| findings(&[&[topic.clone(), tiered(" TRUE")], later].concat()).errors();
+    assert!(matches!(&errors(&[])[..], [only] if only.contains("(archive)")), "{:?}", errors(&[]));
+    assert_eq!(errors(&[tiered("false")]), [""; 0]);
+    assert_eq!(
+        errors(&[MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id }), topic.clone()]),
+        [""; 0]
+    );
 }
 
 #[test]

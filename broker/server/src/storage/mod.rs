@@ -13,3 +13,4 @@ pub(crate) mod initial_voters;
 pub(crate) mod journal;
 pub(crate) mod open_transactions;
 pub(crate) mod recovery_report;
+pub(crate) mod tiered_topics;
