@@ -33,6 +33,7 @@ mod recoveries;
 mod released_swarm;
 mod retention;
 mod sequence_gaps;
+mod share_added_partitions;
 mod throttle;
 mod tiered_topics;
 mod unregistered;

@@ -3,18 +3,19 @@
 //! * Version 1. The client needs Read on the group and Describe on each subscribed topic.
 //! * If subscribed partitions have no state yet, the response waits for their initialization and assigns
 //!   them. Apache Kafka assigns them with a later heartbeat.
+//! * `share.auto.offset.reset` applies only to a topic for which the group has no state. Further partitions
+//!   start at offset 0, so the group gets the records from before their assignment (KAFKA-20742).
 
 use super::routing::{self, Failure};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use coordinator::Client;
-use coordinator::share_group::{ShareHeartbeat, ShareMembership, ShareRequest, ShareResponse};
+use coordinator::share_group::{ShareHeartbeat, ShareMembership, ShareRequest, ShareResponse, StateWork};
 use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::share_group_heartbeat::{
     Assignment, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, TopicPartitions,
 };
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) async fn apply(
@@ -60,15 +61,27 @@ async fn heartbeat_and_initialize(
 ) -> Result<ShareMembership, Failure> {
     let mut membership = heartbeat(context, group, request.clone()).await?;
     let Some(work) = membership.work.take() else { return Ok(membership) };
-    if !routing::perform(context, group, work, &BTreeMap::new()).await?.is_empty() {
+    if !initialize(context, group, work).await? {
         // The next heartbeat tries again.
         return Ok(membership);
     }
     let mut next = heartbeat(context, group, request).await?;
     if let Some(work) = next.work.take() {
-        routing::perform(context, group, work, &BTreeMap::new()).await?;
+        initialize(context, group, work).await?;
     }
     Ok(ShareMembership { assignment: next.assignment.or(membership.assignment), ..next })
+}
+
+/// Initializes the state of the partitions in `work`. Returns whether that succeeded for all of them.
+async fn initialize(context: &Arc<Context>, group: &str, work: StateWork) -> Result<bool, Failure> {
+    // The group's records list these topics, so a new coordinator chooses the same offsets.
+    let known = match routing::call(context, group, ShareRequest::Describe).await? {
+        ShareResponse::Described(description) => description.initialized,
+        other => routing::unexpected_response(other),
+    };
+    let added = work.partitions.iter().filter(|key| known.contains_key(&key.topic));
+    let start_offsets = added.map(|key| (*key, 0)).collect();
+    Ok(routing::perform(context, group, work, &start_offsets).await?.is_empty())
 }
 
 async fn heartbeat(
