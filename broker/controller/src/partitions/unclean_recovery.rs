@@ -14,6 +14,9 @@
 //! (Raft, figure 8). The KIP queries only the last ISR members. This module queries all replicas, and prefers
 //! one to the last leader only if the last leader's whole log is a prefix of its own.
 //!
+//! A replica whose journal has lost fsynced records is *incomplete*, and cannot lead. If it is the last
+//! leader, any other replica may have the only copy of those records, so the election waits for all of them.
+//!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
 
@@ -57,6 +60,8 @@ struct Candidate {
     tip: Option<EpochEnd>,
     /// The same values for the replica's records up to the last leader's last epoch.
     shared: Option<EpochEnd>,
+    /// Whether the replica may have lost fsynced records after `tip`.
+    is_incomplete: bool,
 }
 
 impl Recovery {
@@ -67,7 +72,12 @@ impl Recovery {
         let available = may_lead(image, &Assignment::of(partition));
         let brokers =
             partition.replicas.iter().filter(|id| available(**id)).filter_map(|id| image.broker(*id));
-        let candidate = |broker: &Arc<Broker>| Candidate { broker: broker.clone(), tip: None, shared: None };
+        let candidate = |broker: &Arc<Broker>| Candidate {
+            broker: broker.clone(),
+            tip: None,
+            shared: None,
+            is_incomplete: false,
+        };
         Some(Recovery {
             key,
             topic: topic.name.clone(),
@@ -88,6 +98,7 @@ impl Recovery {
     fn next_query(&self, candidate: &Candidate) -> Option<LeaderEpoch> {
         match candidate.tip {
             None => Some(self.epoch),
+            Some(_) if candidate.is_incomplete => None,
             Some(_) => self
                 .last_leader_end()
                 .filter(|floor| candidate.has_all_of(*floor).is_none())
@@ -103,6 +114,25 @@ impl Recovery {
         *slot = Some(end);
     }
 
+    /// Records that a replica cannot lead, because it may have lost fsynced records after `end`.
+    #[doc(hidden)]
+    pub fn record_incomplete(&mut self, replica: BrokerId, end: EpochEnd) {
+        let Some(candidate) = self.candidates.iter_mut().find(|it| it.broker.id == replica) else { return };
+        (candidate.tip, candidate.is_incomplete) = (Some(end), true);
+    }
+
+    /// Whether the responses so far allow an election. Only an incomplete replica prevents one.
+    #[doc(hidden)]
+    pub fn can_elect(&self) -> bool {
+        let lacks_responses = self.awaits_others || self.pending_queries().next().is_some();
+        let elected = self.best().or(self.candidates.first().map(|first| first.broker.id));
+        !(self.is_incomplete(elected) || (self.is_incomplete(self.last_leader) && lacks_responses))
+    }
+
+    fn is_incomplete(&self, replica: Option<BrokerId>) -> bool {
+        self.candidates.iter().any(|it| Some(it.broker.id) == replica && it.is_incomplete)
+    }
+
     /// The last leader's log end.
     fn last_leader_end(&self) -> Option<EpochEnd> {
         self.candidates.iter().find(|candidate| Some(candidate.broker.id) == self.last_leader)?.tip
@@ -113,7 +143,12 @@ impl Recovery {
     fn best(&self) -> Option<BrokerId> {
         let floor = self.last_leader_end();
         let is_better = |candidate: &&Candidate| match (self.last_leader, floor) {
+            _ if candidate.is_incomplete => false,
             (None, _) => self.candidates[0].tip.is_some(),
+            (Some(_), Some(floor)) if self.is_incomplete(self.last_leader) => match floor.epoch {
+                LeaderEpoch::UNKNOWN => candidate.tip.is_some_and(|tip| tip.end >= floor.end),
+                _ => candidate.has_all_of(floor) == Some(true),
+            },
             (Some(_), Some(floor)) => {
                 candidate.tip > Some(floor) && candidate.has_all_of(floor) == Some(true)
             }
@@ -132,8 +167,8 @@ impl Recovery {
             now.partition_epoch == self.partition_epoch && now.incarnations().eq(self.incarnations())
         };
         match Recovery::of(image, self.key).filter(is_same) {
-            Some(_) => LogComparison::Best(self.best()),
-            None => LogComparison::Pending,
+            Some(_) if self.can_elect() => LogComparison::Best(self.best()),
+            _ => LogComparison::Pending,
         }
     }
 

@@ -73,6 +73,26 @@ fn later_epoch_loses_if_log_diverges_from_last_leader() {
 }
 
 #[test]
+fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
+    let elected = |back: &[i32], incomplete, logs| {
+        let mut fixture = after_a_power_cut(back);
+        let mut due = fixture.controller.recoveries();
+        due[0].record_incomplete(BrokerId(incomplete), EpochEnd { epoch: LeaderEpoch(0), end: Offset(2) });
+        respond(&mut due[0], logs);
+        let decision = fixture.controller.recover(&due).unwrap();
+        fixture.append(decision);
+        leader(&fixture)
+    };
+    let all = &[1, 2, 3];
+    assert_eq!(elected(all, 3, [Some(&[0, 0]), Some(&[0, 0, 1]), None]), Some(2));
+    assert_eq!(elected(all, 3, [Some(&[0, 0]), Some(&[0]), None]), Some(1));
+    assert_eq!(elected(all, 3, [Some(&[0, 1, 1]), Some(&[0]), None]), None);
+    assert_eq!(elected(all, 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
+    assert_eq!(elected(&[2, 3], 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
+    assert_eq!(elected(all, 1, [None, Some(&[0]), Some(&[0])]), Some(3));
+}
+
+#[test]
 fn unresponsive_last_leader_is_elected() {
     let mut fixture = after_a_power_cut(&[1, 2, 3]);
     assert_eq!(recover_by(&mut fixture, [Some(&[0, 0]), Some(&[0]), None]), Some(3));

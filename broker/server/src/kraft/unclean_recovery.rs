@@ -55,6 +55,14 @@ struct LogEndQuery {
     partition: OffsetForLeaderPartition,
 }
 
+/// A replica's response to a [`LogEndQuery`].
+enum LogEndResult {
+    /// The requested epoch, and the end of the records up to it.
+    UpTo(LeaderEpoch, EpochEnd),
+    /// The end of a log that may have lost later records, and cannot lead.
+    Incomplete(EpochEnd),
+}
+
 /// The task's state.
 pub(super) struct UncleanRecoveryManager<R: Runtime> {
     rt: R,
@@ -126,7 +134,7 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             return self.deadlines.values().copied().min();
         }
         self.compare(&mut due).await;
-        due.retain(|recovery| is_complete(recovery) || is_late(recovery));
+        due.retain(|recovery| (is_complete(recovery) || is_late(recovery)) && recovery.can_elect());
         if !due.is_empty() {
             self.elect(due).await;
         }
@@ -176,8 +184,11 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             pending.push((id, self.rt.spawn("recovery", ends(link, queries))));
         }
         for (id, pending) in pending {
-            for (index, up_to, end) in pending.await.unwrap_or_default() {
-                recoveries[index].record_epoch_end(id, up_to, end);
+            for (index, result) in pending.await.unwrap_or_default() {
+                match result {
+                    LogEndResult::UpTo(epoch, end) => recoveries[index].record_epoch_end(id, epoch, end),
+                    LogEndResult::Incomplete(end) => recoveries[index].record_incomplete(id, end),
+                }
                 responded.insert(id);
             }
         }
@@ -205,11 +216,8 @@ fn by_broker(recoveries: &[Recovery]) -> BTreeMap<BrokerId, (Arc<Broker>, Vec<Lo
     by_broker
 }
 
-/// Queries one broker. Returns the recovery index, requested epoch and epoch end of each valid result.
-async fn ends<R: Runtime>(
-    mut link: NodeClient<R>,
-    queries: Vec<LogEndQuery>,
-) -> Vec<(usize, LeaderEpoch, EpochEnd)> {
+/// Queries one broker. Returns each valid result with its recovery index.
+async fn ends<R: Runtime>(mut link: NodeClient<R>, queries: Vec<LogEndQuery>) -> Vec<(usize, LogEndResult)> {
     let mut ends = Vec::new();
     for queries in queries.chunks(REQUEST_PARTITIONS_MAX) {
         let topics =
@@ -232,10 +240,15 @@ async fn ends<R: Runtime>(
             .flat_map(|topic| topic.partitions.iter().map(move |result| (topic, result)));
         for (LogEndQuery { index, topic, partition }, (of, result)) in queries.iter().zip(result) {
             let is_it = *of.topic == **topic && result.partition == partition.partition;
-            if is_it && result.error_code == ErrorCode::None as i16 && result.end_offset >= 0 {
+            if is_it && result.end_offset >= 0 {
                 let end =
                     EpochEnd { epoch: LeaderEpoch(result.leader_epoch), end: Offset(result.end_offset) };
-                ends.push((*index, LeaderEpoch(partition.leader_epoch), end));
+                let result = match ErrorCode::from_code(result.error_code) {
+                    ErrorCode::None => LogEndResult::UpTo(LeaderEpoch(partition.leader_epoch), end),
+                    ErrorCode::CorruptMessage => LogEndResult::Incomplete(end),
+                    _ => continue,
+                };
+                ends.push((*index, result));
             }
         }
     }

@@ -102,6 +102,7 @@ impl ShareService {
         let listed = response.await.ok().and_then(|mut all| all.pop()).ok_or(ErrorCode::KafkaStorageError)?;
         let found = match listed.result? {
             Listing::Known(found) => found,
+            Listing::Incomplete(_) => return Err(ErrorCode::NotLeaderOrFollower),
             Listing::Search(search) => {
                 let _open = self.cold_reads.acquire().await;
                 search(None).await.expect("a search without limits has a result")?

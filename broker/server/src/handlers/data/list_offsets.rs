@@ -103,6 +103,7 @@ async fn apply(
         response.error_code = ErrorCode::None as i16;
         let result = match result {
             Ok(Listing::Known(known)) => Ok(known),
+            Ok(Listing::Incomplete(_)) => Err(ErrorCode::NotLeaderOrFollower),
             Ok(Listing::Search(search)) => run_search(context, memory, &search).await,
             Err(code) => Err(code),
         };

@@ -144,6 +144,11 @@ fn set_result(response: &mut EpochEndOffset, result: Result<Listing, ErrorCode>)
             }
             ErrorCode::None as i16
         }
+        // The controller needs this end to choose another replica in unclean recovery.
+        Ok(Listing::Incomplete(end)) => {
+            (response.leader_epoch, response.end_offset) = (end.epoch.0, end.end.0);
+            ErrorCode::CorruptMessage as i16
+        }
         Ok(Listing::Search(_)) => unreachable!("an epoch lookup needs no search"),
         Err(code) => code as i16,
     };

@@ -1,6 +1,6 @@
 //! The messages that look up offsets in a shard, and their results.
 
-use model::{LeaderEpoch, Offset, PartitionKey, Timestamp};
+use model::{EpochEnd, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::compression::DecodeLimits;
 use std::future::Future;
@@ -77,6 +77,8 @@ pub enum Listing {
     Known(Option<FoundOffset>),
     /// Segments have to be searched, outside the shard.
     Search(OffsetSearch),
+    /// Only for [`Target::RecordsUpTo`]: the log is closed, because it may have lost records after this end.
+    Incomplete(EpochEnd),
 }
 
 /// Starts a search through segments, within the given limits or without any.

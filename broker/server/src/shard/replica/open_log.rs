@@ -10,7 +10,7 @@ use log::{
     RestoreError, partition_metadata,
 };
 use model::config::TopicConfig;
-use model::{Offset, PartitionKey};
+use model::{EpochEnd, LeaderEpoch, Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
 use tracing::{debug, warn};
 
@@ -35,6 +35,9 @@ pub enum OpenLogError {
     /// Data that was fsynced is missing or has changed.
     #[error("{0}")]
     Corrupt(String),
+    /// The log is valid up to this end, but the journal has lost later records, or may have.
+    #[error("{0}")]
+    Incomplete(String, EpochEnd),
     /// A read failed, transiently or permanently.
     #[error("{0}")]
     Unreadable(String),
@@ -108,7 +111,9 @@ pub async fn open<D: Disk>(
             warn!(dir = %name, loss, "the operator has accepted a loss of records; keeping the journal as *.journal-corrupt");
             log.replay_journal(&journal).await?
         }
-        Err(loss) => return Err(OpenLogError::Corrupt(loss.to_string())),
+        Err(loss) => {
+            return Err(OpenLogError::Incomplete(loss.to_string(), log.records_up_to(LeaderEpoch(i32::MAX))));
+        }
     };
     if bytes > 0 {
         debug!(dir = %name, bytes, end = %log.end(), "restored records from the journal");

@@ -15,7 +15,7 @@ use crate::storage::checkpoints::Checkpoints;
 use crate::support::topic_stats::TopicStats;
 use model::config::TopicConfig;
 use model::time::Duration;
-use model::{Instant, PartitionKey};
+use model::{EpochEnd, Instant, PartitionKey};
 use protocol::ErrorCode;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +36,8 @@ pub struct OpenQueue<R: Runtime> {
     queued: BTreeMap<u64, PartitionKey>,
     next_number: u64,
     backoffs: BTreeSet<(Instant, PartitionKey)>,
+    /// The ends of the logs that failed with [`OpenLogError::Incomplete`], until they are removed.
+    pub incomplete: BTreeMap<PartitionKey, EpochEnd>,
     in_progress: usize,
     /// Has capacity for the result of every running task.
     finished: mpsc::Sender<Finished<R>>,
@@ -100,6 +102,7 @@ impl<R: Runtime> OpenQueue<R> {
             queued: BTreeMap::new(),
             next_number: 0,
             backoffs: BTreeSet::new(),
+            incomplete: BTreeMap::new(),
             in_progress: 0,
             finished,
             outcomes,

@@ -90,6 +90,11 @@ impl<R: Runtime> Shard<R> {
             return pending.reply(Err(ErrorCode::KafkaStorageError));
         }
         let topic = pending.topic.clone();
+        if let Err(OpenLogError::Incomplete(_, end)) = result
+            && !self.pending_removals.contains_key(&key)
+        {
+            self.open_queue.incomplete.insert(key, end);
+        }
         match result {
             Ok(opened) => {
                 report_recovery(&self.rt, key, &opened.log, &opened.recovered);
@@ -120,9 +125,12 @@ impl<R: Runtime> Shard<R> {
                 self.update_fetcher(key);
                 pending.reply(Ok(()));
             }
-            Err(OpenLogError::NoSpace(_) | OpenLogError::Corrupt(_) | OpenLogError::Unreadable(_))
-                if self.pending_removals.contains_key(&key) =>
-            {
+            Err(
+                OpenLogError::NoSpace(_)
+                | OpenLogError::Corrupt(_)
+                | OpenLogError::Incomplete(..)
+                | OpenLogError::Unreadable(_),
+            ) if self.pending_removals.contains_key(&key) => {
                 pending.reply(Err(ErrorCode::NotLeaderOrFollower));
             }
             Err(OpenLogError::NoSpace(error)) => {
@@ -132,7 +140,7 @@ impl<R: Runtime> Shard<R> {
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
-            Err(OpenLogError::Corrupt(error))
+            Err(OpenLogError::Corrupt(error) | OpenLogError::Incomplete(error, _))
                 if pending.has_others && self.others.corruption.report_unopenable(key) =>
             {
                 error!(%topic, partition = %key.index, error, "cannot open a corrupt log; trying to repair it from other replicas");
@@ -148,7 +156,7 @@ impl<R: Runtime> Shard<R> {
             Err(error) => {
                 error!(%topic, partition = %key.index, %error, "a log can't be opened");
                 self.fail_dir(match error {
-                    OpenLogError::Corrupt(_) => OfflineReason::Damaged,
+                    OpenLogError::Corrupt(_) | OpenLogError::Incomplete(..) => OfflineReason::Damaged,
                     OpenLogError::Unreadable(_) => OfflineReason::Unreadable,
                     OpenLogError::NoSpace(_) | OpenLogError::Failed(_) => OfflineReason::WriteFailed,
                 });
@@ -170,6 +178,7 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         self.open_queue.cancel(key);
+        self.open_queue.incomplete.remove(&key);
         let file_age = self.partitions.remove(&key).and_then(|partition| partition.file_age);
         self.open_files.remove(key, file_age);
         self.corrupt.remove(&key);
