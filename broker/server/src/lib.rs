@@ -4,7 +4,7 @@
 //! A module imports only modules that are below it in this list. `cargo xtask tidy` checks that.
 //!
 //! ```text
-//! broker.rs             startup and shutdown order; the only place that connects the tasks
+//! broker/               startup and shutdown order; the only place that connects the tasks
 //! startup_checks.rs     the checks that reject a start before anything is written
 //! network/              acceptors, connection limits, framing, the connection task
 //! handlers/             the API table, the dispatcher, one file per API

@@ -99,16 +99,26 @@ enum HeartbeatPhase {
 /// A controlled shutdown request. The reply is sent when the broker may stop.
 pub type Leave = oneshot::Sender<()>;
 
+/// The sources of what a broker reports in its registration and its heartbeats.
+pub struct LifecycleHandles {
+    pub metadata: Handle,
+    pub published: Arc<Snapshot<ClusterImage>>,
+    pub dir_failure: LogDirFailure,
+    pub space: DiskSpaceMonitor,
+    pub stall: DiskStall,
+    pub checkpoints: Checkpoints,
+}
+
 impl<R: Runtime> Lifecycle<R> {
     /// Creates the lifecycle of a broker that is not registered yet.
     pub fn new(
         rt: R,
         settings: &BrokerSettings,
         identity: Identity,
-        (metadata, published, replicas): (Handle, Arc<Snapshot<ClusterImage>>, &QuorumMembers),
-        (dir_failure, space, stall): (LogDirFailure, DiskSpaceMonitor, DiskStall),
-        checkpoints: Checkpoints,
+        replicas: &QuorumMembers,
+        handles: LifecycleHandles,
     ) -> Lifecycle<R> {
+        let LifecycleHandles { metadata, published, dir_failure, space, stall, checkpoints } = handles;
         let registration = BrokerRegistration {
             id: settings.node_id,
             cluster_id: identity.meta.cluster,

@@ -14,6 +14,7 @@
 
 mod coordinator;
 mod event_loop;
+mod handles;
 mod partition_log;
 mod router;
 mod txn_writes;
@@ -21,6 +22,7 @@ mod write_backoff;
 
 pub use coordinator::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
 pub use event_loop::EventLoop;
+pub use handles::CoordinatorHandles;
 pub use partition_log::CoordinatorLog;
 pub use router::{Inbox, PendingResponse, Router};
 pub use txn_writes::{TxnBatch, TxnWrite};

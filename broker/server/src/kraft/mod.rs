@@ -46,5 +46,5 @@ pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER};
 pub use inspection::{Inspection, inspect};
 pub use members::{LeaderAddress, QuorumMembers};
 pub use security_image::SecurityImage;
-pub use startup::open;
+pub use startup::{RecoveredQuorum, open};
 pub use voter_changes::{ChangeVoters, VoterError};

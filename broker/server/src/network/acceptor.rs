@@ -61,7 +61,8 @@ impl<R: Runtime> Acceptors<R> {
         rt: &R,
         listeners: Vec<(R::Listener, Port)>,
         permits: ConnectionPermits,
-        (context, http): (&Arc<Context>, &Arc<HttpServer>),
+        context: &Arc<Context>,
+        http: &Arc<HttpServer>,
         force_close: &Arc<SetOnce<()>>,
     ) -> Acceptors<R> {
         let (connection_refs, acceptor_count) = (Arc::new(()), listeners.len());

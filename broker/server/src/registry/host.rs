@@ -4,7 +4,7 @@
 //! connection, and a slow one delays no other.
 
 use super::coordinator::{Command, RegistryCoordinator, Reply};
-use crate::coordinator_runtime::{CoordinatorLog, EventLoop, Router};
+use crate::coordinator_runtime::{CoordinatorHandles, CoordinatorLog, EventLoop, Router};
 use crate::shard::handle::Shards;
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
@@ -89,12 +89,8 @@ pub(super) struct RuntimeHost<R: Runtime> {
 }
 
 impl<R: Runtime> RuntimeHost<R> {
-    pub(super) fn new(
-        rt: R,
-        settings: &BrokerSettings,
-        (shards, security): (Shards, NodeSecurity),
-        (image, image_changed): (Arc<Snapshot<ClusterImage>>, Arc<Notify>),
-    ) -> RuntimeHost<R> {
+    pub(super) fn new(rt: R, settings: &BrokerSettings, handles: CoordinatorHandles) -> RuntimeHost<R> {
+        let CoordinatorHandles { shards, security, image, image_changed } = handles;
         RuntimeHost {
             rt,
             me: settings.node_id,

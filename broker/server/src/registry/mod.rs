@@ -18,18 +18,15 @@ pub use host::{Lane, PeerFailure};
 pub use messages::{Failure, Generation, PeerRequest, PeerResponse, Query, Served};
 pub use topic::{TopicView, check_topic};
 
-use crate::coordinator_runtime::Router;
-use crate::shard::handle::Shards;
-use crate::support::node_security::NodeSecurity;
-use controller::ClusterImage;
+use crate::coordinator_runtime::{CoordinatorHandles, Router};
 use host::{Host, RuntimeHost};
 use model::config::BrokerSettings;
 use model::{BrokerId, Instant};
 use protocol::ErrorCode;
 use runtime::Runtime;
 use std::sync::Arc;
-use sync::{Counter, Locked, Snapshot};
-use tokio::sync::{Notify, OnceCell, Semaphore, oneshot};
+use sync::{Counter, Locked};
+use tokio::sync::{OnceCell, Semaphore, oneshot};
 
 /// A kind of CPU-bound work. Each kind has its own slots, so it never waits for another kind.
 #[derive(Clone, Copy)]
@@ -79,25 +76,15 @@ pub struct SchemaRegistry {
 }
 
 impl SchemaRegistry {
-    /// Creates the registry without starting it. `image_changed` is notified for each new `image`.
-    pub fn new<R: Runtime>(
-        rt: &R,
-        settings: &BrokerSettings,
-        (shards, security): (Shards, NodeSecurity),
-        (image, image_changed): (Arc<Snapshot<ClusterImage>>, Arc<Notify>),
-    ) -> SchemaRegistry {
+    /// Creates the registry without starting it.
+    pub fn new<R: Runtime>(rt: &R, settings: &BrokerSettings, handles: CoordinatorHandles) -> SchemaRegistry {
         SchemaRegistry {
             is_enabled: settings.serves_schema_registry(),
             stats: RegistryStats::default(),
             cache: Locked::new(Cache::default()),
             cache_refresh: Semaphore::new(1),
             router: Arc::new(Router::new(::registry::TOPIC)),
-            host: Box::new(RuntimeHost::new(
-                rt.clone(),
-                settings,
-                (shards, security),
-                (image, image_changed),
-            )),
+            host: Box::new(RuntimeHost::new(rt.clone(), settings, handles)),
             started: OnceCell::new(),
             work_slots: std::array::from_fn(|_| Arc::new(Semaphore::new(WORK_SLOTS))),
         }

@@ -4,9 +4,8 @@ use super::coordinator::{ShareCoordinator, StateRequest, StateResponse};
 use super::sessions::Sessions;
 use super::state_client::RemoteCoordinators;
 use super::{BoxFuture, SHARE_STATE_TOPIC};
-use crate::coordinator_runtime::{CoordinatorLog, EventLoop, Router};
+use crate::coordinator_runtime::{CoordinatorHandles, CoordinatorLog, EventLoop, Router};
 use crate::shard::handle::Shards;
-use crate::support::node_security::NodeSecurity;
 use controller::{ClusterImage, ConfigResource};
 use model::config::{BrokerSettings, ShareGroupConfig};
 use model::{Instant, LeaderEpoch, PartitionKey, Timestamp};
@@ -88,12 +87,9 @@ impl<R: Runtime> Tasks for R {
 }
 
 impl Shares {
-    /// Prepares the start. `published` is notified for each new `image`.
-    pub fn new<R: Runtime>(
-        rt: &R,
-        (shards, security): (Shards, NodeSecurity),
-        (image, published): (Arc<Snapshot<ClusterImage>>, Arc<Notify>),
-    ) -> Shares {
+    /// Prepares the start.
+    pub fn new<R: Runtime>(rt: &R, handles: CoordinatorHandles) -> Shares {
+        let CoordinatorHandles { shards, security, image, image_changed: published } = handles;
         let rt = rt.clone();
         let start = move |settings: &BrokerSettings| {
             let service = Arc::new(ShareService {

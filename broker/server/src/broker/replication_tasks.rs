@@ -1,0 +1,88 @@
+//! Starts the tasks that only a node with the broker role has. Most of them send its broker epoch.
+
+use super::startup::Startup;
+use super::storage_tasks::{Incarnation, ShardOutputs};
+use crate::cluster::broker_lifecycle::{Identity, Lifecycle, LifecycleHandles};
+use crate::cluster::controller_channel::ControllerChannel;
+use crate::cluster::producer_id_manager::{self, ProducerIdReceiver};
+use crate::context::Context;
+use crate::network::listeners;
+use crate::replication::fetcher::Cluster;
+use crate::replication::{alter_partition, fetcher, replica_repair};
+use crate::shard::cleanup::log_cleaner;
+use model::BrokerEpoch;
+use runtime::Runtime;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use sync::Snapshot;
+
+impl<R: Runtime> Startup<R> {
+    /// The lifecycle of a broker whose client listeners have the `bound` addresses.
+    pub(super) fn lifecycle(&self, incarnation: Incarnation, bound: &[SocketAddr]) -> Lifecycle<R> {
+        let Startup { rt, settings, storage, metadata, .. } = self;
+        let identity = Identity {
+            meta: incarnation.meta,
+            incarnation: incarnation.id,
+            endpoints: listeners::advertised_endpoints(settings, bound),
+            predecessor: incarnation.predecessor,
+        };
+        let handles = LifecycleHandles {
+            metadata: metadata.handle.clone(),
+            published: metadata.image.clone(),
+            dir_failure: storage.dir_failure.clone(),
+            space: storage.space.clone(),
+            stall: storage.stall.clone(),
+            checkpoints: storage.checkpoints.clone(),
+        };
+        Lifecycle::new(rt.clone(), settings, identity, &metadata.members, handles)
+    }
+
+    /// Starts AlterPartition, the allocation of producer IDs, the cleaner, replica repair and the fetchers.
+    pub(super) fn start_replication_tasks(
+        &self,
+        context: &Arc<Context>,
+        epoch: Arc<Snapshot<BrokerEpoch>>,
+        from_shards: ShardOutputs,
+        id_requests: ProducerIdReceiver,
+    ) {
+        let Startup { rt, settings, security, storage, metadata } = self;
+        let (me, shards) = (settings.node_id, &storage.shards);
+        let [for_isr, for_ids, for_repair] = ["alterations", "producer-ids", "damage"].map(|purpose| {
+            let client_id = format!("broker-{me}-{purpose}");
+            ControllerChannel::new(rt.clone(), me, metadata.handle.clone(), &metadata.members, client_id)
+        });
+        alter_partition::start(rt, me, epoch.clone(), for_isr, shards.clone(), from_shards.proposals);
+        producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
+        self.start_log_cleaner(context.clone());
+
+        let cluster = Cluster {
+            settings: Arc::new(settings.clone()),
+            security: security.clone(),
+            epoch,
+            image: metadata.image.clone(),
+            request_settings: metadata.request_settings.clone(),
+        };
+        let failure = storage.dir_failure.clone();
+        replica_repair::start(
+            rt,
+            cluster.clone(),
+            shards.clone(),
+            failure,
+            for_repair,
+            from_shards.corruption,
+        );
+        let (suspect_leaders, quotas) = (context.suspect_leaders.clone(), context.quotas.clone());
+        fetcher::start(rt, cluster, shards.clone(), suspect_leaders, quotas, from_shards.assignments);
+    }
+
+    fn start_log_cleaner(&self, context: Arc<Context>) {
+        log_cleaner::start(
+            &self.rt,
+            &self.settings,
+            self.metadata.image.clone(),
+            self.storage.shards.clone(),
+            self.storage.corruption.clone(),
+            Box::new(move |key| Box::pin(context.clone().all_in_sync_at(key))),
+        );
+    }
+}

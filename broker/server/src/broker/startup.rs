@@ -1,0 +1,189 @@
+//! The order in which a node starts: checks, storage, metadata, coordinators, replication, and then clients.
+
+use super::Broker;
+use super::bound_listeners::{Listeners, with_ports};
+use super::metadata_tasks::MetadataTasks;
+use super::request_tasks::RequestTasks;
+use super::storage_tasks::{StorageTasks, open_directory};
+use crate::cluster::broker_lifecycle::Lifecycle;
+use crate::cluster::controller_registration::ControllerRegistrar;
+use crate::cluster::producer_id_manager::ProducerIds;
+use crate::error::StartError;
+use crate::handlers::ListenerType;
+use crate::kraft::{self, Inspection};
+use crate::network::acceptor::{Acceptors, ConnectionPermits};
+use crate::network::connection::Port;
+use crate::network::http::HttpServer;
+use crate::security::logins::{LoginTasks, Logins};
+use crate::startup_checks;
+use crate::support::fd_budget::FdBudget;
+use crate::support::node_security::NodeSecurity;
+use model::BrokerEpoch;
+use model::config::BrokerSettings;
+use runtime::{Event, Runtime};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::{SetOnce, mpsc};
+use tracing::{info, warn};
+
+impl<R: Runtime> Broker<R> {
+    /// Starts a broker. It serves clients when this returns.
+    ///
+    /// The caller resolves `settings.shards`, which must not be 0, and supplies the process's file descriptor
+    /// limit as `descriptors_max`.
+    pub async fn start(
+        rt: R,
+        settings: BrokerSettings,
+        descriptors_max: u64,
+    ) -> Result<Broker<R>, StartError> {
+        let Checked { listeners, logins, login_tasks, security, inspection } = check(&rt, &settings).await?;
+
+        let (directory, incarnation) = open_directory(&rt, &settings).await?;
+        let descriptors = allocate_descriptors(&settings, descriptors_max);
+        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, &descriptors);
+
+        let meta = &incarnation.meta;
+        let quorum = kraft::open(&rt, &settings, meta, &inspection, &security, &storage.checkpoints).await;
+        let quorum = quorum.map_err(|error| StartError::Metadata(error.0))?;
+        let (metadata, diagnostics) = MetadataTasks::start(&rt, &settings, meta, quorum, &storage);
+        if !settings.roles.broker
+            && let Some(boot) = incarnation.boot.clone()
+        {
+            storage.checkpoints.record_registration(boot, incarnation.id, None).await;
+        }
+
+        let startup = Startup { rt, settings, security, storage, metadata };
+        let (producer_ids, id_requests) = ProducerIds::new();
+        let tasks = startup.start_request_tasks(diagnostics, producer_ids, logins, login_tasks);
+        startup.start_controller_registration();
+
+        let Listeners { clients, http_only, controllers } = listeners;
+        let (_, addr) = clients.iter().chain(&controllers).next().expect("every node has a listener");
+        let permits = ConnectionPermits::new(descriptors.connections_max);
+        let mut broker = startup.broker(*addr, tasks, permits.clone());
+        if let Some((_, addr)) = controllers.first() {
+            info!(%addr, "listening for controllers and brokers");
+            let permits = ConnectionPermits::new(descriptors.controllers_max);
+            broker.start_acceptors(with_ports(controllers, ListenerType::Controller).collect(), permits);
+        }
+        if !clients.is_empty() {
+            let bound: Vec<SocketAddr> = clients.iter().map(|(_, addr)| *addr).collect();
+            let lifecycle = startup.lifecycle(incarnation, &bound);
+            startup.start_replication_tasks(&broker.context, lifecycle.epoch(), from_shards, id_requests);
+            // Health requests are served from here on; clients are served once the broker has joined the
+            // cluster.
+            let ports = with_ports(clients, ListenerType::Broker).chain(http_only);
+            broker.start_acceptors(ports.collect(), permits);
+            broker.join(lifecycle).await?;
+            broker.context.open();
+            crate::inspection::sampler::start(&broker.rt, &broker.context);
+        }
+        broker.rt.observe(Event::Started { broker: startup.settings.node_id, epoch: *broker.epoch.load() });
+        Ok(broker)
+    }
+
+    /// Registers with the controller and waits to be unfenced.
+    async fn join(&mut self, mut lifecycle: Lifecycle<R>) -> Result<(), StartError> {
+        let has_other_nodes = self.context.settings.other_controllers().next().is_some()
+            || self.context.replicas.controllers.load().are_dynamic();
+        tokio::select! { biased;
+            why = self.dir_failure.wait() => {
+                self.wait_marked_unclean().await;
+                return Err(StartError::Metadata(format!("the data directory has failed: {why:?}")));
+            }
+            joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
+        }
+        self.epoch = lifecycle.epoch();
+        let (leaving, leave) = mpsc::channel(1);
+        self.leaving = has_other_nodes.then(|| leaving.clone());
+        self.rt.spawn_detached("lifecycle", async move {
+            // Keeps the channel open, so that the lifecycle task runs even if no controlled shutdown can be
+            // requested.
+            let _leaving = leaving;
+            lifecycle.run(leave).await;
+        });
+        Ok(())
+    }
+
+    /// Starts accepting connections on the listeners, which share `permits`.
+    fn start_acceptors(&mut self, listeners: Vec<(R::Listener, Port)>, permits: ConnectionPermits) {
+        let Broker { rt, context, http, force_close, acceptors, .. } = self;
+        acceptors.push(Acceptors::open(rt, listeners, permits, context, http, force_close));
+    }
+}
+
+/// What [`check`] has loaded and bound.
+struct Checked<L> {
+    listeners: Listeners<L>,
+    logins: Logins,
+    login_tasks: LoginTasks,
+    security: NodeSecurity,
+    inspection: Inspection,
+}
+
+/// Runs every step that can reject the start, without a write to the log directory.
+async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<R::Listener>, StartError> {
+    let mut rejected = startup_checks::invalid_settings(settings);
+    let logins = Logins::load(rt, settings).await.map_err(|errors| rejected.extend(errors));
+    let security =
+        NodeSecurity::load(rt, settings).await.map_err(|why| rejected.push(why)).unwrap_or_default();
+    let listeners = match rejected.is_empty() {
+        true => Listeners::bind(rt, settings).await?,
+        false => Listeners::none(),
+    };
+    let inspection = startup_checks::check(rt, settings, &security, rejected).await?;
+    let (mut logins, login_tasks) = logins.expect("the check fails if a listener was rejected");
+    logins.stored_credentials = inspection.credentials.clone();
+    Ok(Checked { listeners, logins, login_tasks, security, inspection })
+}
+
+fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBudget {
+    let has_quorum = settings.roles.controller && !settings.controller_listeners.is_empty();
+    let descriptors = FdBudget::new(descriptors_max, settings.connections_max, has_quorum);
+    if let Some(warning) = descriptors.warning(settings.connections_max) {
+        warn!("{warning}");
+    }
+    descriptors
+}
+
+/// A node whose storage and metadata tasks run. Its methods start the tasks that use them.
+pub(super) struct Startup<R> {
+    pub rt: R,
+    pub settings: BrokerSettings,
+    pub security: NodeSecurity,
+    pub storage: StorageTasks,
+    pub metadata: MetadataTasks,
+}
+
+impl<R: Runtime> Startup<R> {
+    fn start_controller_registration(&self) {
+        let MetadataTasks { handle, image, members, .. } = &self.metadata;
+        let registrar =
+            ControllerRegistrar::of(self.rt.clone(), &self.settings, handle.clone(), image.clone(), members);
+        if let Some(registrar) = registrar {
+            self.rt.spawn_detached("membership", registrar.run());
+        }
+    }
+
+    /// The node before it accepts connections and registers.
+    fn broker(&self, addr: SocketAddr, tasks: RequestTasks, permits: ConnectionPermits) -> Broker<R> {
+        let RequestTasks { context, stop_transactions } = tasks;
+        let force_close = Arc::new(SetOnce::new());
+        let http = HttpServer::new(&self.rt, &context, self.security.clone(), permits, force_close.clone());
+        Broker {
+            rt: self.rt.clone(),
+            addr,
+            epoch: Arc::new(Snapshot::new(BrokerEpoch(-1))),
+            leaving: None,
+            context,
+            acceptors: Vec::new(),
+            http: Arc::new(http),
+            force_close,
+            stop_transactions,
+            checkpoints: self.storage.checkpoints.clone(),
+            journal: self.storage.journal.clone(),
+            dir_failure: self.storage.dir_failure.clone(),
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Opens the log directory, and starts the tasks that write to it: checkpoints, the journal and the shards.
+
+use crate::error::StartError;
+use crate::shard::corruption::{CorruptionReceiver, CorruptionReporter};
+use crate::shard::fetch::tail_cache::TailCache;
+use crate::shard::handle::Shards;
+use crate::shard::outbox::{AssignmentReceiver, AssignmentSender, ProposalReceiver, ProposalSender};
+use crate::shard::{INBOX_MAX, Shard, ShardHandles};
+use crate::storage::checkpoints::Checkpoints;
+use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::disk_stall::{DiskStall, StallWatch};
+use crate::storage::format::identify;
+use crate::storage::journal::{DiskHealth, Journal};
+use crate::support::fd_budget::FdBudget;
+use crate::support::file_records::FileRangeLimit;
+use log::{Directory, MetaProperties, Predecessor};
+use model::Uuid;
+use model::config::BrokerSettings;
+use model::time::Duration;
+use runtime::Runtime;
+use std::sync::Arc;
+use sync::Budget;
+use tokio::sync::mpsc;
+
+/// This run of the node on its log directory.
+pub(super) struct Incarnation {
+    pub id: Uuid,
+    pub meta: MetaProperties,
+    /// The kernel's boot ID.
+    pub boot: Option<String>,
+    /// The previous incarnation, if all replicas are exactly as it left them.
+    pub predecessor: Option<Predecessor>,
+}
+
+/// Opens the log directory, formats it if necessary, and records that a new incarnation has begun.
+pub(super) async fn open_directory<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+) -> Result<(Directory<R::Disk>, Incarnation), StartError> {
+    let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
+    let meta = identify(rt, &mut directory, settings).await?;
+    let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
+    let predecessor = directory.predecessor(boot.as_deref());
+    directory.begin(boot.as_deref(), id).await.map_err(|error| StartError::Directory(error.into()))?;
+    Ok((directory, Incarnation { id, meta, boot, predecessor }))
+}
+
+/// The handles of the tasks that write to the log directory, and its health.
+pub(super) struct StorageTasks {
+    pub shards: Shards,
+    pub checkpoints: Checkpoints,
+    pub journal: Journal,
+    pub dir_failure: LogDirFailure,
+    pub space: DiskSpaceMonitor,
+    pub stall: DiskStall,
+    pub corruption: CorruptionReporter,
+}
+
+/// What the shards send to the replication tasks, which start later.
+pub(super) struct ShardOutputs {
+    pub assignments: AssignmentReceiver,
+    pub proposals: ProposalReceiver,
+    pub corruption: CorruptionReceiver,
+}
+
+impl StorageTasks {
+    pub fn start<R: Runtime>(
+        rt: &R,
+        settings: &BrokerSettings,
+        directory: Directory<R::Disk>,
+        descriptors: &FdBudget,
+    ) -> (StorageTasks, ShardOutputs) {
+        let dir_failure = LogDirFailure::new();
+        let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
+        let first_journal_file = directory.journal().next_number();
+        let checkpoints = Checkpoints::start(rt, directory, dir_failure.clone(), every);
+
+        let (space, stall) = (DiskSpaceMonitor::start(rt), DiskStall::default());
+        // An fsync is overdue when it takes longer than an in-sync follower may lag.
+        let stall_watch =
+            StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
+        let health =
+            DiskHealth { failure: dir_failure.clone(), space: space.clone(), stall: stall_watch.clone() };
+        let journal = Journal::start(rt, first_journal_file, settings.journal_bytes, health);
+
+        let (assignment_sender, assignments) = AssignmentSender::new();
+        let (proposal_sender, proposals) = ProposalSender::new();
+        let (corruption, corruption_reports) = CorruptionReporter::new();
+        let handles = ShardHandles {
+            assignments: assignment_sender,
+            proposals: proposal_sender,
+            space: space.clone(),
+            stall: stall_watch,
+            journal: journal.clone(),
+            file_ranges: FileRangeLimit::default(),
+            open_files_max: descriptors.segment_files_per_shard(settings.shards),
+            corruption: corruption.clone(),
+        };
+        let shards = start_shards(rt, settings, &checkpoints, &dir_failure, &handles);
+        let tasks = StorageTasks { shards, checkpoints, journal, dir_failure, space, stall, corruption };
+        (tasks, ShardOutputs { assignments, proposals, corruption: corruption_reports })
+    }
+}
+
+fn start_shards<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    checkpoints: &Checkpoints,
+    dir_failure: &LogDirFailure,
+    handles: &ShardHandles,
+) -> Shards {
+    let budget = Arc::new(Budget::new(settings.tail_cache_bytes));
+    let start = |_| {
+        let (sender, inbox) = mpsc::channel(INBOX_MAX);
+        let tail = TailCache::new(budget.clone());
+        let shard =
+            Shard::new(rt.clone(), settings, tail, checkpoints.clone(), dir_failure.clone(), handles.clone());
+        rt.spawn_detached("shard", shard.run(inbox));
+        sender
+    };
+    Shards::new((0..settings.shards).map(start).collect())
+}
