@@ -1,4 +1,6 @@
-//! In a release build, passes those [`SIZE_FLAGS`] to the linker that work on this machine.
+//! Defines `TIDEMARK_VERSION`: the package's version, followed by its commit if that is known.
+//!
+//! The commit comes from `TIDEMARK_COMMIT`, from the file that `cargo package` adds, or from git.
 
 // A build script reads files and runs programs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -6,29 +8,41 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-/// The first flag merges identical functions, which generic code has many of. GNU ld lacks it. The second
-/// packs the relocations, which needs glibc 2.36.
-const SIZE_FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
+/// The length of an abbreviated commit.
+const COMMIT_DIGITS: usize = 10;
 
 fn main() {
-    println!("cargo::rerun-if-changed=build.rs");
-    let variable = |name| std::env::var(name).unwrap_or_default();
-    if variable("PROFILE") == "release" && variable("HOST") == variable("TARGET") {
-        for flag in SIZE_FLAGS.into_iter().filter(|flag| links_and_runs(flag) == Some(true)) {
-            println!("cargo::rustc-link-arg-bins={flag}");
-        }
-    }
+    println!("cargo::rerun-if-env-changed=TIDEMARK_COMMIT");
+    let given = std::env::var("TIDEMARK_COMMIT").ok().filter(|commit| !commit.trim().is_empty());
+    let found = || Some(packaged().or_else(checked_out)?.chars().take(COMMIT_DIGITS).collect());
+    let commit = given.or_else(found).map(|commit| format!(" ({})", commit.trim())).unwrap_or_default();
+    println!("cargo::rustc-env=TIDEMARK_VERSION={}{commit}", env!("CARGO_PKG_VERSION"));
 }
 
-/// Whether an empty program runs if the linker of this build gets the flag.
-fn links_and_runs(flag: &str) -> Option<bool> {
-    let program = PathBuf::from(std::env::var_os("OUT_DIR")?).join("probe");
-    let source = program.with_extension("rs");
-    std::fs::write(&source, "fn main() {}").ok()?;
-    let mut rustc = Command::new(std::env::var_os("RUSTC")?);
-    let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
-    rustc.args(flags.split('\x1f').filter(|flag| !flag.is_empty()));
-    rustc.args(std::env::var("RUSTC_LINKER").ok().map(|linker| format!("-Clinker={linker}")));
-    rustc.arg(format!("-Clink-arg={flag}")).arg("-o").arg(&program).arg(source);
-    Some(rustc.output().ok()?.status.success() && Command::new(program).status().ok()?.success())
+/// The commit from which `cargo package` made this crate.
+fn packaged() -> Option<String> {
+    let info = std::fs::read_to_string(".cargo_vcs_info.json").ok()?;
+    Some(info.split_once("\"sha1\"")?.1.split('"').nth(1)?.to_owned())
+}
+
+/// The commit of the checkout. Cargo runs the script again when HEAD moves.
+fn checked_out() -> Option<String> {
+    // An unpacked archive may lie inside an unrelated repository.
+    git(&["ls-files", "--error-unmatch", "Cargo.toml"])?;
+    let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);
+    for name in ["HEAD", "reftable"].into_iter().chain(branch.as_deref()) {
+        let path = PathBuf::from(git(&["rev-parse", "--git-path", name])?);
+        // Cargo treats a missing file as changed. A packed branch gets its file with the next commit.
+        let depth = if name.starts_with("refs/") { name.matches('/').count() + 1 } else { 1 };
+        if let Some(existing) = path.ancestors().take(depth).find(|path| path.exists()) {
+            println!("cargo::rerun-if-changed={}", existing.display());
+        }
+    }
+    git(&["rev-parse", "HEAD"])
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    let output =
+        Command::new("git").args(arguments).output().ok().filter(|output| output.status.success())?;
+    Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
 }

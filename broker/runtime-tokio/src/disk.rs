@@ -6,7 +6,7 @@ use crate::file::TokioFile;
 use crate::file_system;
 use crate::sync_state::SyncState;
 use crate::sync_strategy::{SYNC_THREADS, Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
-use crate::threads::join_blocking;
+use crate::threads::{join_blocking, spawn_blocking};
 use runtime::{Disk, DiskError, Entry, EntryKind, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, ResolveFlags};
@@ -100,11 +100,9 @@ impl TokioDisk {
     ) -> Result<T, DiskError> {
         let path = checked_path(path);
         let root = self.root.clone();
-        join_blocking(
-            self.handle.spawn_blocking(move || {
-                call(root.as_fd(), &path).map_err(|errno| disk_error(op, &path, errno))
-            }),
-        )
+        join_blocking(spawn_blocking(&self.handle, move || {
+            call(root.as_fd(), &path).map_err(|errno| disk_error(op, &path, errno))
+        }))
         .await
     }
 }

@@ -4,7 +4,7 @@
 use crate::buffers::{BufferPool, PooledBuffer};
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::sync_state::SyncState;
-use crate::threads::join_blocking;
+use crate::threads::{join_blocking, spawn_blocking};
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
 use rustix::fd::{AsFd, OwnedFd};
@@ -92,7 +92,7 @@ impl TokioFile {
         call: impl FnOnce(&OpenFile) -> Result<T, DiskError> + Send + 'static,
     ) -> Result<T, DiskError> {
         let open = self.open.clone();
-        join_blocking(self.open.handle.spawn_blocking(move || call(&open))).await
+        join_blocking(spawn_blocking(&self.open.handle, move || call(&open))).await
     }
 
     /// Runs a read on a blocking thread, once fewer than [`READ_THREADS`] others are running.

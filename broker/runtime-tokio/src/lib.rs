@@ -135,18 +135,18 @@ impl Runtime for TokioRuntime {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        TokioTask(self.shared.handle.spawn(future))
+        TokioTask(self.shared.handle.spawn(threads::boxed(future)))
     }
 
     fn spawn_detached<F>(&self, _name: &'static str, future: F)
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        drop(self.shared.handle.spawn(future));
+        drop(self.shared.handle.spawn(threads::boxed(future)));
     }
 
     async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        threads::join_blocking(self.shared.handle.spawn_blocking(work)).await
+        threads::join_blocking(threads::spawn_blocking(&self.shared.handle, work)).await
     }
 
     fn draw(&self) -> u64 {
@@ -171,7 +171,7 @@ impl Runtime for TokioRuntime {
 
     async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {
         let path = path.to_owned();
-        let read = self.shared.handle.spawn_blocking(move || config_file::read(&path, bytes_max));
+        let read = threads::spawn_blocking(&self.shared.handle, move || config_file::read(&path, bytes_max));
         read.await.map_err(io::Error::other)?
     }
 

@@ -4,7 +4,9 @@ use crate::TokioRuntime;
 use std::future::Future;
 use std::io;
 use std::path::Path;
+use std::pin::Pin;
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 /// The threads of one broker process.
@@ -31,6 +33,15 @@ impl Threads {
     where
         F: Future,
     {
+        let mut output = None;
+        self.block_on(Box::pin(async {
+            output = Some(main(TokioRuntime::new(data_dir)?).await);
+            Ok(())
+        }))?;
+        Ok(output.expect("the future has completed"))
+    }
+
+    fn block_on(self, main: Pin<Box<dyn Future<Output = io::Result<()>> + '_>>) -> io::Result<()> {
         raise_descriptor_limit();
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         if self.workers > 0 {
@@ -42,10 +53,25 @@ impl Threads {
             .enable_io()
             .enable_time();
         let tokio = builder.build()?;
-        let output = tokio.block_on(async { Ok(main(TokioRuntime::new(data_dir)?).await) });
+        let output = tokio.block_on(main);
         tokio.shutdown_timeout(Duration::from_secs(1));
         output
     }
+}
+
+/// Erases the type of a future, because tokio compiles its task code for each type that it spawns.
+pub(crate) fn boxed<T>(
+    future: impl Future<Output = T> + Send + 'static,
+) -> Pin<Box<dyn Future<Output = T> + Send>> {
+    Box::pin(future)
+}
+
+/// Starts a call on a blocking thread. Its type is erased for the same reason as in [`boxed`].
+pub(crate) fn spawn_blocking<T: Send + 'static>(
+    handle: &Handle,
+    call: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<T> {
+    handle.spawn_blocking(Box::new(call) as Box<dyn FnOnce() -> T + Send>)
 }
 
 /// Awaits a call on a blocking thread.

@@ -43,6 +43,21 @@ impl<R: Runtime> Peers<R> {
         }
     }
 
+    /// Begins an exchange with a broker, on its connection if that is still open.
+    fn exchange<Q>(&mut self, broker: i32) -> Exchange<R, Q> {
+        Exchange {
+            broker,
+            endpoint: self.endpoints.get(&broker).cloned(),
+            link: self.links.remove(&broker).filter(Link::is_open),
+            failure: self.failures.get(&broker).map(|(_, error)| error.clone()),
+            requests: Vec::new(),
+        }
+    }
+
+    fn expire_failures(&mut self, now: Instant) {
+        self.failures.retain(|_, (since, _)| now < *since + FAILURE_MEMORY);
+    }
+
     pub(super) fn update(&mut self, metadata: &MetadataResponse) {
         let brokers = metadata.brokers.iter();
         self.endpoints = brokers
@@ -97,18 +112,18 @@ impl<R: Runtime> Admin<R> {
         {
             return requests.iter().map(|_| Err(error.clone())).collect();
         }
-        let now = self.runtime.now();
-        self.peers.failures.retain(|_, (since, _)| now < *since + FAILURE_MEMORY);
-        let mut exchanges: BTreeMap<i32, Exchange<R, Q>> = BTreeMap::new();
-        for (position, (broker, request)) in requests.into_iter().enumerate() {
-            let exchange = exchanges.entry(broker).or_insert_with(|| Exchange {
-                broker,
-                endpoint: self.peers.endpoints.get(&broker).cloned(),
-                link: self.peers.links.remove(&broker).filter(Link::is_open),
-                failure: self.peers.failures.get(&broker).map(|(_, error)| error.clone()),
-                requests: Vec::new(),
-            });
-            exchange.requests.push((position, request));
+        self.peers.expire_failures(self.runtime.now());
+        // Sorted by broker. A map and a sort would be compiled again for each type of request.
+        let mut exchanges: Vec<Exchange<R, Q>> = Vec::new();
+        let mut responses = Vec::with_capacity(requests.len());
+        for (broker, request) in requests {
+            let at =
+                exchanges.binary_search_by_key(&broker, |exchange| exchange.broker).unwrap_or_else(|at| {
+                    exchanges.insert(at, self.peers.exchange(broker));
+                    at
+                });
+            exchanges[at].requests.push((responses.len(), request));
+            responses.push(None);
         }
         let settings = Settings {
             runtime: &self.runtime,
@@ -117,17 +132,19 @@ impl<R: Runtime> Admin<R> {
             connect_timeout: self.peers.connect_timeout.min(self.config.setup_timeout),
             newest_version,
         };
-        let running: Vec<_> = exchanges.values_mut().map(|exchange| exchange.run(&settings)).collect();
-        let mut responses: Responses<Q> = join_all(running).await.into_iter().flatten().collect();
-        for (broker, exchange) in exchanges {
+        let running: Vec<_> = exchanges.iter_mut().map(|exchange| exchange.run(&settings)).collect();
+        for (position, response) in join_all(running).await.into_iter().flatten() {
+            responses[position] = Some(response);
+        }
+        for exchange in exchanges {
+            let broker = exchange.broker;
             if let Some(error) = exchange.failure {
                 self.peers.failures.entry(broker).or_insert((self.runtime.now(), error));
             } else if let Some(link) = exchange.link {
                 self.peers.links.insert(broker, link);
             }
         }
-        responses.sort_by_key(|(position, _)| *position);
-        responses.into_iter().map(|(_, response)| response).collect()
+        responses.into_iter().map(|response| response.expect("each request has a result")).collect()
     }
 
     /// The IDs of the brokers that are not fenced.
