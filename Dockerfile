@@ -3,11 +3,11 @@ FROM rust:1.95-bookworm AS build
 ARG TIDEMARK_COMMIT
 WORKDIR /src
 COPY . .
-RUN cargo build --locked --release && strip target/release/tidemark
+RUN cargo build --locked --profile dist && strip target/dist/tidemark
 
 FROM debian:bookworm-slim
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-COPY --from=build /src/target/release/tidemark /usr/bin/tidemark
+COPY --from=build /src/target/dist/tidemark /usr/bin/tidemark
 COPY deploy/docker/start.sh /usr/bin/tidemark-start
 # The user id and the directories are those of the apache/kafka image, so that its volumes work here.
 RUN install -d -o 1000 -g 0 -m 0770 /var/lib/kafka/data /etc/kafka/secrets

@@ -147,7 +147,7 @@ class Container:
         command: list[str] = []
         for line in (ROOT / "Dockerfile").read_text().split("\nFROM ")[-1].splitlines()[1:]:
             match line.split():
-                case ["COPY", "--from=build", "/src/target/release/tidemark", target]:
+                case ["COPY", "--from=build", "/src/target/dist/tidemark", target]:
                     self.mount(given("BINARY"), target)
                 case ["COPY", "--from=build", source, target]:
                     self.mount(Path(source), target)

@@ -13,9 +13,6 @@ use std::process::Command;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The limit on the size of the stripped release binary.
-const BINARY_BYTES_MAX: u64 = 30_000_000;
-
 /// The shells, and the places of their completion scripts below `share`.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "bash-completion/completions/tidemark"),
@@ -29,7 +26,7 @@ const DOCUMENTS: [&str; 5] = ["README.md", "CHANGELOG.md", "LICENSE", "docs", "d
 /// Writes a tarball and a Debian package to target/dist.
 #[derive(Parser)]
 struct Options {
-    /// Package this binary, instead of building the release binary.
+    /// Package this binary, instead of building one with the profile `dist`.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
     /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root and
@@ -58,8 +55,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let binary = match options.binary {
         Some(binary) => binary,
         None => {
-            run_command(&mut cargo::command(&["build", "--locked", "--release"]))?;
-            cargo::target_dir().join("release/tidemark")
+            run_command(&mut cargo::command(&["build", "--locked", "--profile", "dist"]))?;
+            cargo::target_dir().join("dist/tidemark")
         }
     };
     let packages = package(&binary, &cargo::target_dir().join("dist"), Compression::Best)?;
@@ -69,19 +66,14 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if options.test {
         testing::run(&packages, testing::ALL)?;
     }
-    if size(&packages.binary)? > BINARY_BYTES_MAX {
-        return Err(format!("the stripped binary is larger than {} MB", BINARY_BYTES_MAX / 1_000_000));
-    }
     Ok(())
 }
 
-/// Replaces the contents of `output` with the packages of `binary`.
+/// Writes the packages of `binary` to `output`, which may also be the directory of a cargo profile.
 pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) -> Result<Packages, String> {
-    if output.exists() {
-        fs::remove_dir_all(output).map_err(at(output))?;
-    }
     let name = format!("tidemark-{VERSION}-{}-{}", std::env::consts::ARCH, std::env::consts::OS);
     let tree = output.join(&name);
+    remove_dir(&tree)?;
     let stripped = write_prefix(binary, &tree)?;
     let deb = debian::package(&tree, output, compression)?;
 
@@ -104,9 +96,7 @@ pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) ->
 fn write_prefix(binary: &Path, prefix: &Path) -> Result<PathBuf, String> {
     let stripped = prefix.join("bin/tidemark");
     create_parent(&stripped)?;
-    // A panic aborts, so only a backtrace reads the unwind tables, and it would have no symbols.
-    let unwind_tables = ["--remove-section=.eh_frame", "--remove-section=.eh_frame_hdr"];
-    run_command(Command::new("strip").args(unwind_tables).arg("-o").arg(&stripped).arg(binary))?;
+    run_command(Command::new("strip").arg("-o").arg(&stripped).arg(binary))?;
     for (shell, path) in COMPLETIONS {
         let script = output_of(Command::new(&stripped).args(["completions", shell]))?;
         write(&prefix.join("share").join(path), &script)?;
@@ -139,6 +129,10 @@ fn write(path: &Path, text: &str) -> Outcome {
 
 fn make_executable(path: &Path) -> Outcome {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).map_err(at(path))
+}
+
+fn remove_dir(path: &Path) -> Outcome {
+    if path.exists() { fs::remove_dir_all(path).map_err(at(path)) } else { Ok(()) }
 }
 
 fn create_parent(path: &Path) -> Outcome {

@@ -21,6 +21,7 @@ use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcom
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::OnceLock;
 
 /// Maximum number of nodes in a `tidemark local` cluster.
 pub const NODES_MAX: u16 = 9;
@@ -28,8 +29,12 @@ pub const NODES_MAX: u16 = 9;
 /// The default directory of a `tidemark local` cluster.
 pub const LOCAL_DATA: &str = "tidemark-cluster";
 
-/// The version and, if the build knows it, the commit. `build.rs` defines it.
-pub const VERSION: &str = env!("TIDEMARK_VERSION");
+/// The version and, if the build knows it, the commit. The binary sets it before it parses the arguments.
+pub static LONG_VERSION: OnceLock<&str> = OnceLock::new();
+
+fn long_version() -> &'static str {
+    LONG_VERSION.get().unwrap_or(&env!("CARGO_PKG_VERSION"))
+}
 
 /// Examples shown at the end of `--help`.
 const EXAMPLES: &str = "\
@@ -50,7 +55,7 @@ Examples:
 /// Settings use Kafka's names, and their values may refer to Kafka's config providers. The TIDEMARK_LOG
 /// environment variable sets the log level (for example `debug`, `warn` or `tidemark_server=trace`).
 #[derive(Debug, Parser)]
-#[command(name = "tidemark", version, long_version = VERSION, after_help = EXAMPLES)]
+#[command(name = "tidemark", version, long_version = long_version(), after_help = EXAMPLES)]
 pub struct Arguments {
     /// The subcommand to run. Without one, the process runs a node.
     #[command(subcommand)]

@@ -1,7 +1,7 @@
-//! The `tidemark` binary: runs a node on the production runtime until a signal or a failure stops it.
+//! Runs a node on the production runtime until a signal or a failure stops it.
 //!
-//! The server's generic code is compiled here, optimized for speed. The rest of the program is in
-//! `broker/cli`, which is optimized for size.
+//! The server's generic code is compiled here. The crate is separate from the binary, which is compiled again
+//! after each commit.
 
 // This crate is outside the simulated core, so it may use real files, threads and clocks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -10,18 +10,12 @@ use cli::{Exit, Node, READY, Signals};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, Stopped};
-use std::process::ExitCode;
 use tracing::{info, warn};
 
-/// With thousands of partitions, glibc's allocator takes an eighth of a busy broker's time.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-fn main() -> ExitCode {
-    cli::main(run_node)
-}
-
-fn run_node(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
+/// Runs the node until it stops.
+#[doc(hidden)]
+#[inline(never)]
+pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
     let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);

@@ -1,6 +1,6 @@
 //! Builds the Debian package with `dpkg-deb`, from the files in `deploy`.
 
-use super::{Compression, VERSION, at, copy, make_executable, normalize_modes, output_of, write};
+use super::{Compression, VERSION, at, copy, make_executable, normalize_modes, output_of, remove_dir, write};
 use crate::cargo;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ const SETTINGS: &str = "etc/tidemark/server.properties";
 pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) -> Result<PathBuf, String> {
     let (deploy, work) = (cargo::root().join("deploy"), output.join("deb"));
     let tree = work.join("debian/tidemark");
+    remove_dir(&work)?;
     copy(prefix, &tree.join("usr"))?;
     copy(&deploy.join("server.properties"), &tree.join(SETTINGS))?;
     copy(&deploy.join("tidemark.service"), &tree.join("lib/systemd/system/tidemark.service"))?;
@@ -41,7 +42,7 @@ pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) ->
     };
     let mut build = Command::new("dpkg-deb");
     output_of(build.args(level).args(["--root-owner-group", "--build"]).arg(&tree).arg(&deb))?;
-    fs::remove_dir_all(&work).map_err(at(&work))?;
+    remove_dir(&work)?;
     Ok(deb)
 }
 

@@ -12,6 +12,7 @@ const HEADER_CHARS_MIN: usize = 20;
 /// The crates that do real I/O, and may lift clippy's bans at their root.
 const ADAPTERS: &[&str] = &[
     "broker/bin/",
+    "broker/node/",
     "broker/cli/",
     "broker/runtime-tokio/",
     "broker/sync/",

@@ -14,7 +14,6 @@ use super::login::LoginClient;
 use super::login::pending::PendingLogin;
 use crate::context::Context;
 use crate::support::node_security::NodeSecurity;
-use console::Console;
 use http::{AllowedHosts, Config, Duplex, Service};
 use model::time::Duration;
 use node::HttpNode;
@@ -80,10 +79,12 @@ impl HttpServer {
         let running = Arc::new(Semaphore::new(0));
         let sessions = Sessions::new(rt.clone(), context.clone(), security.clone(), permits, force_close);
         let node = HttpNode::new(rt.clone(), context.clone(), sessions, security, running.clone());
-        let mut service = Service::new(Arc::new(node), config);
-        if http.has_console {
-            service = service.with_frontend(Arc::new(Console::default()));
-        }
+        let service = Service::new(Arc::new(node), config);
+        #[cfg(feature = "console")]
+        let service = match http.has_console {
+            true => service.with_frontend(Arc::new(console::Console::default())),
+            false => service,
+        };
         HttpServer { context: context.clone(), service: Arc::new(service), running }
     }
 
