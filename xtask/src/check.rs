@@ -6,11 +6,13 @@
 mod affected;
 
 use crate::cargo::run_command;
-use crate::workspace::{self, BENCH, EXCLUDE_BENCH, Package, TestProgram};
+use crate::ci::{Tally, run_and_count};
+use crate::workspace::{self, BENCH, EXCLUDE_BENCH, Package};
 use crate::{Outcome, arguments, cargo, git, simulate, tidy};
 use affected::SIMULATOR;
 use clap::Parser;
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Instant;
 
 /// The packages whose integration tests run whole brokers, real or simulated.
@@ -29,7 +31,8 @@ const LEFT_TO_CI: &str = "Only `cargo xtask ci` runs:
   the tests of the other crates, including those that compare Markdown pages with the code
   sim/tests/system, all other scenarios and the regressions
   the tests with real processes: tests/tests, the differential test and the chaos test
-  doc tests, rustdoc, loom, the script linters and the build of each crate by itself";
+  doc tests, rustdoc, loom, the script linters and the libraries without the adapters
+  the released API";
 
 /// Runs rustfmt, tidy, clippy, and the tests of the changed crates and their dependents. After a change in
 /// the broker or the simulator, also runs a few simulation seeds.
@@ -39,10 +42,19 @@ struct Options {
     /// The commit to compare the working tree with. Untracked files always count as changed
     #[arg(long, value_name = "COMMIT", default_value = "HEAD")]
     base: String,
+    /// Run only the tests of this crate, such as `server`. Unlike `cargo test -p`, this reuses the build
+    #[arg(short, long, value_name = "CRATE")]
+    package: Option<String>,
+    /// Run only the tests whose names contain this text
+    #[arg(requires = "package")]
+    test: Option<String>,
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    let Options { base } = arguments::parse(args)?;
+    let Options { base, package, test } = arguments::parse(args)?;
+    if let Some(name) = package {
+        return test_one(&workspace::packages()?, &name, test.as_deref());
+    }
     let began = Instant::now();
     let (changed, packages) = (git::changed_since(&base)?, workspace::packages()?);
     let mut affected = affected::packages(&packages, &changed);
@@ -64,42 +76,46 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 }
 
 fn check_packages(packages: &[Package], affected: &BTreeSet<&str>) -> Outcome {
-    step("clippy", || {
-        let mut clippy = cargo::command(&["clippy", "--locked", "--quiet", "--all-targets"]);
-        run_command(clippy.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]))
-    })?;
+    let simulates = affected.contains(SIMULATOR);
     let quick = packages.iter().filter(|package| !SLOW_INTEGRATION_TESTS.contains(&package.name.as_str()));
     let integration_tests: Vec<&str> =
         quick.flat_map(|package| &package.integration_tests).map(String::as_str).collect();
     let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
     programs.retain(|program| affected.contains(program.package.name.as_str()));
-    step("test", || test(&programs))?;
-    if affected.contains(SIMULATOR) {
-        step("simulate", || run_scenarios(&integration_tests))?;
-    }
-    Ok(())
-}
+    let simulator = simulates.then(|| step("simulator", simulate::build_incrementally)).transpose()?;
 
-/// Runs every program, also after a failure.
-fn test(programs: &[TestProgram<'_>]) -> Outcome {
-    let mut failed = Vec::new();
-    for program in programs {
-        let name = format!("{} ({})", program.package.name, program.target);
-        println!("{name}");
-        if let Err(why) = run_command(&mut program.command()) {
-            println!("{why}");
-            failed.push(name);
+    let mut clippy = cargo::command(&["clippy", "--locked", "--quiet", "--all-targets"]);
+    clippy.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]);
+    std::thread::scope(|scope| {
+        let linted = scope.spawn(|| clippy.output().map_err(|why| why.to_string()));
+        step("test", || workspace::run_each(&programs, run_command))?;
+        if let Some(simulator) = &simulator {
+            step("simulate", || run_scenarios(simulator))?;
         }
-    }
-    if failed.is_empty() { Ok(()) } else { Err(failed.join(", ")) }
+        step("clippy", || {
+            let output = linted.join().expect("the thread only runs a command")?;
+            eprint!("{}", String::from_utf8_lossy(&output.stderr));
+            if output.status.success() { Ok(()) } else { Err(output.status.to_string()) }
+        })
+    })
 }
 
-fn run_scenarios(integration_tests: &[&str]) -> Outcome {
-    let mut build = cargo::command(&["build", "--locked", "--quiet", "--bin", SIMULATOR]);
-    // These tests are already built. Naming them makes cargo resolve the same features as for the tests.
-    run_command(build.args(EXCLUDE_BENCH).args(integration_tests.iter().flat_map(|name| ["--test", name])))?;
-    let simulator = cargo::target_dir().join("debug").join(SIMULATOR);
-    let run = |name: &&str| simulate::call(&simulator, [name, "--seeds", SEEDS].map(String::from).to_vec());
+/// Runs the tests of one crate whose names contain `filter`.
+fn test_one(packages: &[Package], name: &str, filter: Option<&str>) -> Outcome {
+    let is_named = |package: &&Package| package.name == name || package.name == format!("tidemark-{name}");
+    let package = packages.iter().find(is_named).ok_or_else(|| format!("no crate is named {name:?}"))?;
+    let integration_tests: Vec<&str> = package.integration_tests.iter().map(String::as_str).collect();
+    let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
+    programs.retain(|program| program.package.name == package.name);
+    let mut tally = Tally::default();
+    step("test", || {
+        workspace::run_each(&programs, |command| run_and_count(command.args(filter), &mut tally))
+    })?;
+    if tally.passed == 0 { Err(format!("{} has no such test", package.name)) } else { Ok(()) }
+}
+
+fn run_scenarios(simulator: &Path) -> Outcome {
+    let run = |name: &&str| simulate::call(simulator, [name, "--seeds", SEEDS].map(String::from).to_vec());
     SCENARIOS.iter().try_for_each(run)
 }
 

@@ -3,7 +3,7 @@
 
 use crate::cargo::{self, run_command};
 use crate::{Outcome, npm, report};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The accessibility checker, and the library that controls the browser.
@@ -16,9 +16,14 @@ const TESTS: &[&str] = &[
     "tests/console/topics.test.mjs",
 ];
 
+/// Installs the tests' packages, and returns their directory.
+pub(crate) fn install() -> Result<PathBuf, String> {
+    npm::install("console-test", PACKAGES)
+}
+
 /// Runs the tests with this binary. Their screenshots stay in `target/console-test`.
 pub(crate) fn test(binary: &Path) -> Outcome {
-    let home = npm::install("console-test", PACKAGES)?;
+    let home = install()?;
     let mut node = Command::new("node");
     node.arg("--test").args(TESTS).current_dir(cargo::root());
     node.env("TIDEMARK_BINARY", binary).env("TIDEMARK_CONSOLE_HOME", home);

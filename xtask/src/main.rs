@@ -26,6 +26,7 @@ mod mutants;
 mod npm;
 mod python;
 mod released;
+mod release_check;
 mod report;
 mod shrink;
 mod simulate;
@@ -48,7 +49,12 @@ struct Command {
 const COMMANDS: &[Command] = &[
     Command { name: "check", help: "runs the quick checks for the crates that changed", run: check::run },
     Command { name: "docs", help: "rewrites the generated pages in docs/", run: docs::run },
-    Command { name: "ci", help: "runs all checks, fastest first; STAGE… selects stages", run: ci::run },
+    Command { name: "ci", help: "runs the checks of every commit; STAGE… selects stages", run: ci::run },
+    Command {
+        name: "release-check",
+        help: "runs the checks that are too long for CI; STAGE… selects stages",
+        run: release_check::run,
+    },
     Command {
         name: "tidy",
         help: "checks the source rules: crate layers, headers, file sizes, banned calls",
@@ -115,7 +121,7 @@ fn main() -> ExitCode {
 fn usage() -> String {
     let mut text = String::from("usage: cargo xtask COMMAND [ARGUMENT…]\n\n");
     for Command { name, help, .. } in COMMANDS {
-        text.push_str(&format!("  {name:<12} {help}\n"));
+        text.push_str(&format!("  {name:<13} {help}\n"));
     }
     text
 }

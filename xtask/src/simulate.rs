@@ -4,6 +4,7 @@
 //! `sim/runner/src/runner/arguments.rs` has its arguments. It is optimised like a release (profile `sim`)
 //! unless `--profile NAME` is given.
 
+use crate::workspace::EXCLUDE_BENCH;
 use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,14 +20,44 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let profile = match args.iter().position(|arg| arg == "--profile") {
         Some(at) if at + 1 < args.len() => {
             args.remove(at);
-            args.remove(at)
+            Some(args.remove(at))
         }
         Some(_) => return Err("--profile needs a name: sim, dev, release".to_string()),
-        None => "sim".to_string(),
+        None => None,
     };
+    let optimized = cargo::target_dir().join("sim/tidemark-sim");
+    if profile.is_none() && replays_one_seed(&args) && is_outdated(&optimized) {
+        eprintln!("the code has changed: building the simulator incrementally; --profile sim optimizes it");
+        return call(&build_incrementally()?, args);
+    }
+    eprintln!("building the simulator");
+    let profile = profile.as_deref().unwrap_or("sim");
+    call(&build(&cargo::root(), &cargo::target_dir(), profile, cargo::cores())?, args)
+}
 
-    eprintln!("building the simulator; the first build takes a few minutes");
-    call(&build(&cargo::root(), &cargo::target_dir(), &profile, cargo::cores())?, args)
+/// Whether the arguments ask for a single run, which takes less time than an optimized build.
+fn replays_one_seed(args: &[String]) -> bool {
+    let has_seed = args.iter().any(|arg| arg == "--seed" || arg.starts_with("--seed="));
+    has_seed && args[0] != "shrink"
+}
+
+/// Whether the binary exists, and one of the sources that cargo lists beside it has changed since its build.
+fn is_outdated(binary: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let Ok(rule) = std::fs::read_to_string(binary.with_extension("d")) else { return false };
+    // The file has the syntax of make, in which a backslash escapes a space.
+    let (rule, built) = (rule.replace("\\ ", "\0"), modified(binary));
+    let mut sources = rule.split_whitespace().skip(1).map(|path| PathBuf::from(path.replace('\0', " ")));
+    sources.any(|source| modified(&source).is_none_or(|changed| Some(changed) > built))
+}
+
+/// Builds the simulator without optimization, from the same compiled crates as `cargo xtask check`.
+pub(crate) fn build_incrementally() -> Result<PathBuf, String> {
+    // Naming a test makes cargo resolve the same features as for all tests. This one uses no broker crate.
+    let mut build =
+        cargo::command(&["build", "--locked", "--quiet", "--bin", "tidemark-sim", "--test", "clients"]);
+    cargo::run_command(build.args(EXCLUDE_BENCH))?;
+    Ok(cargo::target_dir().join("debug/tidemark-sim"))
 }
 
 /// Runs the simulator with the arguments of `cargo xtask simulate`.

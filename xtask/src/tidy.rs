@@ -11,6 +11,7 @@ mod machine;
 mod mutants;
 mod server_layers;
 mod source;
+mod untested_targets;
 mod wording;
 
 use crate::{Outcome, cargo};
@@ -56,7 +57,9 @@ impl fmt::Display for Violation {
 pub(crate) fn run(_args: &[String]) -> Outcome {
     let root = cargo::root();
     let files = files(&root)?;
-    let mut violations = layers::check(&layers::metadata()?);
+    let metadata = layers::metadata()?;
+    let mut violations = layers::check(&metadata);
+    violations.extend(untested_targets::check(&metadata, &files));
     violations.extend(mutants::check(&files));
     for file in &files {
         violations.extend(machine::check(file));

@@ -4,8 +4,8 @@
 //! resolve different features each time and recompile their dependencies. Cargo does not rebuild the
 //! packages that a change does not affect, and the callers run only the programs that they need.
 
-use crate::cargo;
 use crate::tidy::layers;
+use crate::{Outcome, cargo};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -46,6 +46,23 @@ impl TestProgram<'_> {
     }
 }
 
+/// Calls `run` with the command of every program, also after a failure.
+pub(crate) fn run_each(
+    programs: &[TestProgram<'_>],
+    mut run: impl FnMut(&mut Command) -> Outcome,
+) -> Outcome {
+    let mut failed = Vec::new();
+    for program in programs {
+        let name = format!("{} ({})", program.package.name, program.target);
+        println!("{name}");
+        if let Err(why) = run(&mut program.command()) {
+            println!("{why}");
+            failed.push(name);
+        }
+    }
+    if failed.is_empty() { Ok(()) } else { Err(failed.join(", ")) }
+}
+
 /// All members of the workspace.
 pub(crate) fn packages() -> Result<Vec<Package>, String> {
     let metadata = layers::metadata()?;
@@ -76,13 +93,26 @@ pub(crate) fn build_tests<'a>(
 ) -> Result<Vec<TestProgram<'a>>, String> {
     let mut command = cargo::command(&["test", "--no-run", "--locked", "--quiet", "--lib", "--bins"]);
     command.args(EXCLUDE_BENCH).args(integration_tests.iter().flat_map(|name| ["--test", name]));
-    command.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
-    let output = command.output().map_err(|why| format!("cargo test: {why}"))?;
+    test_programs(packages, &build_messages(&mut command)?)
+}
+
+/// Runs a build, and returns cargo's JSON messages.
+pub(crate) fn build_messages(build: &mut Command) -> Result<String, String> {
+    build.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
+    let output = build.output().map_err(|why| format!("cargo: {why}"))?;
     if !output.status.success() {
         return Err("cannot build the tests".to_string());
     }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// The test programs that the messages of a build name.
+pub(crate) fn test_programs<'a>(
+    packages: &'a [Package],
+    messages: &str,
+) -> Result<Vec<TestProgram<'a>>, String> {
     let mut programs = Vec::new();
-    for line in String::from_utf8_lossy(&output.stdout).lines() {
+    for line in messages.lines() {
         let message: Value = serde_json::from_str(line).map_err(|why| format!("cargo test: {why}"))?;
         let Some(executable) = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)
         else {

@@ -1,6 +1,7 @@
 //! Counts passed, failed and skipped checks for the summary line, which people and programs read.
 
 use std::fmt;
+use std::ops::AddAssign;
 
 /// Counts of checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -11,30 +12,17 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Completes the counts of a stage that began at `before`. A stage without tests counts as one check.
-    pub(super) fn end_stage(&mut self, before: Tally, succeeded: bool, skipped: u64) {
-        if *self != before {
+    /// Completes the counts of a stage. A stage without tests counts as one check.
+    pub(super) fn end_stage(&mut self, succeeded: bool, skipped: u64) {
+        if *self != Tally::default() {
             // The test runner reported the skipped tests as passed.
-            self.passed -= skipped.min(self.passed - before.passed);
+            self.passed -= skipped.min(self.passed);
         } else if !succeeded {
             self.failed += 1;
         } else if skipped == 0 {
             self.passed += 1;
         }
         self.skipped += skipped;
-    }
-
-    /// Adds the counts from the last line of another `xtask ci`. Returns false for any other line.
-    pub(super) fn add_summary(&mut self, line: &str) -> bool {
-        let words: Vec<&str> = line.split(' ').collect();
-        let [passed, "passed,", failed, "failed,", skipped, "skipped"] = words[..] else { return false };
-        let [Ok(passed), Ok(failed), Ok(skipped)] = [passed, failed, skipped].map(str::parse::<u64>) else {
-            return false;
-        };
-        self.passed += passed;
-        self.failed += failed;
-        self.skipped += skipped;
-        true
     }
 
     /// Adds the counts from a test runner's summary line (`test result: ok. 18 passed; 0 failed; ...`).
@@ -54,6 +42,14 @@ impl Tally {
                 _ => {}
             }
         }
+    }
+}
+
+impl AddAssign for Tally {
+    fn add_assign(&mut self, other: Tally) {
+        self.passed += other.passed;
+        self.failed += other.failed;
+        self.skipped += other.skipped;
     }
 }
 

@@ -12,25 +12,20 @@ fn reads_the_lines_of_the_test_runner() {
     tally.read(
         "test result: FAILED. 3 passed; 2 failed; 0 ignored; 0 measured; 0 filtered out; finished in 1.25s",
     );
-    tally.end_stage(tally, true, 0);
-    assert_eq!(tally.to_string(), "22 passed, 2 failed, 0 skipped");
+    tally.end_stage(true, 0);
+    assert_eq!(tally.to_string(), "21 passed, 2 failed, 0 skipped");
 }
 
 #[test]
 fn skipped_checks_do_not_count_as_passed() {
     let mut tally = Tally::default();
     tally.read("test result: ok. 5 passed; 0 failed; 0 ignored");
-    tally.end_stage(Tally::default(), true, 2);
+    tally.end_stage(true, 2);
     assert_eq!(tally.to_string(), "3 passed, 0 failed, 2 skipped");
-    tally.end_stage(tally, true, 1);
-    tally.end_stage(tally, false, 0);
-    assert_eq!(tally.to_string(), "3 passed, 1 failed, 3 skipped");
-}
-
-#[test]
-fn summary_of_another_run_is_added() {
-    let mut tally = Tally { passed: 1, failed: 0, skipped: 0 };
-    assert!(tally.add_summary(&Tally { passed: 7, failed: 2, skipped: 1 }.to_string()));
-    assert!(!tally.add_summary("7 passed, 0 failed"));
-    assert_eq!(tally, Tally { passed: 8, failed: 2, skipped: 1 });
+    for (succeeded, skipped) in [(true, 1), (false, 0), (true, 0)] {
+        let mut without_tests = Tally::default();
+        without_tests.end_stage(succeeded, skipped);
+        tally += without_tests;
+    }
+    assert_eq!(tally.to_string(), "4 passed, 1 failed, 3 skipped");
 }

@@ -131,9 +131,10 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     Layer::adapter(
-        "tidemark",
+        "tidemark-node",
         &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
+    Layer::adapter("tidemark", &["tidemark-cli", "tidemark-node"]),
     Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
     Layer::adapter("tidemark-sim-scenario", &["tidemark-model", "tidemark-runtime", "tidemark-sim-runtime"]),
     Layer::adapter(
@@ -246,9 +247,12 @@ const BANNED_LIBRARIES: &[&str] = &[
     "socket2",
 ];
 
-/// The packages that `cargo check -p` must accept one by one.
-pub(crate) fn packages() -> impl Iterator<Item = &'static str> {
-    LAYERS.iter().filter(|layer| !layer.adapter).map(|layer| layer.package)
+/// The cores, and the other libraries above the adapters. Each group must compile without any higher crate.
+pub(crate) fn library_groups() -> [Vec<&'static str>; 2] {
+    [true, false].map(|pure| {
+        let libraries = LAYERS.iter().filter(|layer| !layer.adapter && layer.pure == pure);
+        libraries.map(|layer| layer.package).collect()
+    })
 }
 
 /// The output of `cargo metadata` for the workspace.

@@ -1,0 +1,48 @@
+//! The stages that only run cargo: formatting, lints, documentation and loom.
+//!
+//! They use the profile of the builds, and so reuse its macros and C libraries.
+
+use super::{Checks, PROFILE, compile};
+use crate::cargo::run_command;
+use crate::tidy::layers;
+use crate::workspace::EXCLUDE_BENCH;
+use crate::{Outcome, cargo};
+use std::process::Command;
+
+pub(super) fn fmt(_: &mut Checks) -> Outcome {
+    run_command(&mut cargo::command(&["fmt", "--all", "--check"]))
+}
+
+/// The command that lints all targets, with further arguments for cargo.
+pub(crate) fn clippy(args: &[&str]) -> Command {
+    let mut command =
+        cargo::command(&["clippy", "--locked", "--quiet", "--profile", PROFILE, "--all-targets"]);
+    command.args(EXCLUDE_BENCH).args(args).args(["--", "-D", "warnings"]);
+    command
+}
+
+/// Checks the libraries without the adapters and the tests, whose features can hide a missing one.
+pub(super) fn libraries_alone(_: &mut Checks) -> Outcome {
+    layers::library_groups().iter().try_for_each(|group| {
+        run_command(compile("check").args(group.iter().flat_map(|package| ["--package", package])))
+    })
+}
+
+pub(super) fn doctests(_: &mut Checks) -> Outcome {
+    run_command(compile("test").args(["--doc", "--no-fail-fast"]).args(EXCLUDE_BENCH))
+}
+
+/// Tests the shared-memory primitives under every interleaving that loom explores.
+pub(super) fn loom(_: &mut Checks) -> Outcome {
+    let flags = cargo::with_flag(&std::env::var("RUSTFLAGS").unwrap_or_default());
+    let mut command = cargo::command(&["test", "--locked", "--quiet", "--lib"]);
+    command.args(["--package", "tidemark-sync"]).env("RUSTFLAGS", format!("{flags} --cfg loom"));
+    run_command(&mut command)
+}
+
+pub(super) fn doc(_: &mut Checks) -> Outcome {
+    let mut command = compile("doc");
+    command.args(["--no-deps", "--document-private-items"]);
+    let flags = cargo::with_flag(&std::env::var("RUSTDOCFLAGS").unwrap_or_default());
+    run_command(command.args(EXCLUDE_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
+}

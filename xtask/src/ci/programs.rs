@@ -1,0 +1,122 @@
+//! The stages that run built programs: tests, the simulator, and real brokers with their clients.
+
+use super::builds::{self, CLIENTS};
+use super::{Checks, is_ci, skips};
+use crate::cargo::run_command;
+use crate::{Outcome, cargo, chaos, console, differential, dist, python, report, simulate, workspace};
+use std::process::Command;
+
+/// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
+/// match. Use `cargo xtask simulate` to search for bugs.
+const SEEDS: &str = "0..1";
+const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
+
+/// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
+const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
+
+/// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
+const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-without-java"];
+const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", "80", "--skip-without-java"];
+
+/// Selects the client tests that start a JVM or have short time limits.
+const SERIAL: &str = "::serial_";
+/// Selects the client tests that need the simulator's checkers.
+const KILL: &str = "kill::";
+
+/// Downloads the clients and the browser tests' packages while the broker compiles.
+pub(super) fn downloads(_: &mut Checks) -> Outcome {
+    let mut maven = Command::new("mvn");
+    maven.args(["-q", "-B", "dependency:resolve"]).current_dir(cargo::root().join("tests/kafka-tools"));
+    let downloads = [python::with_clients().map(drop), run_command(&mut maven), console::install().map(drop)];
+    for why in downloads.into_iter().filter_map(Result::err) {
+        if is_ci() {
+            return Err(why);
+        }
+        // The tests that need the download report that they are skipped.
+        println!("{why}");
+    }
+    Ok(())
+}
+
+/// Runs all test programs except the stock clients.
+pub(super) fn test(checks: &mut Checks) -> Outcome {
+    let packages = workspace::packages()?;
+    let mut programs = builds::test_programs("build", &packages)?;
+    programs.retain(|program| program.target != CLIENTS);
+    workspace::run_each(&programs, |command| skips::collect(command, &mut checks.skips, run_command))
+}
+
+pub(super) fn serial_clients(checks: &mut Checks) -> Outcome {
+    clients(checks, &[SERIAL, "--skip", KILL, "--test-threads=1"])
+}
+
+pub(super) fn parallel_clients(checks: &mut Checks) -> Outcome {
+    clients(checks, &["--skip", SERIAL, "--skip", KILL, "--test-threads=2"])
+}
+
+pub(super) fn kill_loop(checks: &mut Checks) -> Outcome {
+    clients(checks, &[KILL, "--test-threads=1"])
+}
+
+/// Tests the broker binary with stock clients.
+fn clients(checks: &mut Checks, args: &[&str]) -> Outcome {
+    let (packages, built) = (workspace::packages()?, builds::directory());
+    workspace::run_each(&builds::test_programs("broker", &packages)?, |command| {
+        command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", built.join("tidemark-sim"));
+        skips::collect(command.args(args), &mut checks.skips, run_command)
+    })
+}
+
+/// Tests the simulator's report in a browser.
+pub(super) fn test_report(checks: &mut Checks) -> Outcome {
+    if let Some(missing) = report::missing_tool() {
+        checks.skips.push(missing);
+        return Ok(());
+    }
+    report::test(&builds::directory().join("tidemark-sim"))
+}
+
+/// Tests the web console in a browser.
+pub(super) fn test_console(checks: &mut Checks) -> Outcome {
+    if let Some(missing) = report::missing_tool() {
+        checks.skips.push(missing);
+        return Ok(());
+    }
+    console::test(&builds::directory().join("tidemark"))
+}
+
+pub(super) fn compare_with_kafka(checks: &mut Checks) -> Outcome {
+    [&DIFFERENTIAL[..], &DIFFERENTIAL_SECURED].iter().try_for_each(|args| {
+        skips::collect(&mut differential::command(&builds::directory(), args), &mut checks.skips, run_command)
+    })
+}
+
+pub(super) fn simulation(_: &mut Checks) -> Outcome {
+    simulate::call(&builds::directory().join("tidemark-sim"), SIMULATION.map(String::from).to_vec())
+}
+
+/// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.
+pub(super) fn packages(checks: &mut Checks) -> Outcome {
+    if chaos::user_id()? != "0" && !is_ci() {
+        checks.skips.push("the tests need root; .ci/run uses sudo for them".to_string());
+        return Ok(());
+    }
+    let output = cargo::target_dir().join("packages-test");
+    let packages = dist::package(&builds::directory().join("tidemark"), &output, dist::Compression::Fast)?;
+    dist::testing::run(&packages, dist::testing::WITHOUT_HELM)
+}
+
+/// A short chaos run with librdkafka.
+/// The run needs root. With `CI=true`, any other user runs the driver through sudo.
+pub(super) fn chaos_round(checks: &mut Checks) -> Outcome {
+    let mut args = CHAOS.map(String::from).to_vec();
+    if chaos::user_id()? != "0" {
+        if !is_ci() {
+            checks.skips.push("the test needs root; .ci/run uses sudo for it".to_string());
+            return Ok(());
+        }
+        args.push("--sudo".to_string());
+    }
+    args.extend(["--built".to_string(), builds::directory().display().to_string()]);
+    chaos::run(&args)
+}

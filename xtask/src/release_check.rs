@@ -1,0 +1,104 @@
+//! `cargo xtask release-check`: the checks that are too long for CI.
+//!
+//! Each stage runs other commands of xtask or cargo, and prints them, so that a failure can be repeated alone.
+
+use crate::cargo::{command_line, run_command};
+use crate::ci::Summary;
+use crate::{Outcome, arguments, cargo};
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
+
+struct Stage {
+    name: &'static str,
+    /// The arguments of each cargo command, separated by spaces.
+    commands: &'static [&'static str],
+}
+
+const STAGES: &[Stage] = &[
+    Stage { name: "upgrade", commands: &["xtask conformance upgrade"] },
+    Stage {
+        name: "conformance",
+        commands: &["xtask conformance --skip migration --skip upgrade", "xtask conformance avro"],
+    },
+    Stage { name: "migration", commands: &["xtask conformance migration"] },
+    Stage { name: "suites", commands: &["xtask conformance suites"] },
+    Stage { name: "examples", commands: &["xtask conformance integrations"] },
+    Stage {
+        name: "chaos",
+        commands: &[
+            "xtask chaos --minutes 10",
+            "xtask chaos --minutes 10 --partitions 1000",
+            "xtask chaos --minutes 10 --secure",
+        ],
+    },
+    Stage { name: "hunt", commands: &["xtask simulate --cpu-seconds 7200 --keep-going"] },
+    Stage {
+        name: "installs",
+        commands: &[
+            "xtask dist --test",
+            "install --locked --force --path broker/bin --root target/installed",
+            // This also compiles each crate alone, with only the features that it asks for. Earlier stages
+            // rewrite their tables of results.
+            "package --locked --workspace --allow-dirty",
+        ],
+    },
+];
+
+/// Runs the checks that are too long for CI. All stages together take hours, and need root, Go and helm in
+/// addition to what .ci/run installs. A failed stage does not stop the later ones.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask release-check")]
+struct Options {
+    /// The stages to run [default: all]
+    #[arg(value_name = "STAGE", value_parser = stage_names())]
+    stages: Vec<String>,
+    /// Run this stage and all later ones
+    #[arg(long, value_name = "STAGE", value_parser = stage_names(), conflicts_with = "stages")]
+    from: Option<String>,
+    /// Print the commands of the stages, and run none
+    #[arg(long)]
+    list: bool,
+}
+
+fn stage_names() -> PossibleValuesParser {
+    PossibleValuesParser::new(STAGES.iter().map(|stage| stage.name))
+}
+
+impl Options {
+    fn selected(&self) -> impl Iterator<Item = &'static Stage> {
+        let stages =
+            STAGES.iter().skip_while(|stage| self.from.as_ref().is_some_and(|from| from != stage.name));
+        stages.filter(|stage| self.stages.is_empty() || self.stages.iter().any(|name| name == stage.name))
+    }
+}
+
+pub(crate) fn run(args: &[String]) -> Outcome {
+    let options: Options = arguments::parse(args)?;
+    if options.list {
+        for Stage { name, commands } in options.selected() {
+            commands.iter().for_each(|line| println!("{name:<12} cargo {line}"));
+        }
+        return Ok(());
+    }
+    let mut summary = Summary::start();
+    for Stage { name, commands } in options.selected() {
+        summary.run(name, || run_all(commands));
+    }
+    summary.print()
+}
+
+/// Runs every command, also after a failure.
+fn run_all(commands: &[&str]) -> Outcome {
+    let mut outcome = Ok(());
+    for line in commands {
+        let mut command = cargo::command(&Vec::from_iter(line.split(' ')));
+        println!("$ {}", command_line(&command));
+        // With this variable, a missing tool is a failure and not a skip.
+        outcome = outcome.and(run_command(command.env("CI", "true")));
+    }
+    outcome
+}
+
+#[cfg(test)]
+#[path = "release_check_test.rs"]
+mod tests;
