@@ -6,6 +6,7 @@
 //! Banned functions and types are in `clippy.toml`, because clippy finds them more reliably than a text
 //! search. tidy checks that those lints are not disabled.
 
+mod docs;
 pub(crate) mod layers;
 mod machine;
 mod mutants;
@@ -14,7 +15,7 @@ mod source;
 mod untested_targets;
 mod wording;
 
-use crate::{Outcome, cargo};
+use crate::{Outcome, cargo, git};
 use std::fmt;
 use std::path::Path;
 use std::process::Command;
@@ -60,6 +61,7 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     let metadata = layers::metadata()?;
     let mut violations = layers::check(&metadata);
     violations.extend(untested_targets::check(&metadata, &files));
+    violations.extend(docs::check(&files, &git::files()?, &metadata));
     violations.extend(mutants::check(&files));
     for file in &files {
         violations.extend(machine::check(file));

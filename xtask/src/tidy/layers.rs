@@ -7,6 +7,7 @@
 use super::Violation;
 use crate::cargo;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// One workspace crate and its allowed dependencies.
 struct Layer {
@@ -323,6 +324,15 @@ fn violation(layer: &Layer, dependency: &Value, members: &[&str]) -> Option<Stri
         }
     }
     None
+}
+
+/// The workspace crates that each package may depend on, by the package's directory.
+pub(super) fn allowed_by_directory(metadata: &Value) -> BTreeMap<String, &'static [&'static str]> {
+    let entry = |package: &Value| {
+        let layer = LAYERS.iter().find(|layer| package["name"] == layer.package)?;
+        Some((manifest(package).strip_suffix("/Cargo.toml")?.to_string(), layer.allowed_crates))
+    };
+    metadata["packages"].as_array().into_iter().flatten().filter_map(entry).collect()
 }
 
 /// The package's Cargo.toml, relative to the root.

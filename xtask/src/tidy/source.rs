@@ -179,7 +179,7 @@ fn is_adapter(path: &str) -> bool {
     ADAPTERS.iter().any(|adapter| path.starts_with(adapter))
 }
 
-fn is_test_file(path: &str) -> bool {
+pub(super) fn is_test_file(path: &str) -> bool {
     let integration = path.split('/').any(|part| part == "tests" || part == "benches");
     integration || TEST_SUFFIXES.iter().any(|suffix| path.ends_with(suffix))
 }
