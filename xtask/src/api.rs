@@ -4,10 +4,9 @@
 
 mod record;
 
-use crate::workspace::EXCLUDE_BENCH;
+use crate::ci::clippy;
 use crate::{Outcome, arguments, cargo};
 use clap::Parser;
-use std::process::Command;
 
 /// The package that uses the released API.
 pub(crate) const PACKAGE: &str = "tidemark-released-api";
@@ -55,11 +54,4 @@ pub(crate) fn check() -> Outcome {
     cargo::run_command(&mut clippy(&["--features", &format!("{PACKAGE}/check")])).map_err(|_| RULE)?;
     println!("api: the program that uses the released API compiles");
     Ok(())
-}
-
-/// The command of CI's `clippy` stage. With other packages, targets or lints, cargo would not reuse its work.
-fn clippy(features: &[&str]) -> Command {
-    let mut command = cargo::command(&["clippy", "--locked", "--quiet", "--all-targets"]);
-    command.args(EXCLUDE_BENCH).args(features).args(["--", "-D", "warnings"]);
-    command
 }

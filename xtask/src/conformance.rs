@@ -56,7 +56,9 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         lines.push(line);
     }
     let passed = child.wait().is_ok_and(|status| status.success());
-    if args.is_empty() && std::env::var_os("TIDEMARK_PEER").is_none() {
+    // `release-check` has a separate stage for the migration tests, which add no row.
+    let ran_all_clients = args.is_empty() || args == ["--skip", "migration"];
+    if ran_all_clients && std::env::var_os("TIDEMARK_PEER").is_none() {
         write_table(&cargo::root().join(TABLE), &read(&lines))?;
     }
     if passed { Ok(()) } else { Err("some clients failed their checks".to_string()) }

@@ -18,7 +18,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "upgrade", commands: &["xtask conformance upgrade"] },
     Stage {
         name: "conformance",
-        commands: &["xtask conformance --skip migration --skip upgrade", "xtask conformance avro"],
+        commands: &["xtask conformance --skip migration", "xtask conformance avro"],
     },
     Stage { name: "migration", commands: &["xtask conformance migration"] },
     Stage { name: "suites", commands: &["xtask conformance suites"] },

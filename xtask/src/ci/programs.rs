@@ -22,6 +22,8 @@ const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", 
 const SERIAL: &str = "::serial_";
 /// Selects the client tests that need the simulator's checkers.
 const KILL: &str = "kill::";
+/// Selects the tests of the simulator's released interfaces.
+const SIMULATOR: &str = "released::simulator_";
 
 /// Downloads the clients and the browser tests' packages while the broker compiles.
 pub(super) fn downloads(_: &mut Checks) -> Outcome {
@@ -47,15 +49,15 @@ pub(super) fn test(checks: &mut Checks) -> Outcome {
 }
 
 pub(super) fn serial_clients(checks: &mut Checks) -> Outcome {
-    clients(checks, &[SERIAL, "--skip", KILL, "--test-threads=1"])
+    clients(checks, &[SERIAL, "--skip", KILL, "--skip", SIMULATOR, "--test-threads=1"])
 }
 
 pub(super) fn parallel_clients(checks: &mut Checks) -> Outcome {
-    clients(checks, &["--skip", SERIAL, "--skip", KILL, "--test-threads=2"])
+    clients(checks, &["--skip", SERIAL, "--skip", KILL, "--skip", SIMULATOR, "--test-threads=2"])
 }
 
 pub(super) fn kill_loop(checks: &mut Checks) -> Outcome {
-    clients(checks, &[KILL, "--test-threads=1"])
+    clients(checks, &[KILL, SIMULATOR, "--test-threads=1"])
 }
 
 /// Tests the broker binary with stock clients.
