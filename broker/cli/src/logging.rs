@@ -3,6 +3,7 @@
 
 mod old_names;
 
+use model::CollectByInsert;
 use model::text::escape;
 use runtime::{LogLevel, Loggers};
 use std::collections::BTreeMap;
@@ -104,7 +105,7 @@ fn directives(wanted: &str) -> impl Iterator<Item = &str> {
 fn changed(levels: &Targets, wanted: &[(&str, Option<LogLevel>)]) -> Targets {
     let mut root = levels.default_level().unwrap_or(LevelFilter::OFF);
     let mut named: BTreeMap<String, LevelFilter> =
-        levels.iter().map(|(name, level)| (name.to_owned(), level)).collect();
+        levels.iter().map(|(name, level)| (name.to_owned(), level)).collect_by_insert();
     for (name, level) in wanted {
         // Drop the levels that an old name has set below this one, so that the latest change applies.
         let is_implied = |named: &BTreeMap<String, LevelFilter>, module: &str| {

@@ -16,8 +16,8 @@ use crate::exit::Exit;
 pub use environment::secret_variable;
 use environment::{DEFAULT_CLUSTER_ID, Environment};
 pub use file::{text, text_of};
-use model::ClusterId;
 use model::config::{self, BrokerSettings, JAAS_FILE};
+use model::{ClusterId, CollectByInsert};
 pub use notices::closest_name;
 use providers::References;
 use std::collections::BTreeMap;
@@ -68,7 +68,8 @@ fn load(
         given.extend(mapped.pairs);
         warnings.extend(mapped.warnings);
     }
-    let mut given: BTreeMap<String, String> = given.into_iter().chain(set.iter().cloned()).collect();
+    let mut given: BTreeMap<String, String> =
+        given.into_iter().chain(set.iter().cloned()).collect_by_insert();
     // Kafka's scripts read KAFKA_OPTS outside of containers too.
     if let Some(path) = environment.jaas_file() {
         given.entry(JAAS_FILE.to_owned()).or_insert(path);

@@ -5,6 +5,7 @@ use crate::response::{self, JSON};
 use crate::routes::{Operation, RouteSet, Routes};
 use axum::http::StatusCode;
 use bytes::Bytes;
+use model::CollectByInsert;
 use serde_json::{Map, Value, json};
 
 /// The route of the document, which describes `others`, the monitoring pages and itself.
@@ -83,7 +84,9 @@ fn path_parameters(path: &str) -> impl Iterator<Item = &str> {
 }
 
 fn content(media_types: &[&str]) -> Value {
-    Value::Object(media_types.iter().map(|name| ((*name).to_owned(), json!({}))).collect::<Map<_, _>>())
+    Value::Object(
+        media_types.iter().map(|name| ((*name).to_owned(), json!({}))).collect_by_insert::<Map<_, _>>(),
+    )
 }
 
 #[cfg(test)]

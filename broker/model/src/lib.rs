@@ -3,6 +3,7 @@
 //! Every type is `Copy` or cheap to clone and is independent of wire formats, disks and tasks. Each concept
 //! has its own type, so a leader epoch cannot be passed where a broker epoch is expected.
 
+mod collect;
 pub mod config;
 mod deprecated;
 mod epochs;
@@ -14,6 +15,8 @@ mod snapshot_id;
 pub mod text;
 pub mod time;
 
+#[doc(hidden)]
+pub use collect::CollectByInsert;
 pub use epochs::{BrokerEpoch, EpochEnd, EpochStart, LeaderEpoch, PartitionEpoch};
 pub use ids::{
     BrokerId, ClusterId, DirectoryId, PartitionIndex, PartitionKey, ProducerId, TopicId, Uuid, UuidError,

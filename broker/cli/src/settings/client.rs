@@ -9,6 +9,7 @@
 use super::environment::Environment;
 use super::{file, providers};
 use client::{Endpoint, Security};
+use model::CollectByInsert;
 use model::security::Secret;
 use runtime::Runtime;
 use sasl::{JaasConfig, JaasFile};
@@ -96,7 +97,7 @@ impl ClientProperties {
     }
 
     fn new(pairs: Vec<(String, String)>, environment: &Environment) -> Result<ClientProperties, String> {
-        let mut values: BTreeMap<String, String> = pairs.into_iter().collect();
+        let mut values: BTreeMap<String, String> = pairs.into_iter().collect_by_insert();
         providers::resolve(&mut values, environment, is_read).map_err(|errors| errors.join("; "))?;
         let properties =
             ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new() };
@@ -124,7 +125,7 @@ impl ClientProperties {
         let entry = |(short, name): (&str, &str)| {
             (short.to_owned(), Secret::new(self.values[name].trim().to_owned()))
         };
-        login.map(|name| (name, name)).chain(prefixed).map(entry).collect()
+        login.map(|name| (name, name)).chain(prefixed).map(entry).collect_by_insert()
     }
 
     /// The brokers of `bootstrap.servers`. As in Kafka, each may start with a listener name.

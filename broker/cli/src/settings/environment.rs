@@ -2,6 +2,7 @@
 //! them.
 
 use super::file;
+use model::CollectByInsert;
 use model::config::{Kind, broker_entry, properties};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -63,7 +64,7 @@ pub struct Mapped {
 impl<K: Into<OsString>, V: Into<OsString>> FromIterator<(K, V)> for Environment {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(variables: I) -> Environment {
         let variable = |(name, value): (K, V)| (name.into().to_string_lossy().into_owned(), value.into());
-        Environment(variables.into_iter().map(variable).collect())
+        Environment(variables.into_iter().map(variable).collect_by_insert())
     }
 }
 

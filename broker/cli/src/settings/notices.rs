@@ -1,5 +1,6 @@
 //! Startup warnings about settings that have no effect, or probably not the intended one.
 
+use model::CollectByInsert;
 use model::config::{BrokerSettings, Notice, Roles, Scope, shown, table};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +63,8 @@ pub fn repeated(pairs: &[(String, String)]) -> Option<String> {
     let changes = |(name, value): &&(String, String)| {
         values.insert(name.clone(), value.clone()).is_some_and(|earlier| earlier != *value)
     };
-    let names: BTreeSet<&str> = pairs.iter().filter(changes).map(|(name, _)| name.as_str()).collect();
+    let names: BTreeSet<&str> =
+        pairs.iter().filter(changes).map(|(name, _)| name.as_str()).collect_by_insert();
     warning("settings that the file repeats, of which only the last value is used", names)
 }
 

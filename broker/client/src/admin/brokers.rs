@@ -3,6 +3,7 @@
 use super::{Admin, AdminError, TopicDescription, TopicPartition, check};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
+use model::CollectByInsert;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
@@ -166,7 +167,10 @@ impl<R: Runtime> Admin<R> {
         topics: Option<Vec<DescribableLogDirTopic>>,
     ) -> Result<LogDirsByBroker, AdminError> {
         let responses = self.call_all_brokers(&DescribeLogDirsRequest { topics }).await?;
-        Ok(responses.into_iter().map(|(broker, response)| (broker, response.and_then(log_dirs))).collect())
+        Ok(responses
+            .into_iter()
+            .map(|(broker, response)| (broker, response.and_then(log_dirs)))
+            .collect_by_insert())
     }
 
     /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
@@ -202,7 +206,7 @@ impl<R: Runtime> Admin<R> {
             .finalized_features
             .into_iter()
             .map(|level| (level.name, level.max_version_level))
-            .collect();
+            .collect_by_insert();
         let features = response.supported_features.into_iter().map(|supported| Feature {
             finalized_level: finalized.get(&supported.name).copied().unwrap_or(0),
             name: supported.name,

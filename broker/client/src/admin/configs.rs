@@ -2,6 +2,7 @@
 
 use super::routing::KEYS_PER_REQUEST;
 use super::{Admin, AdminError, TOPIC_RESOURCE, check};
+use model::CollectByInsert;
 use protocol::Request;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::incremental_alter_configs::{
@@ -249,7 +250,7 @@ impl<R: Runtime> Admin<R> {
                     .filter(|config| is_wanted(ConfigSource::from_wire(config.config_source)));
                 values.insert(
                     topic.resource_name,
-                    wanted.filter_map(|config| Some((config.name, config.value?))).collect(),
+                    wanted.filter_map(|config| Some((config.name, config.value?))).collect_by_insert(),
                 );
             }
         }

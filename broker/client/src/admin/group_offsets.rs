@@ -6,6 +6,7 @@
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
 use super::{Admin, AdminError, OffsetRange, OffsetSpec, PerGroup, PerPartition, TopicPartition, check};
+use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic, OffsetCommitResponse,
@@ -199,7 +200,7 @@ impl<R: Runtime> Admin<R> {
         group: &str,
         partitions: &[TopicPartition],
     ) -> Result<PerPartition<()>, AdminError> {
-        let partitions: BTreeSet<TopicPartition> = partitions.iter().cloned().collect();
+        let partitions: BTreeSet<TopicPartition> = partitions.iter().cloned().collect_by_insert();
         let build = |_: &[String]| OffsetDeleteRequest {
             group_id: group.to_owned(),
             topics: by_topic(

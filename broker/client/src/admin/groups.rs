@@ -3,6 +3,7 @@
 use super::routing::{Batched, Parsed};
 use super::{Admin, AdminError, StreamsMember, Subtopology, TopicPartition, check};
 use crate::error::CallError;
+use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
     Assignment, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
@@ -153,7 +154,8 @@ impl<R: Runtime> Admin<R> {
         list.groups.sort_by(|a, b| a.id.cmp(&b.id));
         // Two brokers may list a group while its coordinator changes.
         list.groups.dedup_by(|a, b| a.id == b.id);
-        self.coordinators = list.groups.iter().map(|group| (group.id.clone(), group.coordinator)).collect();
+        self.coordinators =
+            list.groups.iter().map(|group| (group.id.clone(), group.coordinator)).collect_by_insert();
         Ok(list)
     }
 

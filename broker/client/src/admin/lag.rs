@@ -7,7 +7,7 @@ use super::groups::only;
 use super::{Admin, AdminError, GroupDescription, OffsetSpec, PerGroup, TopicDescription, TopicPartition};
 use crate::single::{self, FetchLimits};
 use bytes::Bytes;
-use model::{Offset, PartitionIndex, TopicId, Uuid};
+use model::{CollectByInsert, Offset, PartitionIndex, TopicId, Uuid};
 use protocol::ErrorCode;
 use records::batch::{self, BatchHeader};
 use runtime::Runtime;
@@ -94,19 +94,19 @@ impl<R: Runtime> Admin<R> {
         known: Option<&[TopicDescription]>,
     ) -> Result<PerGroup<GroupLag>, AdminError> {
         let committed = self.committed_offsets(groups).await?;
-        let read = committed.values().flatten().flat_map(BTreeMap::keys).cloned().collect();
+        let read = committed.values().flatten().flat_map(BTreeMap::keys).cloned().collect_by_insert();
         let ends = self.end_offsets(read, known).await?;
         let lag = |offsets: BTreeMap<TopicPartition, i64>| {
             let partitions = offsets.into_iter().map(|(at, offset)| partition_lag(at, Some(offset), &ends));
             GroupLag { partitions: partitions.collect() }
         };
-        Ok(committed.into_iter().map(|(group, offsets)| (group, offsets.map(lag))).collect())
+        Ok(committed.into_iter().map(|(group, offsets)| (group, offsets.map(lag))).collect_by_insert())
     }
 
     /// The lag of one group in records and in time. It includes assigned partitions without an offset.
     pub async fn group_lag(&mut self, group: &GroupDescription) -> Result<GroupLag, AdminError> {
         let committed = only(self.committed_offsets(std::slice::from_ref(&group.id)).await?)?;
-        let mut read: BTreeSet<TopicPartition> = committed.keys().cloned().collect();
+        let mut read: BTreeSet<TopicPartition> = committed.keys().cloned().collect_by_insert();
         read.extend(group.members.iter().flat_map(|member| &member.assignment).cloned());
         let ends = self.end_offsets(read.clone(), None).await?;
         let partitions = read.iter().map(|at| partition_lag(at.clone(), committed.get(at).copied(), &ends));
@@ -148,8 +148,8 @@ impl<R: Runtime> Admin<R> {
         if positions.is_empty() {
             return Ok(Vec::new());
         }
-        let partitions = positions.iter().map(|(partition, _)| partition.clone()).collect();
-        let leaders: BTreeMap<_, _> = self.leaders(partitions, None).await?.into_iter().collect();
+        let partitions = positions.iter().map(|(partition, _)| partition.clone()).collect_by_insert();
+        let leaders: BTreeMap<_, _> = self.leaders(partitions, None).await?.into_iter().collect_by_insert();
         let searches = positions.into_iter().filter_map(|(partition, committed)| {
             let leader = *leaders.get(&partition)?.as_ref().ok()?;
             Some(Search { partition, leader, committed, next: committed })
@@ -215,7 +215,7 @@ impl<R: Runtime> Admin<R> {
         known: Option<&[TopicDescription]>,
     ) -> Result<BTreeMap<TopicPartition, i64>, AdminError> {
         let listed = self.list_offsets_in(partitions, known, OffsetSpec::Latest).await?;
-        Ok(listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect())
+        Ok(listed.into_iter().filter_map(|(at, listed)| Some((at, listed.ok()??.offset))).collect_by_insert())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::routing::{Batched, Parsed, by_topic};
 use super::{Admin, AdminError, TopicDescription, check, description};
-use model::Uuid;
+use model::{CollectByInsert, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::delete_records::{
@@ -83,7 +83,7 @@ impl<R: Runtime> Admin<R> {
         let topic = |name: &String| MetadataRequestTopic { topic_id: Uuid::ZERO, name: Some(name.clone()) };
         let requested = names.iter().map(topic).collect();
         let topics = self.metadata(Some(requested), false).await?.topics.into_iter();
-        Ok(topics.filter_map(|topic| Some((topic.name.clone()?, description(topic)))).collect())
+        Ok(topics.filter_map(|topic| Some((topic.name.clone()?, description(topic)))).collect_by_insert())
     }
 
     /// Raises a topic's partition count to `total`.
@@ -114,7 +114,7 @@ impl<R: Runtime> Admin<R> {
         partitions: &[TopicPartition],
         spec: OffsetSpec,
     ) -> Result<PerPartition<Option<ListedOffset>>, AdminError> {
-        self.list_offsets_in(partitions.iter().cloned().collect(), None, spec).await
+        self.list_offsets_in(partitions.iter().cloned().collect_by_insert(), None, spec).await
     }
 
     /// Like [`Admin::list_offsets`], with the topics that the caller has just described, sorted by name.
@@ -161,7 +161,7 @@ impl<R: Runtime> Admin<R> {
                 offset(start).and_then(|start| Ok(OffsetRange { start, end: offset(end)?.max(start) }));
             (partition, range)
         });
-        Ok(ranges.collect())
+        Ok(ranges.collect_by_insert())
     }
 
     /// Deletes each partition's records before an offset, or all records for -1. Returns the new log start
@@ -181,7 +181,7 @@ impl<R: Runtime> Admin<R> {
             timeout_ms,
         };
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &log_start_offsets };
-        self.call_leaders(before.keys().cloned().collect(), None, &call).await
+        self.call_leaders(before.keys().cloned().collect_by_insert(), None, &call).await
     }
 }
 

@@ -10,6 +10,7 @@ use crate::error::CallError;
 use crate::link::Link;
 use crate::security::Security;
 use futures_util::future::join_all;
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::Request;
 use protocol::messages::metadata::MetadataResponse;
@@ -62,7 +63,7 @@ impl<R: Runtime> Peers<R> {
         let brokers = metadata.brokers.iter();
         self.endpoints = brokers
             .filter_map(|broker| Some((broker.node_id, Endpoint::from_response(&broker.host, broker.port)?)))
-            .collect();
+            .collect_by_insert();
     }
 }
 
@@ -161,7 +162,7 @@ impl<R: Runtime> Admin<R> {
         let brokers = self.live_brokers().await?;
         let requests = brokers.iter().map(|broker| (*broker, request.clone())).collect();
         let responses = self.call_brokers(requests).await;
-        Ok(brokers.into_iter().zip(responses).collect())
+        Ok(brokers.into_iter().zip(responses).collect_by_insert())
     }
 }
 

@@ -11,6 +11,7 @@
 //! never receive a replica, and lose one only if they are drained.
 
 use super::{BrokerDescription, TopicDescription, TopicPartition};
+use model::CollectByInsert;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The replicas of each partition, with the preferred leader first.
@@ -51,7 +52,7 @@ pub fn assignment_of(topics: &[TopicDescription]) -> Assignment {
     let partitions = topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|at| (TopicPartition::new(&topic.name, at.index), at.replicas.clone()))
     });
-    partitions.collect()
+    partitions.collect_by_insert()
 }
 
 /// Returns the new replicas of the partitions that must change to reach `goal`.
@@ -62,9 +63,9 @@ pub fn plan_reassignment(
 ) -> Result<Assignment, PlanError> {
     let mut layout = Layout::new(current, brokers);
     let live: BTreeSet<i32> =
-        brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect();
+        brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect_by_insert();
     let named: BTreeSet<i32> = match goal {
-        PlanGoal::Add(ids) | PlanGoal::Drain(ids) => ids.iter().copied().collect(),
+        PlanGoal::Add(ids) | PlanGoal::Drain(ids) => ids.iter().copied().collect_by_insert(),
         PlanGoal::Balance => BTreeSet::new(),
     };
     if let Some(id) = named.iter().find(|id| !layout.counts.contains_key(id)) {
@@ -87,7 +88,7 @@ pub fn plan_reassignment(
     Ok(changed
         .iter()
         .map(|index| (layout.partitions[*index].clone(), layout.replicas[*index].clone()))
-        .collect())
+        .collect_by_insert())
 }
 
 /// An assignment while the planner changes it. A partition is an index into `partitions` and `replicas`.
@@ -101,7 +102,8 @@ struct Layout<'a> {
 
 impl<'a> Layout<'a> {
     fn new(current: &'a Assignment, brokers: &'a [BrokerDescription]) -> Layout<'a> {
-        let mut counts: BTreeMap<i32, usize> = brokers.iter().map(|broker| (broker.id, 0)).collect();
+        let mut counts: BTreeMap<i32, usize> =
+            brokers.iter().map(|broker| (broker.id, 0)).collect_by_insert();
         for id in current.values().flatten() {
             *counts.entry(*id).or_default() += 1;
         }
@@ -109,7 +111,10 @@ impl<'a> Layout<'a> {
             partitions: current.keys().collect(),
             replicas: current.values().cloned().collect(),
             counts,
-            racks: brokers.iter().filter_map(|broker| Some((broker.id, broker.rack.as_deref()?))).collect(),
+            racks: brokers
+                .iter()
+                .filter_map(|broker| Some((broker.id, broker.rack.as_deref()?)))
+                .collect_by_insert(),
         }
     }
 
@@ -142,12 +147,15 @@ impl<'a> Layout<'a> {
     /// Considers each replica at most once for each target. Returns whether it moved any.
     fn balance_once(&mut self, sources: &BTreeSet<i32>, targets: &BTreeSet<i32>) -> bool {
         let candidates: BTreeMap<i32, Vec<usize>> =
-            sources.iter().map(|id| (*id, self.move_order(*id))).collect();
+            sources.iter().map(|id| (*id, self.move_order(*id))).collect_by_insert();
         // For each target and source, the candidates that the pass has not yet considered.
         let mut pairs: BTreeMap<i32, BTreeMap<i32, &[usize]>> = BTreeMap::new();
         for target in targets {
             let others = candidates.iter().filter(|(source, _)| *source != target);
-            pairs.insert(*target, others.map(|(source, order)| (*source, order.as_slice())).collect());
+            pairs.insert(
+                *target,
+                others.map(|(source, order)| (*source, order.as_slice())).collect_by_insert(),
+            );
         }
         let mut has_moved = false;
         while let Some(target) = pairs.keys().copied().min_by_key(|id| self.counts[id]) {
@@ -208,7 +216,7 @@ impl<'a> Layout<'a> {
 
     /// Reorders the replicas of `changed` while that evens out the numbers of preferred leaders.
     fn balance_leaders(&mut self, changed: &[usize], live: &BTreeSet<i32>) {
-        let mut led: BTreeMap<i32, usize> = self.counts.keys().map(|id| (*id, 0)).collect();
+        let mut led: BTreeMap<i32, usize> = self.counts.keys().map(|id| (*id, 0)).collect_by_insert();
         for leader in self.replicas.iter().filter_map(|replicas| replicas.first()) {
             *led.entry(*leader).or_default() += 1;
         }

@@ -9,6 +9,7 @@ use super::routing::{Batched, Parsed, by_topic};
 use super::{
     Admin, AdminError, PerPartition, TopicDescription, TopicPartition, TransactionDescription, check,
 };
+use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, TopicRequest,
@@ -74,7 +75,7 @@ impl<R: Runtime> Admin<R> {
         &mut self,
         partitions: &[TopicPartition],
     ) -> Result<PerPartition<Vec<ActiveProducer>>, AdminError> {
-        self.describe_producers_in(partitions.iter().cloned().collect(), None).await
+        self.describe_producers_in(partitions.iter().cloned().collect_by_insert(), None).await
     }
 
     async fn describe_producers_in(
@@ -98,7 +99,7 @@ impl<R: Runtime> Admin<R> {
         &mut self,
         topics: &[TopicDescription],
     ) -> Result<HangingSearch, AdminError> {
-        let partitions = topics.iter().flat_map(TopicDescription::topic_partitions).collect();
+        let partitions = topics.iter().flat_map(TopicDescription::topic_partitions).collect_by_insert();
         self.find_hanging_in(partitions, Some(topics)).await
     }
 
@@ -112,8 +113,9 @@ impl<R: Runtime> Admin<R> {
         if before.is_empty() {
             return Ok(search);
         }
-        let coordinators = self.coordinators_of(before.iter().map(|open| open.producer.id).collect()).await?;
-        let partitions = before.iter().map(|open| open.partition.clone()).collect();
+        let coordinators =
+            self.coordinators_of(before.iter().map(|open| open.producer.id).collect_by_insert()).await?;
+        let partitions = before.iter().map(|open| open.partition.clone()).collect_by_insert();
         let after = search.open_transactions(self.describe_producers_in(partitions, known).await?);
         search.compare(&before, &coordinators, after, self.runtime.wall_ms());
         Ok(search)
@@ -126,7 +128,7 @@ impl<R: Runtime> Admin<R> {
             (listed.producer_id, described.remove(&listed.id).unwrap_or_else(|| Err(AdminError::omitted())))
         });
         let failure = list.failed_brokers.pop_first().map(|(_, error)| error);
-        Ok(Coordinators { by_producer: by_producer.collect(), failure })
+        Ok(Coordinators { by_producer: by_producer.collect_by_insert(), failure })
     }
 
     /// The hanging transaction that starts at an offset. Fails with INVALID_TXN_STATE if there is none.
@@ -202,7 +204,8 @@ impl HangingSearch {
         after: Vec<HangingTransaction>,
         now_ms: i64,
     ) {
-        let before: BTreeSet<_> = before.iter().map(|open| (&open.partition, open.start_offset)).collect();
+        let before: BTreeSet<_> =
+            before.iter().map(|open| (&open.partition, open.start_offset)).collect_by_insert();
         for open in after {
             if !before.contains(&(&open.partition, open.start_offset)) {
                 continue;

@@ -1,6 +1,7 @@
 //! Lists, sets and removes client quotas (KIP-546).
 
 use super::{Admin, AdminError, check};
+use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, OpData, RequestedEntryData,
@@ -146,5 +147,8 @@ fn quota(entry: EntryData) -> Result<Quota, AdminError> {
         };
         *field = Some(part.entity_name.map_or(QuotaName::Default, QuotaName::Named));
     }
-    Ok(Quota { entity, values: entry.values.into_iter().map(|value| (value.key, value.value)).collect() })
+    Ok(Quota {
+        entity,
+        values: entry.values.into_iter().map(|value| (value.key, value.value)).collect_by_insert(),
+    })
 }

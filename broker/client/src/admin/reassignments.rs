@@ -4,6 +4,7 @@ use super::routing::{KEYS_PER_REQUEST, by_topic};
 use super::{
     Admin, AdminError, Assignment, ConfigChange, ConfigResource, PerPartition, TopicPartition, check,
 };
+use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -90,7 +91,8 @@ impl<R: Runtime> Admin<R> {
         if reassignments.is_empty() {
             return Ok(Vec::new());
         }
-        let partitions: BTreeSet<&TopicPartition> = reassignments.iter().map(|at| &at.partition).collect();
+        let partitions: BTreeSet<&TopicPartition> =
+            reassignments.iter().map(|at| &at.partition).collect_by_insert();
         let topics = by_topic(
             partitions,
             |at| at.partition,
@@ -207,7 +209,7 @@ impl<R: Runtime> Admin<R> {
     pub async fn remove_reassignment_throttle(&mut self, topics: &[String]) -> Result<(), AdminError> {
         let delete = |names: [&str; 2]| names.map(|name| ConfigChange::Delete(name.to_owned())).to_vec();
         let running = self.reassignments().await?;
-        let busy: BTreeSet<&String> = running.iter().map(|at| &at.partition.topic).collect();
+        let busy: BTreeSet<&String> = running.iter().map(|at| &at.partition.topic).collect_by_insert();
         let mut changes = Vec::new();
         for (topic, values) in self.topic_config_values(topics, &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?
         {
@@ -276,5 +278,5 @@ impl<R: Runtime> Admin<R> {
 }
 
 fn sorted(partitions: &[TopicPartition]) -> Vec<TopicPartition> {
-    partitions.iter().cloned().collect::<BTreeSet<_>>().into_iter().collect()
+    partitions.iter().cloned().collect_by_insert::<BTreeSet<_>>().into_iter().collect()
 }

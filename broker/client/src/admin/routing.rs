@@ -4,6 +4,7 @@
 //! in batches, and repeats that for the keys whose broker has changed meanwhile.
 
 use super::{Admin, AdminError, PerGroup, PerPartition, TopicDescription, TopicPartition, check};
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::{ErrorCode, Request};
@@ -101,7 +102,7 @@ impl<R: Runtime> Admin<R> {
         groups: &[String],
         call: &Batched<'_, String, Q, T>,
     ) -> Result<PerGroup<T>, AdminError> {
-        let mut groups: BTreeSet<String> = groups.iter().cloned().collect();
+        let mut groups: BTreeSet<String> = groups.iter().cloned().collect_by_insert();
         let mut results = PerGroup::new();
         let mut attempts = Attempts::until(self.runtime.now() + self.retry_timeout);
         loop {
@@ -139,7 +140,7 @@ impl<R: Runtime> Admin<R> {
         let missing: Vec<String> =
             groups.iter().filter(|group| !self.coordinators.contains_key(*group)).cloned().collect();
         let mut failed: BTreeMap<String, AdminError> =
-            missing.iter().map(|group| (group.clone(), AdminError::omitted())).collect();
+            missing.iter().map(|group| (group.clone(), AdminError::omitted())).collect_by_insert();
         for keys in missing.chunks(KEYS_PER_REQUEST) {
             let request = FindCoordinatorRequest { coordinator_keys: keys.to_vec(), ..Default::default() };
             for found in self.call(&request).await?.coordinators {
@@ -173,7 +174,7 @@ impl<R: Runtime> Admin<R> {
         for (batch, response) in batches.into_iter().zip(responses) {
             match response {
                 Ok(response) => {
-                    let mut parsed: BTreeMap<K, _> = (call.parse)(response).into_iter().collect();
+                    let mut parsed: BTreeMap<K, _> = (call.parse)(response).into_iter().collect_by_insert();
                     let omitted = |key: &K| (key.clone(), Err(AdminError::omitted()));
                     results.extend(
                         batch.iter().map(|key| parsed.remove_entry(key).unwrap_or_else(|| omitted(key))),

@@ -6,6 +6,7 @@ use super::{
     Admin, AdminError, GroupDescription, GroupEpochs, GroupMember, OffsetChange, PerGroup, PerPartition,
     ResetTarget, TopicPartition, TopicSelection, check,
 };
+use model::CollectByInsert;
 use protocol::messages::alter_share_group_offsets as alter;
 use protocol::messages::delete_share_group_offsets as delete;
 use protocol::messages::describe_share_group_offsets as offsets;
@@ -90,7 +91,7 @@ impl<R: Runtime> Admin<R> {
         target: ResetTarget,
     ) -> Result<Vec<OffsetChange>, AdminError> {
         let offsets = self.share_group_offsets(group).await?.0.into_iter();
-        let current = offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect();
+        let current = offsets.filter_map(|(at, offset)| Some((at, offset.start?))).collect_by_insert();
         self.plan_reset_from(current, selections, target).await
     }
 
@@ -142,7 +143,8 @@ impl<R: Runtime> Admin<R> {
         };
         let parse = |response: delete::DeleteShareGroupOffsetsResponse| {
             let topics = response.responses.into_iter();
-            let results = topics.map(|it| (it.topic_name, check(it.error_code, it.error_message))).collect();
+            let results =
+                topics.map(|it| (it.topic_name, check(it.error_code, it.error_message))).collect_by_insert();
             vec![(group.to_owned(), check(response.error_code, response.error_message).map(|()| results))]
         };
         let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse };

@@ -2,6 +2,7 @@
 
 use super::routing::{Batched, Parsed};
 use super::{Admin, AdminError, GroupDescription, GroupEpochs, GroupMember, PerGroup, TopicPartition, check};
+use model::CollectByInsert;
 use protocol::messages::streams_group_describe::{
     self as wire, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
 };
@@ -79,7 +80,7 @@ fn parse(response: StreamsGroupDescribeResponse) -> Parsed<String, GroupDescript
     let described = response.groups.into_iter().map(|group| {
         let subtopologies = group.topology.and_then(|it| it.subtopologies).into_iter().flatten();
         let topology: Vec<Subtopology> = subtopologies.map(subtopology).collect();
-        let inputs = topology.iter().map(|it| (&*it.id, &*it.inputs)).collect();
+        let inputs = topology.iter().map(|it| (&*it.id, &*it.inputs)).collect_by_insert();
         let description = GroupDescription {
             members: group.members.into_iter().map(|it| member(it, &inputs)).collect(),
             topology,

@@ -5,6 +5,7 @@ use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, LogDir};
 use futures_util::future::join;
+use model::CollectByInsert;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -43,7 +44,7 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
     let directories = directories.as_deref().unwrap_or_default();
     let logs = directories.iter().flat_map(|directory| &directory.replicas);
     let bytes: BTreeMap<_, _> =
-        logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect();
+        logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect_by_insert();
     let mut rows = Vec::new();
     for topic in topics.iter().filter(|topic| paging.matches(&topic.name)) {
         rows.extend(topic.partitions.iter().filter(|at| at.replicas.contains(&id)).map(|at| Replica {

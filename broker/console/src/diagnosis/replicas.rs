@@ -3,6 +3,7 @@
 use super::timeline::{self, Events};
 use crate::prelude::*;
 use http::inspection::{PartitionReplicas, Replica, ReplicaLog, ReplicaState, TimelineQuery};
+use model::CollectByInsert;
 use std::collections::BTreeSet;
 
 /// The events on the page. The timeline has the older ones.
@@ -134,7 +135,7 @@ fn log_rows(partition: &PartitionReplicas) -> Vec<Row> {
 /// The start offset of each leader epoch that any replica has, the latest first.
 fn epoch_rows(partition: &PartitionReplicas) -> Vec<Row> {
     let logs = partition.replicas.iter().filter_map(log_of);
-    let epochs: BTreeSet<i32> = logs.flat_map(|log| &log.epochs).map(|entry| entry.epoch).collect();
+    let epochs: BTreeSet<i32> = logs.flat_map(|log| &log.epochs).map(|entry| entry.epoch).collect_by_insert();
     let start = |log: &ReplicaLog, epoch| Some(log.epochs.iter().find(|entry| entry.epoch == epoch)?.start);
     let row = |epoch| offset_row(partition, format!("Start of epoch {epoch}"), |log| start(log, epoch));
     epochs.into_iter().rev().map(row).collect()

@@ -4,6 +4,7 @@ use super::{DELETE, GroupId, LIST, MEMBERS, RESET, lag, share, tone};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{GroupDescription, GroupLag, GroupMember, PartitionLag, TopicPartition};
+use model::CollectByInsert;
 use std::collections::BTreeMap;
 
 /// The number of topics, and of partitions of each, that the row of a member names.
@@ -39,7 +40,7 @@ pub(super) async fn offsets(cx: Context, paging: Paging, Query(query): Query<Gro
     let total = admin.group_lag(&group).await?;
     let assigned =
         group.members.iter().flat_map(|member| member.assignment.iter().map(move |at| (at, member)));
-    let owners: BTreeMap<&TopicPartition, &GroupMember> = assigned.collect();
+    let owners: BTreeMap<&TopicPartition, &GroupMember> = assigned.collect_by_insert();
     let partitions = total.partitions.iter().filter(|at| paging.matches(&at.partition.topic));
     let (rows, pager) = paging.cut(partitions.map(|at| (at, owners.get(&at.partition).copied())).collect());
     let page = frame(&group, &Offsets { group: &group, total: &total, rows, pager }, false);

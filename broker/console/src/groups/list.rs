@@ -4,6 +4,7 @@ use super::{has_offsets, lag, tone};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{GroupLag, GroupListing};
+use model::CollectByInsert;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,7 +91,7 @@ impl Row {
     /// The first topics in which the group has offsets, and the number of the others.
     fn topics(&self) -> (Vec<&str>, usize) {
         let partitions = self.lag.iter().flat_map(|lag| &lag.partitions);
-        let topics: BTreeSet<&str> = partitions.map(|at| at.partition.topic.as_str()).collect();
+        let topics: BTreeSet<&str> = partitions.map(|at| at.partition.topic.as_str()).collect_by_insert();
         (topics.iter().copied().take(TOPICS_SHOWN).collect(), topics.len().saturating_sub(TOPICS_SHOWN))
     }
 }

@@ -5,6 +5,7 @@ use crate::partial::SessionAdmin;
 use crate::prelude::*;
 use client::admin::{GroupDescription, ShareOffset, TopicPartition};
 use http::inspection::PartitionInFlight;
+use model::CollectByInsert;
 use std::collections::BTreeMap;
 
 #[derive(Template)]
@@ -27,8 +28,11 @@ pub(super) async fn show(
 ) -> Result<Page> {
     let offsets = admin.share_group_offsets(&group.id).await?;
     let in_flight = cx.session.node().inspection().share_group(cx.session.identity(), &group.id).await?;
-    let by_partition: BTreeMap<TopicPartition, &PartitionInFlight> =
-        in_flight.partitions.iter().map(|at| (TopicPartition::new(&at.topic, at.partition), at)).collect();
+    let by_partition: BTreeMap<TopicPartition, &PartitionInFlight> = in_flight
+        .partitions
+        .iter()
+        .map(|at| (TopicPartition::new(&at.topic, at.partition), at))
+        .collect_by_insert();
     let partitions = offsets.0.iter().filter(|(at, _)| paging.matches(&at.topic));
     let (rows, pager) =
         paging.cut(partitions.map(|(at, offset)| (at, offset, by_partition.get(at).copied())).collect());

@@ -6,6 +6,7 @@ use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{AdminError, Assignment, TopicDescription, TopicPartition, assignment_of};
 use futures_util::future::join;
+use model::CollectByInsert;
 use std::collections::BTreeMap;
 
 /// The maximum number of partitions that one plan moves. It keeps the form below the limit of a request body.
@@ -128,7 +129,8 @@ pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Re
         );
         return Err(PageError::new(StatusCode::CONFLICT, why));
     }
-    let plan: Assignment = moves.into_iter().map(|planned| (planned.partition, planned.to)).collect();
+    let plan: Assignment =
+        moves.into_iter().map(|planned| (planned.partition, planned.to)).collect_by_insert();
     if let Some(bytes_per_second) = throttle {
         admin.throttle_reassignment(&current, &plan, bytes_per_second).await?;
     }

@@ -13,6 +13,7 @@ use axum::http::HeaderValue;
 use axum::http::header::CONTENT_DISPOSITION;
 use formats::{Exported, Field, Format, Metadata, WriteOptions, Writer};
 use http::{BodySender, ReadLimit};
+use model::CollectByInsert;
 use model::time::Duration;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -126,7 +127,7 @@ impl Export {
 
     async fn step(&mut self) -> Result<()> {
         self.remaining.retain(|_, span| !span.offsets.is_empty());
-        let spans = self.remaining.pop_first().into_iter().collect();
+        let spans = self.remaining.pop_first().into_iter().collect_by_insert();
         let mut step = self.search.step(&mut self.leaders, spans, STEP).await;
         if let Some(why) = describe_failures(&step.failures).pop().or(step.skipped.pop()) {
             return Err(PageError::unavailable(why));

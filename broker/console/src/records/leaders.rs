@@ -8,7 +8,7 @@ use client::consumer::AbortedTransactions;
 use client::{Link, single};
 use http::SessionRuntime;
 use model::time::{Duration, Instant};
-use model::{Offset, PartitionIndex, ProducerId, TopicId};
+use model::{CollectByInsert, Offset, PartitionIndex, ProducerId, TopicId};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::metadata::MetadataResponseTopic;
@@ -45,7 +45,9 @@ impl Leaders {
         Leaders {
             cx: cx.clone(),
             topic: single::Topic { name: name.to_owned(), id: TopicId(topic.topic_id) },
-            leaders: led.map(|partition| (partition.partition_index, partition.leader_id)).collect(),
+            leaders: led
+                .map(|partition| (partition.partition_index, partition.leader_id))
+                .collect_by_insert(),
             links: BTreeMap::new(),
         }
     }

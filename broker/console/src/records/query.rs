@@ -5,6 +5,7 @@ use super::decode::Schemas;
 use super::search::{Direction, Matcher, Search, Span};
 use crate::prelude::*;
 use http::Millis;
+use model::CollectByInsert;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
@@ -181,7 +182,8 @@ fn parse_ranges(text: &str) -> Option<Vec<RangeInclusive<i32>>> {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(first.trim().parse().ok()?..=last.trim().parse().ok()?).filter(|range| !range.is_empty())
     };
-    let parts: BTreeSet<&str> = text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
+    let parts: BTreeSet<&str> =
+        text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect_by_insert();
     parts.into_iter().map(range).collect()
 }
 

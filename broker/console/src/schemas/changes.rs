@@ -3,6 +3,7 @@
 use super::subject::Selected;
 use super::{DELETE, LIST, level, subpage, versions};
 use crate::prelude::*;
+use model::CollectByInsert;
 use registry::{ConfigUpdate, Level, Request, Version};
 
 /// Each level, and what it requires of a new version.
@@ -115,7 +116,7 @@ pub(super) async fn set_level(
     let (update, done) = match chosen.level.as_str() {
         // A null removes only the level, and keeps the subject's other settings.
         "" => (
-            ConfigUpdate([("compatibility".to_owned(), ().into())].into_iter().collect()),
+            ConfigUpdate([("compatibility".to_owned(), ().into())].into_iter().collect_by_insert()),
             "the default".to_owned(),
         ),
         name => Level::parse(name).map(|level| (ConfigUpdate::level(level), level.to_string()))?,

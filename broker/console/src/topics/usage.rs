@@ -4,6 +4,7 @@ use super::name_of;
 use crate::prelude::*;
 use client::admin::{Admin, OffsetRange, TopicPartition};
 use http::SessionRuntime;
+use model::CollectByInsert;
 use protocol::messages::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsRequest};
 use protocol::messages::metadata::MetadataResponseTopic;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +48,7 @@ pub(super) async fn offsets(
 ) -> Result<BTreeMap<TopicPartition, OffsetRange>> {
     let led: Vec<TopicPartition> = leaders(topics).into_keys().collect();
     let ranges = admin.offset_ranges(&led).await?;
-    Ok(ranges.into_iter().filter_map(|(partition, range)| Some((partition, range.ok()?))).collect())
+    Ok(ranges.into_iter().filter_map(|(partition, range)| Some((partition, range.ok()?))).collect_by_insert())
 }
 
 async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<TopicPartition, u64> {
@@ -64,7 +65,7 @@ async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<Topic
             DescribeLogDirsRequest { topics: Some(wanted.filter(|it| !it.partitions.is_empty()).collect()) },
         )
     };
-    let brokers: BTreeSet<i32> = leaders(topics).into_values().collect();
+    let brokers: BTreeSet<i32> = leaders(topics).into_values().collect_by_insert();
     let responses = cx.call_brokers(brokers.into_iter().map(request).collect()).await;
     let dirs = responses.into_iter().filter_map(|(_, response)| response.ok()).flat_map(|it| it.results);
     let mut sizes = BTreeMap::new();
@@ -85,5 +86,5 @@ fn leaders(topics: &[MetadataResponseTopic]) -> BTreeMap<TopicPartition, i32> {
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(move |partition| (name_of(topic), partition)));
     let led = all.filter(|(_, partition)| partition.leader_id >= 0);
-    led.map(|(topic, it)| (TopicPartition::new(topic, it.partition_index), it.leader_id)).collect()
+    led.map(|(topic, it)| (TopicPartition::new(topic, it.partition_index), it.leader_id)).collect_by_insert()
 }

@@ -5,7 +5,7 @@
 
 use controller::{Broker, ClusterImage, Partition};
 use inspection::{Change, FenceCause, PartitionCause};
-use model::BrokerId;
+use model::{BrokerId, CollectByInsert};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -17,8 +17,9 @@ pub(super) fn changes(before: &ClusterImage, after: &ClusterImage) -> Vec<(Chang
     let delta = after.changes_since(before);
     let changed =
         || delta.partitions.iter().filter_map(|it| Some((it, it.before.as_ref()?, it.after.as_ref()?)));
-    let deposed =
-        changed().filter_map(|(_, old, new)| old.leader.filter(|id| !new.isr.contains(id))).collect();
+    let deposed = changed()
+        .filter_map(|(_, old, new)| old.leader.filter(|id| !new.isr.contains(id)))
+        .collect_by_insert();
     let images = Images { before, after, deposed };
     let mut of_partitions: BTreeMap<Change, Partitions> = BTreeMap::new();
     for (partition, old, new) in changed() {

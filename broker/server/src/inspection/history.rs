@@ -2,6 +2,7 @@
 
 use crate::diagnostics::samples::{Buckets, INTERVAL_MS, SAMPLES_MAX, Sample};
 use inspection::{History, HistoryPoint};
+use model::CollectByInsert;
 use runtime::LATENCY_BUCKETS;
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ pub(super) fn merge(brokers: &[Vec<Sample>]) -> History {
     let mut sums: BTreeMap<i64, (HistoryPoint, Buckets)> = BTreeMap::new();
     for samples in brokers {
         // A wall clock that was set back repeats a time. The later sample counts.
-        let by_time: BTreeMap<i64, &Sample> = samples.iter().map(|it| (it.time_ms, it)).collect();
+        let by_time: BTreeMap<i64, &Sample> = samples.iter().map(|it| (it.time_ms, it)).collect_by_insert();
         for (time_ms, sample) in by_time.range(window.clone()) {
             add(sums.entry(*time_ms).or_default(), sample);
         }

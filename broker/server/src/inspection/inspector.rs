@@ -14,7 +14,7 @@ use http::inspection::{Inspected, Inspection, InspectionError};
 use inspection::{
     ConnectionQuery, Connections, History, PartitionReplicas, ShareGroupInFlight, Timeline, TimelineQuery,
 };
-use model::{BrokerId, PartitionIndex};
+use model::{BrokerId, CollectByInsert, PartitionIndex};
 use protocol::ApiKey;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,7 +59,7 @@ impl<R: Runtime> Inspector<R> {
     }
 
     fn brokers(&self) -> BTreeSet<BrokerId> {
-        self.context.image().brokers().map(|broker| broker.id).collect()
+        self.context.image().brokers().map(|broker| broker.id).collect_by_insert()
     }
 
     /// Sends `query` to `nodes` concurrently. `part` returns `None` for a reply of the wrong kind.
@@ -115,7 +115,8 @@ impl<R: Runtime> Inspection for Inspector<R> {
                 topic.partition(PartitionIndex(partition)).ok_or(InspectionError::UnknownPartition)?;
             let query = Query::Replica { topic_id: topic.id.0.0, partition };
             let part = |reply| if let Reply::Replica(log) = reply { Some(log) } else { None };
-            let logs = self.gather(&client, state.replicas.iter().copied().collect(), query, part).await;
+            let logs =
+                self.gather(&client, state.replicas.iter().copied().collect_by_insert(), query, part).await;
             Ok(replicas::merge(&image, topic, state, logs.replies))
         })
     }

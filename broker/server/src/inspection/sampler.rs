@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::diagnostics::samples::{Counts, INTERVAL_MS, Sample};
 use coordinator::{GroupRequest, GroupResponse};
 use model::time::Duration;
-use model::{Offset, PartitionKey};
+use model::{CollectByInsert, Offset, PartitionKey};
 use protocol::ApiKey;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -105,10 +105,11 @@ async fn measure_lag(context: &Context) -> (Option<u64>, Duration) {
         .iter()
         .filter(|log| is_in_sync(log.partition))
         .map(|log| (log.partition, log.high_watermark))
-        .collect();
+        .collect_by_insert();
     let remote: BTreeSet<PartitionKey> =
-        committed.iter().map(|(key, _)| *key).filter(|key| !ends.contains_key(key)).collect();
-    let leaders: BTreeSet<_> = remote.iter().filter_map(|key| image.partition(*key)?.leader).collect();
+        committed.iter().map(|(key, _)| *key).filter(|key| !ends.contains_key(key)).collect_by_insert();
+    let leaders: BTreeSet<_> =
+        remote.iter().filter_map(|key| image.partition(*key)?.leader).collect_by_insert();
     let times = |pause: Duration, count: usize| pause * u32::try_from(count).unwrap_or(u32::MAX);
     let pause = times(LAG_PAUSE_PER_ENTRY, entries)
         + times(LAG_PAUSE_PER_REMOTE_PARTITION, remote.len())

@@ -16,7 +16,9 @@ use controller::{
 };
 use log::AppendError;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId};
+use model::{
+    BrokerEpoch, BrokerId, CollectByInsert, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId,
+};
 use raft::Input;
 use records::batch::BatchBuilder;
 use records::metadata::MetadataRecord;
@@ -311,7 +313,7 @@ impl WriteContext<'_> {
             warn!(topics = ?over_budget, "{}", limit_error_message(held));
         }
         let rejection = || ApiError { reason: Reason::PolicyViolation, message: limit_error_message(held) };
-        over_budget.into_iter().map(|name| (name, rejection())).collect()
+        over_budget.into_iter().map(|name| (name, rejection())).collect_by_insert()
     }
 }
 

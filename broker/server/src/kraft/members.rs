@@ -7,7 +7,7 @@ use crate::support::node_security::NodeSecurity;
 use controller::NodeEndpoint;
 use log::MetaProperties;
 use model::config::{BrokerSettings, Endpoint};
-use model::{BrokerId, LeaderEpoch};
+use model::{BrokerId, CollectByInsert, LeaderEpoch};
 use raft::{ReplicaKey, voter_key};
 use records::control::{Voter, VoterEndpoint, VotersRecord};
 use std::collections::BTreeMap;
@@ -66,9 +66,10 @@ impl QuorumMembers {
         let voters = settings.quorum_voters.iter().map(|voter| (voter.id, at(&listener, &voter.endpoint)));
         let servers = settings.other_bootstrap_servers().filter(|_| !is_alone);
         // -1 means "no node" on the wire.
-        let bootstrap = servers.zip(2..).map(|(server, n)| (BrokerId(-n), at(&listener, server))).collect();
+        let bootstrap =
+            servers.zip(2..).map(|(server, n)| (BrokerId(-n), at(&listener, server))).collect_by_insert();
         let controllers =
-            Controllers { configured: voters.collect(), bootstrap, listener, stored, leader: None };
+            Controllers { configured: voters.collect_by_insert(), bootstrap, listener, stored, leader: None };
         let known = controllers.endpoint(settings.node_id);
         let own = match controllers.are_dynamic() && settings.roles.controller {
             true => {
@@ -141,7 +142,7 @@ impl Controllers {
             let VoterEndpoint { host, port, .. } = self.own_listener(&voter.endpoints)?.clone();
             Some((BrokerId(voter.voter_id), NodeEndpoint { host, port, ..self.listener.clone() }))
         };
-        stored.voters.iter().filter_map(voter).collect()
+        stored.voters.iter().filter_map(voter).collect_by_insert()
     }
 
     /// The endpoint that has the name of this node's controller listener.

@@ -17,7 +17,7 @@ use crate::support::node_security::NodeSecurity;
 use controller::{Broker, ElectLeaders, Recovery};
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, CollectByInsert, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     DEBUGGER, OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -127,7 +127,7 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
         let mut due = self.metadata.read(|view| view.controller.recoveries()).await.unwrap_or_default();
         let now = self.rt.now();
         let until = |key| self.deadlines.get(&key).copied().unwrap_or(now + RECOVERY_TIMEOUT);
-        self.deadlines = due.iter().map(|recovery| (recovery.key, until(recovery.key))).collect();
+        self.deadlines = due.iter().map(|recovery| (recovery.key, until(recovery.key))).collect_by_insert();
         let is_late = |recovery: &Recovery| now >= self.deadlines[&recovery.key];
         due.retain(|recovery| !recovery.awaits_others || is_late(recovery));
         if due.is_empty() {

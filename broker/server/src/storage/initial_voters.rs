@@ -3,7 +3,7 @@
 
 use super::bootstrap::ZERO_SNAPSHOT;
 use model::config::{BrokerSettings, Endpoint};
-use model::{BrokerId, DirectoryId, Uuid};
+use model::{BrokerId, CollectByInsert, DirectoryId, Uuid};
 use raft::{ReplicaKey, VOTERS_MAX};
 use records::control::{KRaftVersionFeature, Voter, VoterEndpoint};
 use std::collections::BTreeSet;
@@ -91,7 +91,7 @@ pub(super) fn voters(
             vec![InitialController { key: ReplicaKey { id: settings.node_id, directory }, endpoint }]
         }
     };
-    let ids: BTreeSet<BrokerId> = voters.iter().map(|voter| voter.key.id).collect();
+    let ids: BTreeSet<BrokerId> = voters.iter().map(|voter| voter.key.id).collect_by_insert();
     if ids.len() != voters.len() || ids.len() > VOTERS_MAX || !ids.contains(&settings.node_id) {
         return Err(format!(
             "--initial-controllers must list this node ({}), each node once, and at most {VOTERS_MAX} nodes",

@@ -6,6 +6,7 @@ use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
 use clap::{ArgGroup, Args, Subcommand};
 use client::admin::{Admin, Quota, QuotaEntity, QuotaName};
+use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Map, Value, json};
 
@@ -110,7 +111,7 @@ async fn set(
 ) -> Result<Report, Exit> {
     let changes: Vec<_> = limits.iter().map(|(key, value)| (key.clone(), Some(*value))).collect();
     admin.alter_quotas(&entity, &changes).await?;
-    Ok(changed("set", &Quota { entity, values: limits.iter().cloned().collect() }))
+    Ok(changed("set", &Quota { entity, values: limits.iter().cloned().collect_by_insert() }))
 }
 
 async fn delete(

@@ -14,6 +14,7 @@ use crate::output::eprintln_escaped;
 use crate::signals::Signals;
 use client::consumer::{Consumed, ConsumerConfig, Start};
 use client::group::{Change, GroupConfig, Member, Offsets, TopicPartition};
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -223,7 +224,7 @@ impl GroupConsumeLoop<'_> {
 /// position unless that is already committed.
 fn due(written: &Offsets, starts: &Offsets, committed_starts: &Offsets) -> Offsets {
     let new = starts.iter().filter(|(partition, start)| committed_starts.get(*partition) != Some(*start));
-    let mut due: Offsets = new.map(|(partition, start)| (partition.clone(), *start)).collect();
+    let mut due: Offsets = new.map(|(partition, start)| (partition.clone(), *start)).collect_by_insert();
     due.extend(written.clone());
     due
 }

@@ -6,6 +6,7 @@ use crate::commands::progress::Waits;
 use crate::output::eprintln_escaped;
 use client::consumer::{Consumed, Consumer, ConsumerConfig, Reset, Start};
 use client::group::{Offsets, TopicPartition};
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -61,7 +62,7 @@ impl<'a> Reader<'a> {
             (Some(_), true) => Reset::Earliest,
             (Some(_), false) => Reset::Latest,
         };
-        let topics: BTreeSet<&String> = partitions.iter().map(|(topic, _)| topic).collect();
+        let topics: BTreeSet<&String> = partitions.iter().map(|(topic, _)| topic).collect_by_insert();
         Reader {
             consumer: consumer(&rt, &target, options, reset),
             topics: topics.into_iter().cloned().collect(),
@@ -92,7 +93,7 @@ impl<'a> Reader<'a> {
             self.check_idle_timeout()?;
         }
         let located = |key: &TopicPartition| (key.clone(), locator.position(&key.0, key.1).expect("located"));
-        Ok(self.partitions.iter().map(located).collect())
+        Ok(self.partitions.iter().map(located).collect_by_insert())
     }
 
     /// Lists the partitions' ends if they are due: at once with `--exit-at-end` or `--last`, and otherwise
@@ -136,7 +137,7 @@ impl<'a> Reader<'a> {
     /// The offsets that were listed for partitions whose start was not an offset, or was out of range.
     pub fn resolved_starts(&self) -> Offsets {
         let start = |key: &TopicPartition| Some((key.clone(), self.consumer.resolved_start(&key.0, key.1)?));
-        self.reading.iter().filter_map(start).collect()
+        self.reading.iter().filter_map(start).collect_by_insert()
     }
 
     /// The next records before the partitions' ends, or none after [`POLL_TIMEOUT`]. This function is
@@ -208,7 +209,7 @@ impl<'a> Reader<'a> {
                 _ => Some(Wait::Topic(index)),
             }
         };
-        let mut waits: BTreeSet<Wait> = partitions.filter_map(wait).collect();
+        let mut waits: BTreeSet<Wait> = partitions.filter_map(wait).collect_by_insert();
         if waits.is_empty() && self.only_new {
             waits.insert(Wait::NewRecords);
         }

@@ -15,6 +15,7 @@ use crate::arguments::LOCAL_DATA;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
+use model::CollectByInsert;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -66,7 +67,7 @@ pub async fn run(data: &Path, plans: Vec<NodePlan>, security: Option<SecurityFil
         data: data.to_owned(),
         program: std::env::current_exe()
             .map_err(|why| Exit::Node(format!("cannot find this program: {why}")))?,
-        nodes: plans.into_iter().map(node).collect(),
+        nodes: plans.into_iter().map(node).collect_by_insert(),
         events,
         calls,
         pending: Vec::new(),

@@ -14,6 +14,7 @@ use clap::{Args, Subcommand};
 use client::consumer::{ConsumeError, Consumed, Consumer, ConsumerConfig, Reset, Start};
 use client::group::TopicPartition;
 use load::{Load, Stamp};
+use model::CollectByInsert;
 use model::time::Duration;
 use report::{Measurements, Report};
 use runtime::Runtime;
@@ -144,7 +145,7 @@ async fn ends(
         return Err(Exit::Client("not all partitions have a leader that responds".to_owned()));
     }
     let end = |(topic, index): &TopicPartition| (*index, consumer.position(topic, *index).expect("located"));
-    Ok(partitions.iter().map(end).collect())
+    Ok(partitions.iter().map(end).collect_by_insert())
 }
 
 async fn read_to_end(

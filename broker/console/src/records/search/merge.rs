@@ -6,6 +6,7 @@
 
 use super::Span;
 use bytes::Bytes;
+use model::CollectByInsert;
 use records::batch::{Header, Record};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -74,8 +75,11 @@ impl Merge {
         Merge {
             direction,
             hits_max,
-            queue: spans.keys().map(|partition| (i64::MIN, *partition)).collect(),
-            partitions: spans.into_iter().map(|(partition, span)| (partition, (span, i64::MIN))).collect(),
+            queue: spans.keys().map(|partition| (i64::MIN, *partition)).collect_by_insert(),
+            partitions: spans
+                .into_iter()
+                .map(|(partition, span)| (partition, (span, i64::MIN)))
+                .collect_by_insert(),
             page: BTreeMap::new(),
             page_bytes: 0,
             cutoff: None,
@@ -135,7 +139,10 @@ impl Merge {
     /// The page, and the offsets that remain.
     pub fn finish(self) -> (Vec<Hit>, BTreeMap<i32, Span>) {
         let spans = self.partitions.into_iter().map(|(partition, (span, _))| (partition, span));
-        (self.page.into_values().collect(), spans.filter(|(_, span)| !span.offsets.is_empty()).collect())
+        (
+            self.page.into_values().collect(),
+            spans.filter(|(_, span)| !span.offsets.is_empty()).collect_by_insert(),
+        )
     }
 
     fn is_queued(&self, partition: i32) -> bool {

@@ -8,6 +8,7 @@ use crate::rest::reader::{self, Reader};
 use crate::rest::timestamp::Millis;
 use crate::session::Session;
 use client::consumer::{IsolationLevel, Reset, Start};
+use model::CollectByInsert;
 use model::security::KafkaPrincipal;
 use model::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
@@ -91,7 +92,8 @@ impl Selection {
     pub async fn locate(&self, session: &Session, reader: &mut Reader) -> Result<Vec<Located>, ApiError> {
         let topic =
             Admin::open(session).await?.topic(&self.topic).await?.ok_or_else(error::topic_not_found)?;
-        let all: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.partition_index).collect();
+        let all: BTreeSet<i32> =
+            topic.partitions.iter().map(|partition| partition.partition_index).collect_by_insert();
         if self.partitions.as_ref().is_some_and(|selected| !selected.is_subset(&all)) {
             return Err(error::partition_not_found());
         }

@@ -22,6 +22,7 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, respond_lazily,
 };
 use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name};
+use model::CollectByInsert;
 use model::config::{
     BrokerSettings, ConfigEntry, ConfigSynonym, Layers, Lookup, Scope, Source, documentation, lookup,
 };
@@ -86,7 +87,7 @@ fn respond(
         if !seen.insert((resource_type, resource_name.clone())) {
             continue;
         }
-        let keys: BTreeSet<String> = configuration_keys.into_iter().flatten().collect();
+        let keys: BTreeSet<String> = configuration_keys.into_iter().flatten().collect_by_insert();
         let is_requested = |name: &str| keys.is_empty() || keys.contains(name);
         let described = match resource_type {
             broker_loggers::KIND => {

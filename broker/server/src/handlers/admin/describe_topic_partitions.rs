@@ -20,7 +20,7 @@ use crate::handlers::common::{
 use crate::security::Access;
 use controller::{ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
 use model::security::{AclOperation, ResourceType};
-use model::{BrokerId, PartitionIndex};
+use model::{BrokerId, CollectByInsert, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::describe_topic_partitions::{
     AnsweredCursor, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
@@ -48,7 +48,7 @@ fn respond(
     request: DescribeTopicPartitionsRequest,
 ) -> DescribeTopicPartitionsResponse {
     let DescribeTopicPartitionsRequest { topics, response_partition_limit, cursor } = request;
-    let names: BTreeSet<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+    let names: BTreeSet<String> = topics.iter().map(|topic| topic.name.clone()).collect_by_insert();
     let begin = match begin(&names, cursor) {
         Ok(begin) => begin,
         Err(code) => {

@@ -13,7 +13,9 @@ use crate::handlers::common::{
 };
 use crate::kraft::error_codes;
 use controller::{ApiError, LoseReplicas};
-use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid};
+use model::{
+    BrokerEpoch, BrokerId, CollectByInsert, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid,
+};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::{
     AnsweredDirectoryData, AnsweredPartitionData, AnsweredTopicData, AssignReplicasToDirsRequest,
@@ -41,7 +43,7 @@ pub(crate) async fn apply(
     let not_controller = error_codes::is_not_controller(&outcome);
     let response = match outcome {
         Ok(outcomes) => AssignReplicasToDirsResponse {
-            directories: directories(request.directories, &outcomes.into_iter().collect()),
+            directories: directories(request.directories, &outcomes.into_iter().collect_by_insert()),
             ..AssignReplicasToDirsResponse::default()
         },
         Err(rejected) => AssignReplicasToDirsResponse {
@@ -67,7 +69,7 @@ fn lost(directories: &[RequestedDirectoryData]) -> BTreeSet<PartitionKey> {
     let keys_of = |topic: &RequestedTopicData| -> Vec<PartitionKey> {
         topic.partitions.iter().map(|partition| key(topic.topic_id, partition.partition_index)).collect()
     };
-    topics.flat_map(keys_of).collect()
+    topics.flat_map(keys_of).collect_by_insert()
 }
 
 /// The outcomes in the order of the request.

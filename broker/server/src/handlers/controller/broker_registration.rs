@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
 use crate::kraft::error_codes;
 use controller::{BrokerRegistration, FeatureRange, NodeEndpoint};
-use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId};
+use model::{BrokerEpoch, BrokerId, ClusterId, CollectByInsert, DirectoryId};
 use protocol::messages::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, Feature, Listener,
 };
@@ -51,7 +51,7 @@ fn read(request: BrokerRegistrationRequest) -> BrokerRegistration {
         cluster_id: ClusterId(request.cluster_id.into()),
         incarnation: request.incarnation_id,
         endpoints: request.listeners.into_iter().map(endpoint).collect(),
-        features: request.features.into_iter().map(feature).collect(),
+        features: request.features.into_iter().map(feature).collect_by_insert(),
         rack: request.rack,
         directories: request.log_dirs.into_iter().map(DirectoryId).collect(),
         previous_epoch: (request.previous_broker_epoch >= 0)

@@ -6,7 +6,7 @@ use crate::handlers::common::{
 };
 use crate::kraft::error_codes;
 use controller::{ApiError, ControllerRegistration, FeatureRange, NodeEndpoint, Reason};
-use model::BrokerId;
+use model::{BrokerId, CollectByInsert};
 use protocol::messages::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse, Feature, Listener,
 };
@@ -59,6 +59,6 @@ fn read(request: ControllerRegistrationRequest) -> ControllerRegistration {
         id: BrokerId(request.controller_id),
         incarnation: request.incarnation_id,
         endpoints: request.listeners.into_iter().map(endpoint).collect(),
-        features: request.features.into_iter().map(feature).collect(),
+        features: request.features.into_iter().map(feature).collect_by_insert(),
     }
 }

@@ -10,6 +10,7 @@ use crate::handlers::common::{
 use crate::handlers::rejections::Rejectable;
 use crate::kraft::{Handle, error_codes};
 use controller::AlteredCredential;
+use model::CollectByInsert;
 use model::security::{ScramCredential, ScramMechanism, Secret};
 use protocol::ErrorCode;
 use protocol::messages::alter_user_scram_credentials::{
@@ -74,7 +75,8 @@ fn failed(
     error: (i16, Option<String>),
 ) -> AlterUserScramCredentialsResponse {
     let deleted = request.deletions.into_iter().map(|entry| entry.name);
-    let users: BTreeSet<_> = deleted.chain(request.upsertions.into_iter().map(|entry| entry.name)).collect();
+    let users: BTreeSet<_> =
+        deleted.chain(request.upsertions.into_iter().map(|entry| entry.name)).collect_by_insert();
     response(users.into_iter().map(|user| (user, error.clone())))
 }
 

@@ -6,6 +6,7 @@
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, respond_lazily};
 use crate::quotas::throttle_ms;
+use model::CollectByInsert;
 use model::security::{AclOperation, DelegationToken, KafkaPrincipal, ResourceType, Secret};
 use protocol::ErrorCode;
 use protocol::messages::describe_delegation_token::{
@@ -42,7 +43,10 @@ pub(crate) fn apply(
             return response(ErrorCode::DelegationTokenAuthDisabled, Vec::new());
         };
         let owners: Option<BTreeSet<_>> = request.owners.map(|owners| {
-            owners.iter().map(|it| KafkaPrincipal::new(&it.principal_type, &it.principal_name)).collect()
+            owners
+                .iter()
+                .map(|it| KafkaPrincipal::new(&it.principal_type, &it.principal_name))
+                .collect_by_insert()
         });
         let is_requested = |token: &&DelegationToken| {
             owners.as_ref().is_none_or(|owners| principals(token).any(|it| owners.contains(it)))

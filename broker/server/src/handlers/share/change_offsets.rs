@@ -11,7 +11,7 @@ use crate::security::Access;
 use controller::{ClusterImage, Topic};
 use coordinator::share_group::ShareRequest;
 use model::security::{AclOperation, ResourceType};
-use model::{PartitionIndex, PartitionKey, TopicId, Uuid};
+use model::{CollectByInsert, PartitionIndex, PartitionKey, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{
     self as alter, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
@@ -113,12 +113,12 @@ async fn delete_topics(
     let id_of = |name: &str| find(&image, access, name).map(|known| known.id);
     let topics: Vec<_> =
         topics.into_iter().map(|topic| (id_of(&topic.topic_name), topic.topic_name)).collect();
-    let ids = topics.iter().filter_map(|(id, _)| id.ok()).collect();
+    let ids = topics.iter().filter_map(|(id, _)| id.ok()).collect_by_insert();
     let work = routing::begin(context, &group_id, ShareRequest::DeleteState(Some(ids))).await?;
-    let with_state: BTreeSet<TopicId> = work.partitions.iter().map(|key| key.topic).collect();
+    let with_state: BTreeSet<TopicId> = work.partitions.iter().map(|key| key.topic).collect_by_insert();
     let errors = routing::perform(context, &group_id, work, &BTreeMap::new()).await?;
     let errors: BTreeMap<TopicId, ErrorCode> =
-        errors.into_iter().map(|(key, code)| (key.topic, code)).collect();
+        errors.into_iter().map(|(key, code)| (key.topic, code)).collect_by_insert();
     let results = topics.into_iter().map(|(id, topic_name)| {
         let failure = match id {
             Err(code) => Some(code.into()),

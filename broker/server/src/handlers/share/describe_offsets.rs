@@ -13,7 +13,7 @@ use crate::share::SHARE_STATE_TOPIC;
 use coordinator::share_group::{ShareRequest, ShareResponse};
 use coordinator::share_state::{SharePartitionKey, StateOperation, StoredState};
 use model::security::{AclOperation, ResourceType};
-use model::{PartitionIndex, PartitionKey, Uuid};
+use model::{CollectByInsert, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
@@ -82,11 +82,11 @@ async fn describe(
             let indexes = topic.partitions.iter().map(|index| PartitionIndex(*index));
             indexes.filter(|index| known.partition(*index).is_some()).map(|index| known.key(index))
         });
-    let existing: BTreeSet<PartitionKey> = existing.collect();
+    let existing: BTreeSet<PartitionKey> = existing.collect_by_insert();
     let states = summaries(context, group, existing).await;
     let started =
         states.iter().filter(|(_, state)| state.as_ref().is_ok_and(|state| state.start_offset >= 0));
-    let started: BTreeSet<PartitionKey> = started.map(|(key, _)| *key).collect();
+    let started: BTreeSet<PartitionKey> = started.map(|(key, _)| *key).collect_by_insert();
     let ends = context.remote_offsets.lookup(started).await;
     let describe = |key: Option<PartitionKey>| {
         let state = key.and_then(|key| states.get(&key)).cloned().unwrap_or(Ok(StoredState::NONE))?;
@@ -163,5 +163,5 @@ async fn summaries(
     };
     let operations = partitions.iter().map(operation).collect();
     let results = context.shares.service(&context.settings).await.call_all(operations).await;
-    partitions.into_iter().zip(results).collect()
+    partitions.into_iter().zip(results).collect_by_insert()
 }

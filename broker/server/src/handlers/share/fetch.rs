@@ -22,7 +22,7 @@ use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use bytes::Bytes;
 use coordinator::share_partition::{Acquired, Demand};
 use model::time::Duration;
-use model::{Instant, PartitionKey};
+use model::{CollectByInsert, Instant, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -83,8 +83,12 @@ pub(crate) async fn handle(
     }
     let applied = match member_request(request) {
         Ok(request) => {
-            let named: Results =
-                request.added.iter().flatten().map(|key| (*key, PartitionResult::default())).collect();
+            let named: Results = request
+                .added
+                .iter()
+                .flatten()
+                .map(|key| (*key, PartitionResult::default()))
+                .collect_by_insert();
             session::apply(context, connection, &access, request).await.map(|applied| (applied, named))
         }
         Err(failure) => Err(failure),

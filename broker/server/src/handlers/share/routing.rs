@@ -10,8 +10,8 @@ use controller::features::SHARE_VERSION;
 use coordinator::share_group::{ShareRequest, ShareResponse, StateWork};
 use coordinator::share_state::{SharePartitionKey, StateOperation};
 use coordinator::{GroupRequest, GroupResponse};
-use model::PartitionKey;
 use model::security::AclOperation;
+use model::{CollectByInsert, PartitionKey};
 use protocol::ErrorCode;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,8 +111,15 @@ pub(super) async fn perform(
         () = context.closing() => return Err(ErrorCode::NotCoordinator.into()),
     };
     let results = work.partitions.iter().zip(results);
-    let errors: BTreeMap<_, _> = results.filter_map(|(key, result)| Some((*key, result.err()?))).collect();
-    match call(context, group, ShareRequest::Done { work, failed: errors.keys().copied().collect() }).await? {
+    let errors: BTreeMap<_, _> =
+        results.filter_map(|(key, result)| Some((*key, result.err()?))).collect_by_insert();
+    match call(
+        context,
+        group,
+        ShareRequest::Done { work, failed: errors.keys().copied().collect_by_insert() },
+    )
+    .await?
+    {
         ShareResponse::Done(true) => Ok(errors),
         _ => Err(ErrorCode::CoordinatorNotAvailable.into()),
     }

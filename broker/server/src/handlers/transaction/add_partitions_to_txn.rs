@@ -14,8 +14,8 @@ use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry
 use crate::security::Access;
 use crate::transactions::PendingPartitions;
 use coordinator::transaction::Protocol;
-use model::PartitionIndex;
 use model::security::{AclOperation, ResourceType};
+use model::{CollectByInsert, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnResult, AddPartitionsToTxnTopic,
@@ -98,11 +98,11 @@ fn denials(
     if let Some(code) =
         denial::of_transactional_id(access, AclOperation::Write, &transaction.transactional_id)
     {
-        return Some(topics.map(|topic| (topic.clone(), code)).collect());
+        return Some(topics.map(|topic| (topic.clone(), code)).collect_by_insert());
     }
     let denied = topics.filter(|topic| !access.authorize(AclOperation::Write, ResourceType::Topic, topic));
     let denied: BTreeMap<_, _> =
-        denied.map(|topic| (topic.clone(), ErrorCode::TopicAuthorizationFailed)).collect();
+        denied.map(|topic| (topic.clone(), ErrorCode::TopicAuthorizationFailed)).collect_by_insert();
     (!denied.is_empty()).then_some(denied)
 }
 

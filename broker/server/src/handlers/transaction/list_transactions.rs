@@ -9,8 +9,8 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::transactions::{TransactionRequest, TransactionResponse};
 use coordinator::transaction::ListFilter;
-use model::ProducerId;
 use model::security::{AclOperation, ResourceType};
+use model::{CollectByInsert, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::{self, ListTransactionsRequest, ListTransactionsResponse};
 use records::transaction::TransactionState;
@@ -95,10 +95,11 @@ fn compile(pattern: &str) -> Result<Regex, ErrorCode> {
 
 /// The coordinators' filter, and the requested states that do not exist.
 fn filter(request: ListTransactionsRequest) -> (ListFilter, Vec<String>) {
-    let mut names: BTreeSet<String> = request.state_filters.into_iter().collect();
-    let states = (!names.is_empty())
-        .then(|| TransactionState::ALL.into_iter().filter(|state| names.remove(state.name())).collect());
-    let producer_ids = request.producer_id_filters.into_iter().map(ProducerId).collect();
+    let mut names: BTreeSet<String> = request.state_filters.into_iter().collect_by_insert();
+    let states = (!names.is_empty()).then(|| {
+        TransactionState::ALL.into_iter().filter(|state| names.remove(state.name())).collect_by_insert()
+    });
+    let producer_ids = request.producer_id_filters.into_iter().map(ProducerId).collect_by_insert();
     let duration_ms = Some(request.duration_filter).filter(|duration| *duration >= 0);
     (ListFilter { states, producer_ids, duration_ms }, names.into_iter().collect())
 }

@@ -14,6 +14,7 @@ use clap::{Args, Subcommand};
 use client::admin::{
     Admin, AdminError, ConsumerMember, GroupDescription, GroupLag, GroupMember, TopicPartition,
 };
+use model::CollectByInsert;
 use offsets::{DeleteOffsets, Reset};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
@@ -167,7 +168,7 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, E
         .members
         .iter()
         .flat_map(|member| member.assignment.iter().map(move |at| (at, member)))
-        .collect();
+        .collect_by_insert();
 
     let mut table = Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG-TIME", "MEMBER"]);
     let mut partitions = Vec::new();

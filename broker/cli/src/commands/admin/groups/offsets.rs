@@ -10,6 +10,7 @@ use crate::output::eprintln_escaped;
 use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, AdminError, OffsetChange, ResetTarget, TopicSelection};
+use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -103,14 +104,15 @@ pub async fn reset(admin: &mut Admin<TokioRuntime>, options: &Reset) -> Result<R
     }
     let mut failures = Vec::new();
     if *execute {
-        let offsets = changes.iter().map(|change| (change.partition.clone(), change.new)).collect();
+        let offsets = changes.iter().map(|change| (change.partition.clone(), change.new)).collect_by_insert();
         let results = match is_share {
             true => admin.set_share_offsets(group, &offsets).await,
             false => admin.commit_offsets(group, &offsets).await,
         };
         let committed;
         (committed, failures) = split_failures(results.map_err(failed)?);
-        let committed: BTreeSet<_> = committed.into_iter().map(|(partition, ())| partition).collect();
+        let committed: BTreeSet<_> =
+            committed.into_iter().map(|(partition, ())| partition).collect_by_insert();
         changes.retain(|change| committed.contains(&change.partition));
     }
 

@@ -13,6 +13,7 @@ use clap::{Args, Subcommand};
 use client::admin::{
     Admin, Assignment, PlanGoal, TopicPartition, TopicSelection, assignment_of, plan_reassignment,
 };
+use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -180,7 +181,8 @@ async fn generate(
     let plan =
         plan_reassignment(&current, &brokers, &goal).map_err(|error| Exit::Client(error.to_string()))?;
 
-    let mut counts: BTreeMap<i32, [usize; 2]> = brokers.iter().map(|broker| (broker.id, [0, 0])).collect();
+    let mut counts: BTreeMap<i32, [usize; 2]> =
+        brokers.iter().map(|broker| (broker.id, [0, 0])).collect_by_insert();
     let mut copies = 0;
     for (at, before) in &current {
         let after = plan.get(at).unwrap_or(before);
@@ -224,7 +226,7 @@ async fn start(
     let topics = topics_of(plan.keys());
     let starting = bootstrap::with_progress(rt, bootstrap::waiting_for_controller, admin.reassign(&plan));
     let (started, mut failures) = split_failures(starting.await?);
-    let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect();
+    let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect_by_insert();
     plan.retain(|at, _| started.contains(at));
     if options.no_wait {
         let line =
@@ -241,7 +243,7 @@ async fn start(
 
 /// Checks a plan against the cluster, so that a mistake in it starts no reassignment at all.
 async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
-    let registered: BTreeSet<i32> = admin.brokers().await?.iter().map(|broker| broker.id).collect();
+    let registered: BTreeSet<i32> = admin.brokers().await?.iter().map(|broker| broker.id).collect_by_insert();
     let invalid = |why: String| Exit::Client(format!("{why}; no reassignment was started"));
     let mut resized = 0;
     for (at, replicas) in plan {
@@ -268,7 +270,8 @@ async fn wait(
         Some(plan) => (plan.clone(), topics_of(plan.keys())),
         None => {
             let reassignments = admin.reassignments().await?;
-            let targets = reassignments.iter().map(|at| (at.partition.clone(), at.target())).collect();
+            let targets =
+                reassignments.iter().map(|at| (at.partition.clone(), at.target())).collect_by_insert();
             // Reassignments that are already complete may have left a throttle on any topic.
             (targets, admin.topics().await?.into_iter().map(|topic| topic.name).collect())
         }

@@ -9,6 +9,7 @@ use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::{Args, Subcommand, value_parser};
 use client::admin::{Admin, ConfigResource, NewTopic, TopicDescription};
+use model::CollectByInsert;
 use model::text::escape;
 use partitions::{DeleteRecords, Offsets};
 use runtime_tokio::TokioRuntime;
@@ -179,7 +180,7 @@ async fn describe(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result
         let configs = match overrides.remove(&topic.name) {
             Some(configs) => configs,
             // The request for this topic alone returns the reason.
-            None => admin.topic_configs(&topic.name).await?.into_iter().collect(),
+            None => admin.topic_configs(&topic.name).await?.into_iter().collect_by_insert(),
         };
         text += &describe_topic(topic, &configs);
         let partitions = topic.partitions.iter().map(|at| {

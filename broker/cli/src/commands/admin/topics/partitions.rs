@@ -6,6 +6,7 @@ use crate::exit::Exit;
 use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, OffsetRange, OffsetSpec, TopicPartition, TopicSelection};
+use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -62,7 +63,7 @@ pub async fn offsets(admin: &mut Admin<TokioRuntime>, options: &Offsets) -> Resu
         let (listed, failed) = split_failures(admin.list_offsets(&available, spec).await?);
         failures.extend(failed);
         let found = listed.into_iter().filter_map(|(at, listed)| Some((at, listed?.offset)));
-        Ok::<BTreeMap<TopicPartition, i64>, Exit>(found.collect())
+        Ok::<BTreeMap<TopicPartition, i64>, Exit>(found.collect_by_insert())
     };
     let stable = lookup(OffsetSpec::LastStable).await?;
     let by_time = match options.time {
@@ -104,13 +105,13 @@ pub async fn delete_records(
     let partitions = admin.selected_partitions(std::slice::from_ref(&options.topic)).await?;
     let (ranges, failures) = split_failures(admin.offset_ranges(&partitions).await?);
     fail_before_deleting(failures)?;
-    let ranges: BTreeMap<TopicPartition, OffsetRange> = ranges.into_iter().collect();
+    let ranges: BTreeMap<TopicPartition, OffsetRange> = ranges.into_iter().collect_by_insert();
     let mut starts = new_starts(admin, &ranges, &options.bound).await?;
     let mut failures = Vec::new();
     if options.execute {
         let deleted;
         (deleted, failures) = split_failures(admin.delete_records(&starts).await?);
-        starts = deleted.into_iter().collect();
+        starts = deleted.into_iter().collect_by_insert();
     }
 
     let mut table = Table::new(["TOPIC", "PARTITION", "START", "NEW-START", "END"]);

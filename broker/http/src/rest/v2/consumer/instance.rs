@@ -21,6 +21,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use client::consumer::{Consumed, Start};
 use client::group::{Change, GroupMetadata, TopicPartition};
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use protocol::ErrorCode;
 use serde_json::{Value, json};
@@ -198,7 +199,7 @@ impl Instance {
             return Err(exclusive());
         }
         let partitions = BTreeSet::from_iter(partitions);
-        check_topic_count(partitions.iter().map(|key| &key.0).collect::<BTreeSet<_>>().len())?;
+        check_topic_count(partitions.iter().map(|key| &key.0).collect_by_insert::<BTreeSet<_>>().len())?;
         self.auto_commit().await;
         let mut removed = self.positions.assigned();
         removed.retain(|key| !partitions.contains(key));
@@ -219,7 +220,7 @@ impl Instance {
                 committed.get(key).map(|found| (found.progress.offset, &found.metadata))?;
             Some(json!({"topic": key.0, "partition": key.1, "offset": offset, "metadata": metadata}))
         };
-        let unique: BTreeSet<&TopicPartition> = partitions.iter().collect();
+        let unique: BTreeSet<&TopicPartition> = partitions.iter().collect_by_insert();
         ok(&json!({"offsets": unique.into_iter().filter_map(entry).collect::<Value>()}))
     }
 

@@ -11,6 +11,7 @@ use crate::rest::reader::{self, Reader};
 use crate::session::Session;
 use client::consumer::{ConsumeError, Consumed, Progress, Reset, Start};
 use client::group::TopicPartition;
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -110,15 +111,18 @@ impl Positions {
 
     /// The positions that are known.
     pub fn offsets(&self) -> Offsets {
-        let mut positions: BTreeMap<TopicPartition, Progress> =
-            self.starts.keys().filter_map(|key| Some((key.clone(), self.fetched_to(key)?))).collect();
+        let mut positions: BTreeMap<TopicPartition, Progress> = self
+            .starts
+            .keys()
+            .filter_map(|key| Some((key.clone(), self.fetched_to(key)?)))
+            .collect_by_insert();
         for record in self.undelivered.iter().rev() {
             positions.insert(key_of(record), Progress { offset: record.offset, leader_epoch: -1 });
         }
         positions
             .into_iter()
             .map(|(key, progress)| (key, Committed { progress, metadata: String::new() }))
-            .collect()
+            .collect_by_insert()
     }
 
     fn start(&mut self, key: TopicPartition, start: Start) -> Result<(), ApiError> {
