@@ -33,8 +33,8 @@ pub(crate) fn command(args: &[&str]) -> Command {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
     command.args(args).current_dir(root());
-    // `cargo run` has set these for xtask. ring's build script watches them, so a build from here and one from
-    // the shell would each compile ring and all its dependents again.
+    // `cargo run` has set these for xtask. ring's build script watches them, so a build from here and one
+    // from the shell would each compile ring and all its dependents again.
     for (name, _) in std::env::vars_os() {
         if name
             .to_str()

@@ -1,6 +1,6 @@
 //! `cargo xtask release-check`: the checks that are too long for CI.
 //!
-//! Each stage runs other commands of xtask or cargo, and prints them, so that a failure can be repeated alone.
+//! Each stage prints and runs other commands of xtask or cargo, so that a failure can be repeated alone.
 
 use crate::cargo::{command_line, run_command};
 use crate::ci::Summary;
