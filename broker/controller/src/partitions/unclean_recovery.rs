@@ -16,6 +16,8 @@
 //!
 //! A replica whose journal has lost fsynced records is *incomplete*, and cannot lead. If it is the last
 //! leader, any other replica may have the only copy of those records, so the election waits for all of them.
+//! If `min.insync.replicas` or more are incomplete, the others may all lack an acknowledged record, and only
+//! an unclean election chooses one of them.
 //!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
@@ -46,6 +48,8 @@ pub struct Recovery {
     /// Whether to wait for unavailable replicas. It is false if unclean election is enabled, because that
     /// favours availability.
     pub awaits_others: bool,
+    /// The number of replicas that had each acknowledged record. `None` if the election may lose records.
+    copies_min: Option<usize>,
     partition_epoch: PartitionEpoch,
     /// The last leader, if it is available. Invariant: it is in `candidates`.
     last_leader: Option<BrokerId>,
@@ -83,6 +87,7 @@ impl Recovery {
             topic: topic.name.clone(),
             epoch: partition.leader_epoch,
             awaits_others: false,
+            copies_min: None,
             partition_epoch: partition.partition_epoch,
             last_leader: partition.last_known_elr.first().copied().filter(|id| available(*id)),
             candidates: brokers.map(candidate).collect(),
@@ -126,7 +131,9 @@ impl Recovery {
     pub fn can_elect(&self) -> bool {
         let lacks_responses = self.awaits_others || self.pending_queries().next().is_some();
         let elected = self.best().or(self.candidates.first().map(|first| first.broker.id));
-        !(self.is_incomplete(elected) || (self.is_incomplete(self.last_leader) && lacks_responses))
+        let incomplete = self.candidates.iter().filter(|it| it.is_incomplete).count();
+        let may_lose_records = lacks_responses || self.copies_min.is_some_and(|copies| incomplete >= copies);
+        !(self.is_incomplete(elected) || (self.is_incomplete(self.last_leader) && may_lose_records))
     }
 
     fn is_incomplete(&self, replica: Option<BrokerId>) -> bool {
@@ -200,7 +207,8 @@ pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
         elect(image, key, partition, rules, LogComparison::Best(None))?;
         let is_unavailable = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
         let awaits_others = !rules.unclean && partition.replicas.iter().any(is_unavailable);
-        Some(Recovery { awaits_others, ..Recovery::of(image, key)? })
+        let copies_min = (!rules.unclean).then_some(rules.min_isr);
+        Some(Recovery { awaits_others, copies_min, ..Recovery::of(image, key)? })
     };
     image.partitions_without_leader().filter_map(recovery).collect()
 }

@@ -21,7 +21,10 @@ fn fixture(configs: &[(&str, &str)]) -> Fixture {
 /// All brokers restart after a power loss, broker 3 is the last leader, and the brokers in `back` are
 /// available.
 fn after_a_power_cut(back: &[i32]) -> Fixture {
-    let mut fixture = fixture(&[]);
+    restart_all(fixture(&[]), back)
+}
+
+fn restart_all(mut fixture: Fixture, back: &[i32]) -> Fixture {
     [1, 2, 3].into_iter().for_each(|id| _ = fixture.register(id));
     back.iter().for_each(|id| fixture.unfence(*id));
     fixture
@@ -75,7 +78,7 @@ fn later_epoch_loses_if_log_diverges_from_last_leader() {
 #[test]
 fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
     let elected = |back: &[i32], incomplete, logs| {
-        let mut fixture = after_a_power_cut(back);
+        let mut fixture = restart_all(fixture(&[("min.insync.replicas", "2")]), back);
         let mut due = fixture.controller.recoveries();
         due[0].record_incomplete(BrokerId(incomplete), EpochEnd { epoch: LeaderEpoch(0), end: Offset(2) });
         respond(&mut due[0], logs);
@@ -90,6 +93,23 @@ fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
     assert_eq!(elected(all, 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
     assert_eq!(elected(&[2, 3], 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
     assert_eq!(elected(all, 1, [None, Some(&[0]), Some(&[0])]), Some(3));
+}
+
+#[test]
+fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
+    let can_elect = |min_isr, unclean, incomplete: &[i32]| {
+        let configs = [("min.insync.replicas", min_isr), ("unclean.leader.election.enable", unclean)];
+        let mut recovery = restart_all(fixture(&configs), &[1, 2, 3]).controller.recoveries().remove(0);
+        for id in incomplete {
+            recovery.record_incomplete(BrokerId(*id), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
+        }
+        respond(&mut recovery, [Some(&[0, 0]); 3]);
+        recovery.can_elect()
+    };
+    assert!(!can_elect("1", "false", &[3]));
+    assert!(can_elect("1", "true", &[3]));
+    assert!(can_elect("2", "false", &[3]));
+    assert!(!can_elect("2", "false", &[2, 3]));
 }
 
 #[test]
