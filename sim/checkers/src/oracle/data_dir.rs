@@ -97,6 +97,13 @@ pub struct Replay {
 
 /// Computes the state that a broker should recover from these files.
 pub fn replay(files: &Files) -> Replay {
+    replay_with_topics(files, &BTreeMap::new())
+}
+
+/// As [`replay`]. A directory with records but without `partition.metadata` belongs to the topic of its name
+/// in `topics`, as in Kafka. A disk that ignores fsync can lose that file.
+#[doc(hidden)]
+pub fn replay_with_topics(files: &Files, topics: &BTreeMap<String, TopicId>) -> Replay {
     let starts = checkpoint(files, LOG_STARTS);
     let mut replay = Replay::default();
     let journal = Journal::read(files);
@@ -105,7 +112,7 @@ pub fn replay(files: &Files) -> Replay {
         if log.dir.starts_with(METADATA) {
             replay.metadata = metadata::read(files, log.dir, Offset(log.start), batches(&log));
         }
-        if let Some(key) = key(files, log.dir) {
+        if let Some(key) = key(files, log.dir).or_else(|| key_by_name(files, &log, topics)) {
             let batches = batches(&log).into_iter().map(|(batch, ..)| batch).collect();
             let (start, end) = (Offset(log.start), LogEnd(Offset(log.end)));
             let placed = log.segments.iter().flat_map(|segment| &segment.batches);
@@ -228,6 +235,14 @@ fn key(files: &Files, dir: &str) -> Option<PartitionKey> {
     let text = std::str::from_utf8(files.get(&format!("{dir}/partition.metadata"))?).ok()?;
     let (_, index) = dir.rsplit_once('-')?;
     Some(PartitionKey { topic: topic_id(text)?, index: PartitionIndex(index.parse().ok()?) })
+}
+
+fn key_by_name(files: &Files, log: &Log<'_>, topics: &BTreeMap<String, TopicId>) -> Option<PartitionKey> {
+    if log.end == 0 || files.contains_key(&format!("{}/partition.metadata", log.dir)) {
+        return None;
+    }
+    let (name, index) = log.dir.rsplit_once('-')?;
+    Some(PartitionKey { topic: *topics.get(name)?, index: PartitionIndex(index.parse().ok()?) })
 }
 
 /// A checkpoint file's offsets by directory name. Malformed lines are skipped.

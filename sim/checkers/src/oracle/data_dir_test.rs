@@ -51,6 +51,14 @@ fn valid_directory_replays_fully_and_scrubs_clean() {
 }
 
 #[test]
+fn directory_without_a_topic_id_belongs_to_the_topic_of_its_name() {
+    let mut files = valid();
+    files.remove("t-0/partition.metadata");
+    let topics = BTreeMap::from([("t".to_string(), TopicId(ID.parse().unwrap()))]);
+    assert_eq!(replay_with_topics(&files, &topics).logs, replay(&valid()).logs);
+}
+
+#[test]
 fn torn_batch_ends_the_log() {
     let mut files = valid();
     let path = "t-0/00000000000000000000.log";

@@ -5,7 +5,9 @@ use model::PartitionKey;
 use model::time::Duration;
 use sim_checkers::checkers::Usage;
 use sim_checkers::history::Note;
-use sim_checkers::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, scrub_at, stored, unproven};
+use sim_checkers::oracle::data_dir::{
+    Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored, unproven,
+};
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
 use sim_runtime::runtime::{NodeHandle, SimRuntime, World};
@@ -320,7 +322,7 @@ impl Broker {
             // After a clean shutdown, every file must be consistent.
             self.inner.recorder.scrubbed(self.id, &scrub_at(&files, self.node.clock().wall_ms()));
         }
-        self.inner.recorder.replayed(self.id, &replay(&files));
+        self.inner.recorder.replayed(self.id, &replay_with_topics(&files, &self.inner.recorder.topic_ids()));
         let (stop, stop_requested) = watch::channel(false);
         let (heals, wiped) = {
             let mut state = self.lock();

@@ -56,6 +56,8 @@ struct Inner {
     reconfigured: BTreeSet<String>,
     /// The offset up to which each broker last compacted each log.
     cleaned: BTreeMap<(i32, PartitionKey), Offset>,
+    /// The latest ID of each topic name.
+    topic_ids: BTreeMap<String, TopicId>,
     /// The offset below which the security checkers have got the committed metadata records.
     metadata_read: Offset,
     completions: Completions,
@@ -118,6 +120,7 @@ impl Recorder {
             deletions: BTreeMap::new(),
             reconfigured: BTreeSet::new(),
             cleaned: BTreeMap::new(),
+            topic_ids: BTreeMap::new(),
             metadata_read: Offset::ZERO,
             completions: Completions::default(),
             peak: Usage::default(),
@@ -258,12 +261,18 @@ impl Recorder {
     /// Registers the name of a topic ID.
     pub fn learn(&self, id: TopicId, name: &str) {
         let mut inner = self.lock();
+        inner.topic_ids.insert(name.to_string(), id);
         inner.checkers.learn(id, name);
         inner.leader_appends.learn(id, name);
         if let Some(timeline) = &mut inner.timeline {
             timeline.learn(id, name);
         }
         inner.show_violations();
+    }
+
+    /// The latest ID of each topic name.
+    pub(crate) fn topic_ids(&self) -> BTreeMap<String, TopicId> {
+        self.lock().topic_ids.clone()
     }
 
     /// Reports the contents of a broker's disk just before it starts.
