@@ -191,7 +191,7 @@ impl Model {
             Step::BeginSync(_) | Step::Truncate { .. } | Step::Reset(_) => {}
             Step::CloseFile(log) => _ = process.logs[log].close_file(),
             Step::RemoveSpare => _ = run(process.writer.remove_spare())?.unwrap(),
-            Step::UpdateManifest => run(process.writer.update_manifest())?.unwrap(),
+            Step::UpdateManifest => _ = run(process.writer.update_manifest())?.unwrap(),
             Step::RemoveReplayed => run(process.journal.remove_files(&self.disk))?.unwrap(),
             Step::StopAfter(operations) => self.disk.stop_after(Some(operations)),
             Step::Kill => return None,

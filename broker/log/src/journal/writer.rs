@@ -117,24 +117,25 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Durably records which files the logs need and how much of them is fsynced, if that has changed. Until
-    /// then, a replay treats corruption of the last frames as a torn write. After an error the caller must
-    /// take the log directory offline.
+    /// then, a replay treats corruption of the last frames as a torn write. Returns false if the disk is
+    /// full. After an error the caller must take the log directory offline.
     #[doc(hidden)]
-    pub async fn update_manifest(&mut self) -> Result<(), DiskError> {
+    pub async fn update_manifest(&mut self) -> Result<bool, DiskError> {
         // The active file is always listed, because a log may pin it with the next frame.
         let inactive = self.files.len() - usize::from(self.active.is_some());
         let spares = self.files.iter().take(inactive).take_while(|file| file.is_unpinned()).count();
         let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
         let manifest = self.files.get(spares).map(|file| Manifest { first: file.pin.number(), lengths });
         if manifest == self.manifest {
-            return Ok(());
+            return Ok(true);
         }
+        let is_needed = manifest.is_some();
         let (disk, name) = (&self.disk, &self.manifest_name);
         self.manifest = match manifest {
             Some(new) => replace_or_remove(disk, Path::new(""), name, new.encode()).await?.then_some(new),
             None => remove_durably(disk, &[name]).await.map(|()| None)?,
         };
-        Ok(())
+        Ok(self.manifest.is_some() == is_needed)
     }
 
     /// Removes the oldest file from the manifest, and returns its path. It must be spare and inactive.

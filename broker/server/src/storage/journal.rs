@@ -255,10 +255,13 @@ impl<R: Runtime> JournalTask<R> {
     }
 
     async fn update_manifest(&mut self, timer: &mut DeadlineTimer<'_, R>) {
-        if !self.health.failure.has_failed()
-            && let Err(error) = self.health.stall.watch(&self.rt, timer, self.writer.update_manifest()).await
-        {
-            self.fail(&error, OfflineReason::WriteFailed);
+        if self.health.failure.has_failed() {
+            return;
+        }
+        match self.health.stall.watch(&self.rt, timer, self.writer.update_manifest()).await {
+            Ok(true) => {}
+            Ok(false) => self.release_all(self.rt.now()),
+            Err(error) => self.fail(&error, OfflineReason::WriteFailed),
         }
     }
 
