@@ -81,7 +81,7 @@ fn is_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true")
 }
 
-/// Like [`run_command`], and also counts the test results in cargo's output.
+/// Runs a command, and counts the test results in cargo's output.
 pub(crate) fn run_and_count(command: &mut Command, tally: &mut Tally) -> Outcome {
     let mut child =
         command.stdout(Stdio::piped()).spawn().map_err(|why| format!("{}: {why}", command_line(command)))?;

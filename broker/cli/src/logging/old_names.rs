@@ -59,9 +59,9 @@ const MOVED: &[(&str, &str)] = &[
 ];
 
 /// The only module of `tidemark local` that logs.
-const SUPERVISOR: &str = "tidemark_cli::commands::local::supervisor";
+const SUPERVISOR: &str = "tidemark::commands::local::supervisor";
 /// Its paths in c6f19e4 and in 8c868d33.
-const OLD_SUPERVISORS: [&str; 2] = ["tidemark::local", "tidemark_cli::commands::local_supervisor"];
+const OLD_SUPERVISORS: [&str; 2] = ["tidemark::local", "tidemark::commands::local_supervisor"];
 
 /// The current modules that the logger `name` once covered and does not cover by prefix today.
 pub(super) fn moved_modules(name: &str) -> impl Iterator<Item = String> {

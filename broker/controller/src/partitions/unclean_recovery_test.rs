@@ -97,8 +97,8 @@ fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
 
 #[test]
 fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
-    let can_elect = |min_isr, unclean, incomplete: &[i32]| {
-        let configs = [("min.insync.replicas", min_isr), ("unclean.leader.election.enable", unclean)];
+    let can_elect = |min_isr, incomplete: &[i32]| {
+        let configs = [("min.insync.replicas", min_isr)];
         let mut recovery = restart_all(fixture(&configs), &[1, 2, 3]).controller.recoveries().remove(0);
         for id in incomplete {
             recovery.record_incomplete(BrokerId(*id), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
@@ -106,10 +106,9 @@ fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
         respond(&mut recovery, [Some(&[0, 0]); 3]);
         recovery.can_elect()
     };
-    assert!(!can_elect("1", "false", &[3]));
-    assert!(can_elect("1", "true", &[3]));
-    assert!(can_elect("2", "false", &[3]));
-    assert!(!can_elect("2", "false", &[2, 3]));
+    assert!(!can_elect("1", &[3]));
+    assert!(can_elect("2", &[3]));
+    assert!(!can_elect("2", &[2, 3]));
 }
 
 #[test]
