@@ -42,7 +42,7 @@ pub(super) fn loom(_: &mut Checks) -> Outcome {
 
 pub(super) fn doc(_: &mut Checks) -> Outcome {
     let mut command = compile("doc");
-    command.args(["--no-deps", "--document-private-items"]);
+    command.args(["--keep-going", "--no-deps", "--document-private-items"]);
     let flags = cargo::with_flag(&std::env::var("RUSTDOCFLAGS").unwrap_or_default());
     run_command(command.args(EXCLUDE_BENCH).env("RUSTDOCFLAGS", format!("{flags} -D warnings")))
 }

@@ -1,6 +1,6 @@
 //! Secured clusters, and the `[security]` table of a distribution.
 //!
-//! A scenario is secured if its broker configs have [`MECHANISM`]. The harness derives all other security
+//! A scenario is secured if its broker configs have `MECHANISM`. The harness derives all other security
 //! settings from that one, so the shrinker can remove it like any config.
 
 use super::distribution::{PERCENT, Range};

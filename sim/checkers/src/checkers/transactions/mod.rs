@@ -1,6 +1,6 @@
 //! The checkers of transactions.
 //!
-//! The transactional clients report what they send and receive as [`Observed`]. The [`tracker`] derives from
+//! The transactional clients report what they send and receive as [`Observed`]. The `tracker` derives from
 //! that how each transaction may end and how it has ended, and the checkers compare the two.
 
 pub(crate) mod acked_commits;
