@@ -38,6 +38,9 @@ pub fn start_broker(
 async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<(), String> {
     let mut pairs = spec.configs;
     pairs.insert("node.id".into(), spec.id.to_string());
+    // DescribeLogDirs would resolve a relative path against the simulator's working directory.
+    let log_dir = pairs.get("log.dirs").or(pairs.get("log.dir")).map_or("data", |dir| dir.trim_matches('/'));
+    pairs.insert("log.dirs".into(), format!("/{log_dir}"));
     let mut listeners = format!("{}://{}", listener_name(&pairs), spec.listen);
     let controller = format!("{}:{CONTROLLER_PORT}", spec.listen.ip());
     if let Some(all) =

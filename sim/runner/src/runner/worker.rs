@@ -55,7 +55,7 @@ impl Worker {
     }
 
     /// A worker that reuses one process, with a thread per scenario. State that leaks between scenarios
-    /// changes the hash.
+    /// changes the hash. So does a use of the working directory, which differs from a fresh worker's.
     pub fn long_lived() -> Worker {
         Worker { process: None, fresh: false }
     }
@@ -69,7 +69,7 @@ impl Worker {
     pub fn run_with_timeout(&mut self, scenario: &Scenario, timeout: Duration) -> Result<SeedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
-            None => Process::start()?,
+            None => Process::start(if self.fresh { "." } else { "/" })?,
         };
         // JSON escapes the line breaks in strings. A compact format would compile the serializer again.
         let line = scenario.to_json().replace('\n', "");
@@ -108,10 +108,11 @@ impl Drop for Worker {
 }
 
 impl Process {
-    fn start() -> Result<Process, String> {
+    fn start(working_dir: &str) -> Result<Process, String> {
         let own = std::env::current_exe().map_err(|e| e.to_string())?;
         let mut child = Command::new(own)
             .arg("worker")
+            .current_dir(working_dir)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
