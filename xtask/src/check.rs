@@ -1,6 +1,6 @@
 //! `cargo xtask check`: the quick checks for a change, to run before each commit.
 //!
-//! It uses only the dev profile, which compiles incrementally, and starts no real broker. It ends by listing
+//! It uses only the profiles that compile incrementally, and starts no real broker. It ends by listing
 //! the checks that only `cargo xtask ci` runs.
 
 mod affected;
@@ -80,17 +80,17 @@ fn check_packages(packages: &[Package], affected: &BTreeSet<&str>) -> Outcome {
     let quick = packages.iter().filter(|package| !SLOW_INTEGRATION_TESTS.contains(&package.name.as_str()));
     let integration_tests: Vec<&str> =
         quick.flat_map(|package| &package.integration_tests).map(String::as_str).collect();
-    let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
-    programs.retain(|program| affected.contains(program.package.name.as_str()));
-    let simulator = simulates.then(|| step("simulator", simulate::build_incrementally)).transpose()?;
-
     let mut clippy = cargo::command(&["clippy", "--locked", "--quiet", "--all-targets"]);
     clippy.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]);
+    // An incremental build mostly uses one core, so the simulator's runs beside the others.
     std::thread::scope(|scope| {
+        let simulator = simulates.then(|| scope.spawn(simulate::build_incrementally));
+        let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
+        programs.retain(|program| affected.contains(program.package.name.as_str()));
         let linted = scope.spawn(|| clippy.output().map_err(|why| why.to_string()));
         step("test", || workspace::run_each(&programs, run_command))?;
-        if let Some(simulator) = &simulator {
-            step("simulate", || run_scenarios(simulator))?;
+        if let Some(build) = simulator {
+            step("simulate", || run_scenarios(&build.join().expect("the thread only runs a command")?))?;
         }
         step("clippy", || {
             let output = linted.join().expect("the thread only runs a command")?;

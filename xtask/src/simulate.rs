@@ -4,7 +4,6 @@
 //! `sim/runner/src/runner/arguments.rs` has its arguments. It is optimised like a release (profile `sim`)
 //! unless `--profile NAME` is given.
 
-use crate::workspace::EXCLUDE_BENCH;
 use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -27,7 +26,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     };
     let optimized = cargo::target_dir().join("sim/tidemark-sim");
     if profile.is_none() && replays_one_seed(&args) && is_outdated(&optimized) {
-        eprintln!("the code has changed: building the simulator incrementally; --profile sim optimizes it");
+        eprintln!("the code has changed: building the simulator incrementally, which is slow the first time");
         return call(&build_incrementally()?, args);
     }
     eprintln!("building the simulator");
@@ -51,13 +50,9 @@ fn is_outdated(binary: &Path) -> bool {
     sources.any(|source| modified(&source).is_none_or(|changed| Some(changed) > built))
 }
 
-/// Builds the simulator without optimization, from the same compiled crates as `cargo xtask check`.
+/// Builds the simulator with the profile that is quickest after an edit.
 pub(crate) fn build_incrementally() -> Result<PathBuf, String> {
-    // Naming a test makes cargo resolve the same features as for all tests. This one uses no broker crate.
-    let mut build =
-        cargo::command(&["build", "--locked", "--quiet", "--bin", "tidemark-sim", "--test", "clients"]);
-    cargo::run_command(build.args(EXCLUDE_BENCH))?;
-    Ok(cargo::target_dir().join("debug/tidemark-sim"))
+    build(&cargo::root(), &cargo::target_dir(), "replay", cargo::cores())
 }
 
 /// Runs the simulator with the arguments of `cargo xtask simulate`.
