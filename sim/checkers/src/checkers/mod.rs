@@ -21,6 +21,7 @@ pub mod quorum;
 #[doc(hidden)]
 pub mod registry;
 pub(crate) mod replication;
+mod rule;
 #[doc(hidden)]
 pub mod security;
 #[doc(hidden)]
@@ -38,6 +39,7 @@ pub use liveness::isolation::Probed;
 pub use log::sequences::Sequenced;
 pub use quorum::committed::Batch;
 pub use quorum::metadata::{Metadata, Snapshot};
+pub use rule::{Rule, RuleCount};
 pub use sim_scenario::Usage;
 pub use support::allowed_starts::Stored;
 
@@ -64,6 +66,10 @@ pub trait Checker: Send {
     fn name(&self) -> &'static str;
     /// The invariant's ID, such as `I1`.
     fn invariant(&self) -> &'static str;
+    /// The rules that the checker passes to [`Report::evaluated`].
+    fn rules(&self) -> &'static [Rule] {
+        &[]
+    }
     /// Processes one observation.
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report);
 }
@@ -200,6 +206,8 @@ pub struct Report {
     violations: Vec<Violation>,
     /// The current checker's new violations, not yet labelled with its name.
     pending: Vec<String>,
+    /// The names of the rules that the current checker has just evaluated.
+    evaluated: Vec<&'static str>,
     now: u64,
 }
 
@@ -210,6 +218,11 @@ impl Report {
     /// Reports a violation for the current checker.
     pub fn violation(&mut self, what: impl Into<String>) {
         self.pending.push(what.into());
+    }
+
+    /// Counts an evaluation of a rule. Call it after all exemptions, where a wrong result would be reported.
+    pub fn evaluated(&mut self, rule: Rule) {
+        self.evaluated.push(rule.name());
     }
 
     /// Labels the pending violations with the checker that has just run.
@@ -250,16 +263,26 @@ struct RegisteredChecker {
     checker: Box<dyn Checker>,
     /// Whether the checker receives broker events, which are most of all observations.
     wants_events: bool,
+    /// One for each of its rules.
+    counts: Vec<RuleCount>,
+}
+
+impl RegisteredChecker {
+    fn new(checker: Box<dyn Checker>, wants_events: bool) -> RegisteredChecker {
+        let (invariant, name) = (checker.invariant(), checker.name());
+        let unused = |&rule| RuleCount { invariant, checker: name, rule, count: 0 };
+        RegisteredChecker { counts: checker.rules().iter().map(unused).collect(), checker, wants_events }
+    }
 }
 
 /// Registers a checker that receives broker events.
 fn with_events(checker: impl Checker + 'static) -> RegisteredChecker {
-    RegisteredChecker { checker: Box::new(checker), wants_events: true }
+    RegisteredChecker::new(Box::new(checker), true)
 }
 
 /// Registers a checker that does not receive broker events.
 fn without_events(checker: impl Checker + 'static) -> RegisteredChecker {
-    RegisteredChecker { checker: Box::new(checker), wants_events: false }
+    RegisteredChecker::new(Box::new(checker), false)
 }
 
 /// All checkers of one run or one history.
@@ -384,6 +407,11 @@ impl Checkers {
     /// The violations found so far.
     pub fn violations(&self) -> &[Violation] {
         self.report.violations()
+    }
+
+    /// All rules of all checkers, with their evaluations so far.
+    pub fn rule_counts(&self) -> Vec<RuleCount> {
+        self.checkers.iter().flat_map(|it| &it.counts).copied().collect()
     }
 
     /// The conditions that decide whether time limits apply.
@@ -518,11 +546,15 @@ impl Checkers {
             self.context.security.observe(self.context.now, seen);
         }
         let is_event = matches!(seen, Seen::Event { .. });
-        for RegisteredChecker { checker, wants_events } in &mut self.checkers {
+        for RegisteredChecker { checker, wants_events, counts } in &mut self.checkers {
             if is_event && !*wants_events {
                 continue;
             }
             checker.see(seen, &self.context, &mut self.report);
+            while let Some(name) = self.report.evaluated.pop() {
+                let listed = counts.iter_mut().find(|it| it.rule.name() == name);
+                listed.unwrap_or_else(|| panic!("{} does not list {name}", checker.name())).count += 1;
+            }
             // Get the checker's name only when needed: the calls cost more than most checks.
             if !self.report.pending.is_empty() {
                 self.report.attribute(checker.invariant(), checker.name());

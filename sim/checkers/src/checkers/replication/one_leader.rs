@@ -5,10 +5,13 @@
 //! may learn that it won an election when another broker already leads a later epoch.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{LeaderEpoch, PartitionKey, TopicId, Uuid};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const UNIQUE: Rule = Rule::new("unique", "An epoch has at most one leader.");
+const INCREASING: Rule = Rule::new("increasing", "The epochs in which a broker leads never decrease.");
 
 /// The state of the `one_leader` checker.
 #[derive(Default)]
@@ -28,10 +31,15 @@ impl Checker for OneLeader {
         "I11"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[UNIQUE, INCREASING]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::BecameLeader { partition, epoch } } = seen else { return };
         let quorum = partition.topic == TopicId(Uuid::METADATA_TOPIC);
         let name = context.name(*partition);
+        report.evaluated(UNIQUE);
         if let Some(leader) = self.leaders.insert((*partition, *epoch), *broker)
             && (quorum || leader != *broker)
         {
@@ -41,6 +49,7 @@ impl Checker for OneLeader {
             ));
         }
         let latest = self.latest.entry((*partition, *broker)).or_insert(*epoch);
+        report.evaluated(INCREASING);
         if *latest > *epoch {
             report.violation(format!(
                 "{name}: broker {broker} became leader in epoch {epoch} after leading the later epoch \
