@@ -4,6 +4,7 @@ use crate::harness::{self, Main, Outcome, world_params};
 use crate::runtime::run_seed;
 use crate::scenario::Scenario;
 use crate::scenario::distribution::Distribution;
+use crate::scenario::variation::{Actions, vary};
 use crate::system;
 use crate::trace::TraceHash;
 
@@ -30,6 +31,20 @@ fn same_scenario_gives_identical_run() {
     let mut other = scenario;
     other.seed += 1;
     assert_ne!(outcome(&other, system::broker).0, first.0);
+}
+
+#[test]
+fn variation_injects_its_fault() {
+    let observe = |scenario: Scenario| {
+        let (seed, params) = (scenario.seed, world_params(&scenario));
+        let run = move |world| harness::run_counted(world, scenario, system::broker, None);
+        run_seed(seed, params, run).unwrap().value.1.observed
+    };
+    let original = observe(scenario());
+    let at = original.occurrences["Produce/None"].iter().min_by_key(|at| at.event.at_ms).unwrap();
+    let varied = observe(vary(&scenario(), &original.unfired, at, Actions::Own, "v1"));
+    assert!(!varied.unfired.iter().any(|name| name.starts_with("v1")), "{:?}", varied.unfired);
+    assert_ne!(varied.occurrences, original.occurrences);
 }
 
 #[test]

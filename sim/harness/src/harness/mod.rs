@@ -30,6 +30,7 @@ pub use broker::{BrokerSpec, Format, Main, Stop};
 pub use sim_checkers::oracle::data_dir as replay;
 pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
+use crate::counts::Effects;
 #[doc(hidden)]
 pub use crate::deprecated::harness::*;
 use crate::recorder::triggers::Triggers;
@@ -86,16 +87,29 @@ pub fn world_params(scenario: &Scenario) -> WorldParams {
 
 /// Runs a scenario in a fresh world.
 pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
-    run_boxed(world, scenario, main, timeline).await
+    run_counted(world, scenario, main, timeline).await.0
 }
 
+/// Like [`run`], and also returns what took effect.
+///
 /// An `async fn` is compiled in each crate that polls it. The box keeps the harness's code in this crate.
+#[doc(hidden)]
 #[inline(never)]
-fn run_boxed(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Boxed<Outcome> {
+pub fn run_counted(
+    world: World,
+    scenario: Scenario,
+    main: Main,
+    timeline: Option<Timeline>,
+) -> Boxed<(Outcome, Effects)> {
     Box::pin(run_scenario(world, scenario, main, timeline))
 }
 
-async fn run_scenario(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
+async fn run_scenario(
+    world: World,
+    scenario: Scenario,
+    main: Main,
+    timeline: Option<Timeline>,
+) -> (Outcome, Effects) {
     let (triggers, timed) = Triggers::new(&scenario.faults);
     let mut checkers = Checkers::of_simulation(&Expected {
         budget: scenario.budget,
@@ -113,12 +127,13 @@ async fn run_scenario(world: World, scenario: Scenario, main: Main, timeline: Op
     if run.play(timed).await.is_err() {
         run.world.note("the run ended early");
     }
-    Outcome {
+    let outcome = Outcome {
         violations: run.recorder.violations(),
         completions: run.recorder.completions(),
         peak: run.recorder.peak(),
         history: run.recorder.hash(),
-    }
+    };
+    (outcome, run.recorder.effects(&run.scenario))
 }
 
 /// Timed faults, keyed by milliseconds since the fault phase began.

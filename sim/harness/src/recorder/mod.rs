@@ -10,6 +10,7 @@ mod security;
 pub(crate) mod triggers;
 mod voters;
 
+use crate::counts::{Counter, Effects};
 use crate::timeline::Timeline;
 use leader_appends::LeaderAppends;
 use model::{Offset, PartitionKey, TopicId, Uuid};
@@ -27,7 +28,7 @@ use sim_checkers::history::{Call, Entry, Note, Step};
 use sim_checkers::oracle::data_dir::Replay;
 use sim_runtime::runtime::{NodeId, World};
 use sim_runtime::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
-use sim_scenario::scenario::{EventKind, Fault};
+use sim_scenario::scenario::{EventKind, Fault, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::ops::Range;
@@ -43,6 +44,7 @@ pub struct Recorder {
 struct Inner {
     checkers: Checkers,
     triggers: Triggers,
+    counter: Counter,
     quorum_leaders: QuorumLeaders,
     leader_appends: LeaderAppends,
     hasher: TraceHasher,
@@ -106,10 +108,10 @@ impl Recorder {
         triggers: Triggers,
         timeline: Option<Timeline>,
     ) -> Arc<Recorder> {
-        let wants_messages = timeline.as_ref().is_some_and(Timeline::wants_messages);
         let inner = Inner {
             checkers,
             triggers,
+            counter: Counter::new(world.stream("counts")),
             quorum_leaders: QuorumLeaders::default(),
             leader_appends: LeaderAppends::default(),
             hasher: TraceHasher::default(),
@@ -137,16 +139,15 @@ impl Recorder {
                 recorder.record(record);
             }
         });
-        if wants_messages {
-            let listener = Arc::downgrade(&recorder);
-            world.tap_sockets(move |call| {
-                if let Some(recorder) = listener.upgrade()
-                    && let Some(timeline) = &mut recorder.lock().timeline
-                {
-                    timeline.socket_call(call);
-                }
-            });
-        }
+        let listener = Arc::downgrade(&recorder);
+        world.tap_sockets(move |call| {
+            let Some(recorder) = listener.upgrade() else { return };
+            let mut inner = recorder.lock();
+            inner.counter.socket_call(call);
+            if let Some(timeline) = &mut inner.timeline {
+                timeline.socket_call(call);
+            }
+        });
         recorder
     }
 
@@ -157,10 +158,11 @@ impl Recorder {
         inner.inspectors.insert(node, inspector);
     }
 
-    /// Passes the machines' names to the timeline.
+    /// Passes the machines' names to the counts and the timeline.
     pub fn name_machines(&self) {
         for node in self.world.nodes() {
             let name = node.name();
+            self.lock().counter.name_machine(node.id(), &name);
             if let Some(timeline) = &mut self.lock().timeline {
                 timeline.name(node.id(), &name);
             }
@@ -178,11 +180,13 @@ impl Recorder {
     /// Stops triggering faults.
     pub fn disarm(&self) {
         self.lock().inject = None;
+        self.lock().counter.end_fault_phase();
     }
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
     pub fn injected(&self, fault: &str, broker: i32) {
         let mut inner = self.lock();
+        inner.counter.injected(fault);
         inner.triggers.injected(fault, broker);
         inner.checkers.conditions().fault();
     }
@@ -264,6 +268,7 @@ impl Recorder {
         inner.topic_ids.insert(name.to_string(), id);
         inner.checkers.learn(id, name);
         inner.leader_appends.learn(id, name);
+        inner.counter.name_topic(id, name);
         if let Some(timeline) = &mut inner.timeline {
             timeline.learn(id, name);
         }
@@ -358,6 +363,12 @@ impl Recorder {
     /// Counts of the operations completed so far.
     pub fn completions(&self) -> Completions {
         self.lock().completions
+    }
+
+    /// What has taken effect so far.
+    pub(crate) fn effects(&self, scenario: &Scenario) -> Effects {
+        let inner = self.lock();
+        inner.counter.effects(scenario, &inner.checkers.rule_counts())
     }
 
     /// The peak usage of each resource by any broker so far.
@@ -461,6 +472,8 @@ impl Inner {
                 self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
                 self.show_violations();
                 let also = self.leader_appends.event(broker, event);
+                let phase_began = self.inject.is_some().then_some(self.chaos_began);
+                self.counter.event((record.node, broker), event, also, record.at_nanos, phase_began);
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = record.at_nanos.saturating_sub(self.chaos_began) / 1_000_000;

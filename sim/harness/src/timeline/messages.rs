@@ -1,16 +1,18 @@
 //! Describes a request or a response in one line.
 //!
-//! Produce and Fetch have a short form. The APIs of the quorum, the controller, groups and transactions show
-//! their fields, and all others only their name. A semicolon precedes the part about each further partition.
+//! Produce and Fetch have a short form. All other APIs show their fields. A semicolon precedes the part about
+//! each further partition.
 
-use super::frames::{self, SentRequest};
+use super::field_list::FieldList;
 use super::line::{Kind, TraceEvent};
+use crate::wire::fields;
+use crate::wire::frames::{self, SentRequest};
 use bytes::Bytes;
 use model::Uuid;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use protocol::{ApiKey, ErrorCode, Frame, Request, RequestHeader};
-use std::fmt::{Debug, Write};
+use std::fmt::Write;
 
 /// A description is cut after this many bytes.
 const TEXT_BYTES_MAX: usize = 8000;
@@ -63,42 +65,10 @@ struct Message<'a> {
 impl Message<'_> {
     /// Describes the body of a request, or the whole frame of a response.
     fn body(&mut self, api: ApiKey, version: i16, bytes: Bytes) {
-        use protocol::messages as m;
-        macro_rules! with_fields {
-            ($($api:ident: $request:ty),* $(,)?) => {
-                match api {
-                    ApiKey::Produce => self.decode(bytes, version, Self::produce, Self::produced),
-                    ApiKey::Fetch => self.decode(bytes, version, Self::fetch, Self::fetched),
-                    $(ApiKey::$api => self.decode::<$request>(
-                        bytes,
-                        version,
-                        |message, request| message.fields(request),
-                        |message, response| message.fields(response),
-                    ),)*
-                    _ => {}
-                }
-            };
-        }
-        with_fields! {
-            Vote: m::vote::VoteRequest,
-            BeginQuorumEpoch: m::begin_quorum_epoch::BeginQuorumEpochRequest,
-            EndQuorumEpoch: m::end_quorum_epoch::EndQuorumEpochRequest,
-            AlterPartition: m::alter_partition::AlterPartitionRequest,
-            BrokerRegistration: m::broker_registration::BrokerRegistrationRequest,
-            BrokerHeartbeat: m::broker_heartbeat::BrokerHeartbeatRequest,
-            OffsetForLeaderEpoch: m::offset_for_leader_epoch::OffsetForLeaderEpochRequest,
-            ListOffsets: m::list_offsets::ListOffsetsRequest,
-            JoinGroup: m::join_group::JoinGroupRequest,
-            SyncGroup: m::sync_group::SyncGroupRequest,
-            Heartbeat: m::heartbeat::HeartbeatRequest,
-            OffsetCommit: m::offset_commit::OffsetCommitRequest,
-            OffsetFetch: m::offset_fetch::OffsetFetchRequest,
-            InitProducerId: m::init_producer_id::InitProducerIdRequest,
-            AddPartitionsToTxn: m::add_partitions_to_txn::AddPartitionsToTxnRequest,
-            AddOffsetsToTxn: m::add_offsets_to_txn::AddOffsetsToTxnRequest,
-            TxnOffsetCommit: m::txn_offset_commit::TxnOffsetCommitRequest,
-            EndTxn: m::end_txn::EndTxnRequest,
-            WriteTxnMarkers: m::write_txn_markers::WriteTxnMarkersRequest,
+        match api {
+            ApiKey::Produce => self.decode(bytes, version, Self::produce, Self::produced),
+            ApiKey::Fetch => self.decode(bytes, version, Self::fetch, Self::fetched),
+            _ => self.fields(api, version, bytes),
         }
     }
 
@@ -114,9 +84,13 @@ impl Message<'_> {
             _ => Frame::decode_response::<Q>(bytes, version).map(|(_, body)| response(self, &body)),
         };
         if let Err(why) = described {
-            self.event.error = true;
-            self.parts.push(format!("cannot be decoded: {why}"));
+            self.undecodable(why.to_string());
         }
+    }
+
+    fn undecodable(&mut self, why: String) {
+        self.event.error = true;
+        self.parts.push(format!("cannot be decoded: {why}"));
     }
 
     /// Adds a partition to the subjects and returns its name.
@@ -194,56 +168,13 @@ impl Message<'_> {
         }
     }
 
-    /// Lists the fields of a message without their nesting, and leaves out empty fields, bytes and addresses.
-    /// The alternate `Debug` form has one value on each line.
-    fn fields(&mut self, message: &dyn Debug) {
-        let debug = format!("{message:#?}");
-        let mut text = String::new();
-        // The field whose list or optional value has opened on an earlier line, and whether it has a value.
-        let (mut open, mut continued) = ("", false);
-        let mut topic = (String::new(), Uuid::ZERO);
-        for line in debug.lines().map(|line| line.trim().trim_end_matches(',')) {
-            let value = match line.split_once(": ").filter(|(name, _)| !name.contains('"')) {
-                Some((name, value)) => {
-                    (open, continued) = (name, false);
-                    value
-                }
-                None => line,
-            };
-            let is_bracket = value.ends_with(['{', '[', '(']) || matches!(value, "}" | "]" | ")");
-            if is_bracket || matches!(value, "None" | "null" | "[]" | "\"\"") || value.starts_with('<') {
-                continue;
-            }
-            let value = value.trim_matches('"');
-            match (open, value.parse::<i32>()) {
-                ("error_code" | "throttle_time_ms", Ok(0)) => {}
-                ("cluster_id" | "node_id" | "host" | "port", _) => {}
-                _ if open.ends_with("directory_id") => {}
-                ("error_code", Ok(code)) => {
-                    let error = self.error(code as i16);
-                    let _ = write!(text, " {error}");
-                }
-                ("topic_name" | "topic" | "name", _) => topic.0 = value.to_string(),
-                ("topic_id", _) => topic.1 = value.parse().unwrap_or(Uuid::ZERO),
-                ("partition_index" | "partition_indexes" | "partition", Ok(index)) => {
-                    let name = self.partition(&topic.0, topic.1, index);
-                    let separator = if text.is_empty() { "" } else { ";" };
-                    let _ = write!(text, "{separator} {name}");
-                }
-                _ if continued => {
-                    let _ = write!(text, ",{value}");
-                }
-                _ => {
-                    if open == "group_id" {
-                        self.event.subjects.push(value.to_string());
-                    }
-                    let _ = write!(text, " {open}={value}");
-                }
-            }
-            continued = true;
-        }
-        if !text.is_empty() {
-            self.parts.push(text.split_off(1));
+    fn fields(&mut self, api: ApiKey, version: i16, bytes: Bytes) {
+        let visit = if self.event.kind == Kind::Request { fields::request } else { fields::response };
+        let mut list = FieldList::new(&mut self.event, self.names);
+        let visited = visit(api, version, bytes, &mut |field, value| list.add(field, value));
+        self.parts.extend(list.finish());
+        if let Err(why) = visited {
+            self.undecodable(why.to_string());
         }
     }
 }

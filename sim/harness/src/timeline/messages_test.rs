@@ -1,7 +1,7 @@
 //! Tests the one-line descriptions of requests and responses.
 
 use super::*;
-use crate::timeline::frames::Frames;
+use crate::wire::frames::Frames;
 use protocol::messages::fetch::{EpochEndOffset, FetchableTopicResponse, PartitionData};
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 
@@ -35,6 +35,23 @@ fn a_fetch_response_shows_the_diverging_epoch() {
         exchange(17, &FetchRequest::default(), &FetchResponse { responses, ..Default::default() });
     assert_eq!(response.text, "Fetch response: t-1 diverges: epoch 2 ends at 40");
     assert_eq!(response.subjects, ["t-1"]);
+}
+
+#[test]
+fn passwords_and_login_bytes_are_not_shown() {
+    use protocol::messages::alter_configs::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
+    use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
+    let config = |name: &str| AlterableConfig { name: name.into(), value: Some("1234".into()) };
+    let configs = ["retention.ms", "ssl.key.password", "plugin.secret"].map(config).to_vec();
+    let resources = vec![AlterConfigsResource { configs, ..Default::default() }];
+    let [request, _] =
+        exchange(2, &AlterConfigsRequest { resources, validate_only: false }, &Default::default());
+    let listed =
+        "name=retention.ms value=1234 name=ssl.key.password value=[hidden] name=plugin.secret value=[hidden]";
+    assert!(request.text.contains(listed), "{}", request.text);
+    let [request, _] =
+        exchange(2, &SaslAuthenticateRequest { auth_bytes: "1234".into() }, &Default::default());
+    assert_eq!(request.text, "SaslAuthenticate request");
 }
 
 #[test]

@@ -42,6 +42,10 @@ pub struct Distribution {
     #[serde(default = "hunt_weight")]
     #[doc(hidden)]
     pub hunt_weight: NonZeroU32,
+    /// Whether a hunt leaves it out, because the swarm covers it. It still runs by name and with `all`.
+    #[serde(default)]
+    #[doc(hidden)]
+    pub covered_by_swarm: bool,
     /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
     duration_s: Range,

@@ -117,6 +117,34 @@ pub enum EventKind {
 }
 
 impl EventKind {
+    /// Every kind.
+    #[doc(hidden)]
+    pub const ALL: [EventKind; 23] = [
+        EventKind::Started,
+        EventKind::Recovered,
+        EventKind::Appended,
+        EventKind::Synced,
+        EventKind::HighWatermark,
+        EventKind::Rolled,
+        EventKind::Acknowledged,
+        EventKind::Served,
+        EventKind::Fenced,
+        EventKind::Left,
+        EventKind::BecameLeader,
+        EventKind::BecameFollower,
+        EventKind::Voted,
+        EventKind::Resigned,
+        EventKind::IsrWritten,
+        EventKind::Truncated,
+        EventKind::SnapshotTaken,
+        EventKind::SnapshotInstalled,
+        EventKind::Trimmed,
+        EventKind::Cleaned,
+        EventKind::TransactionAppended,
+        EventKind::OffsetsAppended,
+        EventKind::CommitAppended,
+    ];
+
     /// The kind of an event; `None` if it cannot trigger faults.
     pub fn of(event: &runtime::Event) -> Option<EventKind> {
         use runtime::Event;

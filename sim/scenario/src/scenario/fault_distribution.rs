@@ -123,6 +123,8 @@ enum ActionDistribution {
     Rot { for_ms: Range },
     /// Fails the next disk operation `op` on a path that contains `path_contains`.
     Fail { op: DiskOp, path_contains: String, for_ms: Range },
+    /// Like `fail`, with one of `ops` and one of `paths`.
+    FailOneOf { ops: Vec<DiskOp>, paths: Vec<String>, for_ms: Range },
     /// Blocks the broker's traffic with clients and other brokers, in both directions.
     Cut { for_ms: Range },
     /// Blocks all traffic to the broker.
@@ -133,6 +135,8 @@ enum ActionDistribution {
     Loss { ppm: Range, for_ms: Range },
     /// Delays each of the broker's TCP segments by `ms`.
     Delay { ms: Range, for_ms: Range },
+    /// Delays the responses with one of these API keys by `ms`, on all of the broker's links.
+    DelayResponses { api_keys: Vec<i16>, ms: Range, for_ms: Range },
     /// Resets all of the broker's connections.
     Reset {},
     /// Silently drops all traffic on the broker's existing connections.
@@ -245,8 +249,17 @@ impl FaultDistribution {
         }
     }
 
-    /// Rejects combinations of options in which one would be silently ignored.
+    /// Rejects empty choices, and combinations of options in which one would be silently ignored.
     pub(super) fn validate(&self) -> Result<(), String> {
+        match &self.action {
+            ActionDistribution::FailOneOf { ops, paths, .. } if ops.is_empty() || paths.is_empty() => {
+                return Err("`fail_one_of` needs an operation and a path".into());
+            }
+            ActionDistribution::DelayResponses { api_keys, .. } if api_keys.is_empty() => {
+                return Err("`delay_responses` needs an API key".into());
+            }
+            _ => {}
+        }
         if self.everywhere && self.any_broker {
             return Err("`everywhere` cannot be combined with a trigger on any broker's events".into());
         }
@@ -350,6 +363,18 @@ impl ActionDistribution {
             ActionDistribution::Fail { op, path_contains, for_ms } => {
                 let next = NextFailure { op: *op, path_contains: path_contains.clone() };
                 Action::Fail { next, for_ms: log(for_ms) }
+            }
+            ActionDistribution::FailOneOf { ops, paths, for_ms } => {
+                let for_ms = log(for_ms);
+                let (op, path) = (ops[stream.index(ops.len())], &paths[stream.index(paths.len())]);
+                Action::Fail { next: NextFailure { op, path_contains: path.clone() }, for_ms }
+            }
+            ActionDistribution::DelayResponses { api_keys, ms, for_ms } => {
+                let (ms, for_ms) = (log(ms), log(for_ms));
+                link(
+                    LinkFault::DelayResponses { api_key: api_keys[stream.index(api_keys.len())], ms },
+                    for_ms,
+                )
             }
             ActionDistribution::Cut { for_ms } => link(LinkFault::Cut, log(for_ms)),
             ActionDistribution::CutInbound { for_ms } => link(LinkFault::CutInbound, log(for_ms)),

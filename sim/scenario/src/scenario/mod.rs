@@ -13,6 +13,7 @@ pub mod distribution;
 #[doc(hidden)]
 pub mod dynamic_quorum;
 mod environment;
+mod event_rates;
 mod extremes;
 pub mod fault;
 mod fault_distribution;
@@ -26,8 +27,11 @@ mod schedulers;
 pub mod security;
 mod stalls;
 pub mod swarm;
+mod swarm_aim;
 mod swarm_faults;
 pub mod transactions;
+#[doc(hidden)]
+pub mod variation;
 pub mod workload;
 
 pub use audits::Audit;

@@ -130,6 +130,7 @@ impl Swarm {
     pub fn sample(&self, seed: u64) -> Result<Scenario, String> {
         let features = self.features(seed);
         let scenario = self.compose(seed, &features).and_then(|distribution| distribution.try_sample(seed));
+        let scenario = scenario.map(super::swarm_aim::aim);
         scenario.map_err(|why| format!("swarm seed {seed} ({}): {why}", features.join(", ")))
     }
 

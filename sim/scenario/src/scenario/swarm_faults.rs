@@ -1,7 +1,8 @@
 //! Chooses triggers for the swarm's faults, and chains faults to each other.
 //!
 //! Most bugs need a fault within milliseconds of a particular step, often followed by a second fault. A
-//! random time rarely hits such a step, so most faults wait for a broker event instead.
+//! random time rarely hits such a step, so most faults wait for a broker event instead. Once the scenario is
+//! sampled, `swarm_aim` replaces the events that it will not have.
 
 use super::distribution::PERCENT;
 use sim_runtime::random::Stream;
@@ -30,7 +31,7 @@ const EVENTS: &[(&str, i64)] = &[
     ("left", 2),
 ];
 
-/// The number of leading [`EVENTS`] that every node emits soon after any fault.
+/// The number of leading [`EVENTS`] that can follow soon after a fault.
 const COMMON_EVENTS: usize = 10;
 
 /// Maximum number of faults chained behind one fault.

@@ -1,0 +1,66 @@
+//! The names of counts. Faults, events and clients have the names that a scenario's JSON gives them.
+
+use serde::Serialize;
+use serde_json::Value;
+use sim_checkers::checkers::{Checkers, Expected, RuleCount, Usage};
+use sim_scenario::scenario::{Action, ClientKind, EventKind, Fault, Trigger};
+use std::collections::BTreeSet;
+
+/// The error of a response in which every error code is 0.
+pub const SUCCESS: &str = "None";
+/// The trigger of a fault that waits for no event.
+pub const TIMED: &str = "time";
+
+/// The APIs that brokers or controllers serve.
+pub fn apis() -> BTreeSet<String> {
+    let served = protocol::supported().iter().chain(protocol::supported_by_controllers());
+    served.map(|api| format!("{:?}", api.key)).collect()
+}
+
+/// The kinds of events that can trigger a fault.
+pub fn event_kinds() -> Vec<String> {
+    EventKind::ALL.iter().map(variant).collect()
+}
+
+/// The rules of all checkers.
+pub fn rules() -> Vec<String> {
+    let expected = Expected { budget: Usage::default(), voters: 1, calm: true, sound: true };
+    Checkers::of_simulation(&expected).rule_counts().iter().map(rule).collect()
+}
+
+pub(super) fn rule(count: &RuleCount) -> String {
+    format!("{}/{}", count.checker, count.rule.name())
+}
+
+pub(super) fn fault(fault: &Fault) -> String {
+    let action = match &fault.action {
+        Action::Clock { fault, .. } => format!("clock.{}", variant(fault)),
+        Action::Disk { fault, .. } => format!("disk.{}", variant(fault)),
+        Action::Fail { next, .. } => format!("fail.{}", variant(&next.op)),
+        Action::Link { fault, .. } => format!("link.{}", variant(fault)),
+        Action::Peers { fault, .. } => format!("peers.{}", variant(fault)),
+        action => variant(action),
+    };
+    match &fault.trigger {
+        Trigger::At(_) => format!("{action}/{TIMED}"),
+        Trigger::Event { kind, since: None, during: None, .. } => format!("{action}/{}", variant(kind)),
+        Trigger::Event { kind, .. } => format!("{action}/chained.{}", variant(kind)),
+    }
+}
+
+pub(super) fn client(kind: &ClientKind) -> String {
+    match kind {
+        ClientKind::Auditor { audit, .. } => format!("auditor.{}", variant(audit)),
+        ClientKind::Transactional(client) => format!("transactional.{}", variant(client)),
+        kind => variant(kind),
+    }
+}
+
+/// The name of an enum's variant in JSON.
+pub(super) fn variant(value: &impl Serialize) -> String {
+    match serde_json::to_value(value).expect("a scenario is plain data") {
+        Value::String(name) => name,
+        Value::Object(tagged) => tagged.into_iter().map(|(name, _)| name).collect(),
+        other => unreachable!("{other} is not a variant of an enum"),
+    }
+}
