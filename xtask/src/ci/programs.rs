@@ -10,6 +10,8 @@ use std::process::Command;
 /// match. Use `cargo xtask simulate` to search for bugs.
 const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
+/// Further seeds of the swarm, so that every API, kind of client, fault and checker takes effect.
+const SWARM: [&str; 3] = ["swarm", "--seeds", "1..150"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
@@ -93,8 +95,16 @@ pub(super) fn compare_with_kafka(checks: &mut Checks) -> Outcome {
     })
 }
 
+/// Runs fixed seeds, and fails if a run fails or if a part of the simulator has no effect in any run.
 pub(super) fn simulation(_: &mut Checks) -> Outcome {
-    simulate::call(&builds::directory().join("tidemark-sim"), SIMULATION.map(String::from).to_vec())
+    let binary = builds::directory().join("tidemark-sim");
+    let call =
+        |args: &[&[&str]]| simulate::call(&binary, args.concat().into_iter().map(String::from).collect());
+    let results = |name| cargo::target_dir().join("simulate").join(name).display().to_string();
+    let (all, swarm) = (results("ci-all.jsonl"), results("ci-swarm.jsonl"));
+    call(&[&SIMULATION, &["--results", &all]])?;
+    call(&[&SWARM, &["--results", &swarm]])?;
+    call(&[&["merge", "--require-effects", &all, &swarm]])
 }
 
 /// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.

@@ -14,11 +14,14 @@ use std::path::PathBuf;
 pub(super) enum Command {
     /// Search the swarm and all scenarios for a failure, then shrink it and write a report
     Hunt(HuntArguments),
-    /// Sum up the results of several hunts, and list their failures
+    /// Sum up the results of several hunts, and list their failures and what they never reached
     Merge {
-        /// Files that `hunt --results` wrote
+        /// Files that `hunt --results` or `run --results` wrote
         #[arg(required = true)]
         files: Vec<PathBuf>,
+        /// Also fail if an API, a kind of client, a fault or a checker never took effect
+        #[arg(long)]
+        require_effects: bool,
     },
     /// Run many seeds of a scenario, or run one seed or JSON file and print its timeline
     Run(Arguments),
@@ -83,6 +86,9 @@ pub(super) struct Arguments {
     /// Record the totals in scenarios/COVERAGE.md
     #[arg(long, help_heading = MANY)]
     pub ledger: bool,
+    /// Write one JSON line per seed to this file, for `merge`
+    #[arg(long, value_name = "FILE", help_heading = MANY)]
+    pub results: Option<PathBuf>,
     /// Stop at the first failure
     #[arg(long, help_heading = MANY)]
     pub until_failure: bool,
@@ -130,7 +136,7 @@ pub(super) struct HuntArguments {
     /// Do not shrink the failure or write a report
     #[arg(long)]
     pub no_shrink: bool,
-    /// Continue after a failure. Only the first failure is shrunk, at the end
+    /// Continue after a failure, and group the failures by cause. Only the first is shrunk, at the end
     #[arg(long)]
     pub keep_going: bool,
     /// Leave a feature out of the swarm. Can be repeated

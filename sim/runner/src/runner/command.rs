@@ -23,7 +23,7 @@ pub fn main(broker: Main) -> ExitCode {
         Ok(Command::TraceWorker) => traces::serve(broker),
         Ok(Command::CheckHistory { file }) => history::check(&file),
         Ok(Command::Hunt(arguments)) => hunt::run(&arguments),
-        Ok(Command::Merge { files }) => results::merge(&files),
+        Ok(Command::Merge { files, require_effects }) => results::merge(&files, require_effects),
         Ok(Command::Worker) => worker::serve(broker),
         Err(help) if !help.use_stderr() => help.exit(),
         // Invalid arguments exit with 1 like every other failure, not with clap's 2.
@@ -78,6 +78,7 @@ fn plan(arguments: &Arguments) -> Plan {
         until: arguments.invariants.clone(),
         until_failure: arguments.until_failure,
         ledger: arguments.ledger,
+        results: arguments.results.clone(),
         keep: PathBuf::from(&arguments.keep),
     }
 }

@@ -1,23 +1,25 @@
-//! The `hunt` command: runs the swarm and the named scenarios until one fails or the time is up.
+//! The `hunt` command: runs the swarm, the named scenarios and variations of both, until a run fails or the
+//! time is up.
+
+mod corpus;
+mod sources;
 
 use super::arguments::HuntArguments;
-use super::one::SeedResult;
-use super::results::Tally;
+use super::results::{ResultsFile, Tally};
 use super::schedule::Schedule;
-use super::source::{self, Source};
-use super::worker::{HANGS, Worker};
-use super::{all, many, shrink};
+use super::worker::HANGS;
+use super::{many, shrink};
+use corpus::Corpus;
 use sim_scenario::scenario::Scenario;
-use std::fs::File;
-use std::io::{IsTerminal, Write};
+use sim_scenario::scenario::variation::Actions;
+use sources::{Run, Sources};
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 const DEFAULT_MINUTES: f64 = 5.0;
-/// The swarm's share of the processor time. The named scenarios share the rest by weight.
-const SWARM_SHARE: f64 = 0.5;
 /// Time limit for shrinking a failure, in minutes.
 const SHRINK_MINUTES: f64 = 2.0;
 /// Interval between progress lines when the output is not a terminal.
@@ -29,7 +31,9 @@ struct Hunt<'a> {
     began: Instant,
     schedule: Schedule,
     tally: Tally,
-    results: File,
+    results: ResultsFile,
+    corpus: Arc<Corpus>,
+    /// The scenario of the first run that failed.
     first_failure: Option<Scenario>,
     /// Whether a worker thread has met an error, so that the others stop too.
     aborted: bool,
@@ -38,39 +42,28 @@ struct Hunt<'a> {
 
 /// Runs a hunt. Returns an error if a run fails.
 pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
-    let mut swarm = source::swarm()?;
-    arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
-    arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
-    let (mut named, only) = (all()?, &arguments.only);
-    if let Some(unknown) = only.iter().find(|name| named.iter().all(|it| it.name != **name)) {
-        return Err(format!("the hunt has no scenario {unknown:?}"));
-    }
-    named.retain(|it| only.is_empty() || only.contains(&it.name));
-    let mut scope = format!("{} scenarios", named.len());
-    let mut weights = shares(&named.iter().map(|it| it.hunt_weight.get().into()).collect::<Vec<f64>>());
-    let mut sources: Vec<Source> =
-        [Source::Swarm(swarm)].into_iter().chain(named.into_iter().map(Source::from)).collect();
-    if only.is_empty() {
-        scope.insert_str(0, "the swarm and ");
-    } else {
-        sources.remove(0);
-        weights.remove(0);
-    }
     let from =
         arguments.from.unwrap_or_else(|| if arguments.shard.is_some() { 0 } else { seed_from_clock() });
+    let shard = arguments.shard.unwrap_or((0, 1));
+    // A variation must not add a fault that `--without` has removed.
+    let corpus =
+        Arc::new(Corpus::new(if arguments.without.is_empty() { Actions::Any } else { Actions::Own }));
+    let sources = Sources::select(arguments, from.wrapping_add(shard.0), &corpus)?;
+    let weights: Vec<f64> = sources.all.iter().map(|(_, share)| *share).collect();
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let results_path = arguments.results.clone().unwrap_or_else(|| arguments.keep.join("results.jsonl"));
     let hunt = Mutex::new(Hunt {
         arguments,
         began: Instant::now(),
-        schedule: Schedule::new(&weights, from, arguments.shard.unwrap_or((0, 1))),
+        schedule: Schedule::new(&weights, from, shard),
         tally: Tally::default(),
-        results: create(&results_path)?,
+        results: ResultsFile::create(&results_path)?,
+        corpus,
         first_failure: None,
         aborted: false,
         next_progress: LOG_INTERVAL,
     });
-    println!("hunting in {scope}, from seed {from}, with {jobs} workers");
+    println!("hunting in {}, from seed {from}, with {jobs} workers", sources.description);
     std::thread::scope(|scope| {
         let work = || work(&sources, &hunt).inspect_err(|_| lock(&hunt).aborted = true);
         let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
@@ -78,10 +71,15 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     })?;
     let hunt = hunt.into_inner().unwrap_or_else(PoisonError::into_inner);
     clear_progress();
-    println!("{}", hunt.tally);
+    if arguments.keep_going || hunt.tally.failures.is_empty() {
+        hunt.tally.print();
+    } else {
+        // A hunt that has stopped early has not reached much, and the lists would hide its failure.
+        println!("{}", hunt.tally);
+    }
     println!("results: {}", results_path.display());
     // Each further run of a scenario that hangs would take the whole time limit.
-    let mut violations = hunt.tally.failures.iter().take(1).flat_map(|failure| &failure.violations);
+    let mut violations = hunt.tally.failures.iter().take(1).flat_map(|failure| &failure.result.violations);
     let hangs = violations.any(|violation| violation.what.starts_with(HANGS));
     if let Some(scenario) = hunt.first_failure.filter(|_| !arguments.no_shrink && !hangs) {
         explain(scenario, &arguments.keep)?;
@@ -89,35 +87,26 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     hunt.tally.verdict()
 }
 
-/// The shares of the processor time: the swarm's, then those of the named scenarios with these weights.
-fn shares(weights: &[f64]) -> Vec<f64> {
-    let total: f64 = weights.iter().sum();
-    [SWARM_SHARE]
-        .into_iter()
-        .chain(weights.iter().map(|weight| (1.0 - SWARM_SHARE) * weight / total))
-        .collect()
-}
-
 fn lock<'a, 'b>(hunt: &'a Mutex<Hunt<'b>>) -> MutexGuard<'a, Hunt<'b>> {
     hunt.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn work(sources: &[Source], hunt: &Mutex<Hunt<'_>>) -> Result<(), String> {
-    let mut worker = Worker::fresh();
+fn work(sources: &Sources, hunt: &Mutex<Hunt<'_>>) -> Result<(), String> {
     loop {
         let Some((index, seed)) = lock(hunt).next() else { return Ok(()) };
-        let scenario = sources[index].sample(seed)?;
-        let result = worker.run(&scenario)?;
+        let run = sources.all[index].0.run(seed)?;
         let mut hunt = lock(hunt);
-        hunt.schedule.finished(index, result.cpu_nanos);
-        hunt.record(&sources[index], scenario, result)?;
+        hunt.schedule.finished(index, run.as_ref().map_or(0, |run| run.counted.result.cpu_nanos));
+        if let Some(run) = run {
+            hunt.record(run)?;
+        }
     }
 }
 
 impl Hunt<'_> {
     /// The next source and seed, unless the hunt is over.
     fn next(&mut self) -> Option<(usize, u64)> {
-        let failed = self.first_failure.is_some() && !self.arguments.keep_going;
+        let failed = !self.tally.failures.is_empty() && !self.arguments.keep_going;
         (!failed && !self.aborted && self.progress() < 1.0).then(|| self.schedule.next())
     }
 
@@ -133,22 +122,23 @@ impl Hunt<'_> {
         }
     }
 
-    fn record(&mut self, source: &Source, scenario: Scenario, result: SeedResult) -> Result<(), String> {
-        let line = serde_json::to_string(&result).expect("a result is plain data") + "\n";
-        self.results
-            .write_all(line.as_bytes())
-            .map_err(|error| format!("cannot write the results: {error}"))?;
-        if !result.violations.is_empty() {
+    fn record(&mut self, Run { mut counted, scenario }: Run) -> Result<(), String> {
+        let observed = counted.observed.take();
+        if !counted.result.violations.is_empty() {
             clear_progress();
-            println!("{}", result.describe_failure());
-            source.features(result.seed).inspect(|line| println!("{line}"));
-            println!(
-                "  replay: cargo xtask simulate {}",
-                many::keep(&scenario, &self.arguments.keep)?.display()
-            );
-            self.first_failure.get_or_insert(scenario);
+            println!("{}", counted.describe_failure());
+            if let Some(scenario) = &scenario {
+                counted.kept = Some(many::keep(scenario, &self.arguments.keep)?.display().to_string());
+            }
+            println!("  replay: {}", counted.replay_command());
+            if self.tally.failures.is_empty() {
+                self.first_failure = scenario;
+            }
+        } else if let Some((scenario, observed)) = scenario.zip(observed) {
+            self.corpus.add(scenario, &counted, observed);
         }
-        self.tally.add(result);
+        self.results.write(&counted)?;
+        self.tally.add(counted);
         let line = format!("{:3.0} % {}", 100.0 * self.progress().min(1.0), self.tally);
         if std::io::stderr().is_terminal() {
             eprint!("\r\x1b[K{line}");
@@ -169,11 +159,6 @@ fn clear_progress() {
 /// A first seed that no earlier hunt has used: a hunt runs far fewer than 1,000 seeds a second.
 fn seed_from_clock() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
-}
-
-fn create(path: &Path) -> Result<File, String> {
-    let dir = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    dir.and_then(|()| File::create(path)).map_err(|error| format!("{}: {error}", path.display()))
 }
 
 /// Shrinks a failure and writes its report.

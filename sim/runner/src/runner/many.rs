@@ -4,8 +4,9 @@
 //! scenario. A job keeps its long-lived worker for all its runs, so `--twice` also finds state that one
 //! scenario leaks into another.
 
-use super::one::{SeedResult, panicked};
+use super::one::{CountedResult, SeedResult, panicked};
 use super::queue::{Completed, Queue, RunId};
+use super::results::ResultsFile;
 use super::source::Source;
 use super::totals::Totals;
 use super::worker::{HEAVY_SEED_MAX, SEED_MAX, Worker};
@@ -36,6 +37,8 @@ pub struct Plan {
     pub until_failure: bool,
     /// Record the totals in `scenarios/COVERAGE.md`.
     pub ledger: bool,
+    /// The file for one JSON line per seed.
+    pub results: Option<PathBuf>,
     /// Where failing scenarios are kept.
     pub keep: PathBuf,
 }
@@ -79,7 +82,7 @@ impl Suite {
 }
 
 /// Runs a scenario with a timeout.
-type Execute = Box<dyn FnMut(&Scenario, Duration) -> Result<SeedResult, String>>;
+type Execute = Box<dyn FnMut(&Scenario, Duration) -> Result<CountedResult, String>>;
 
 /// The workers of one job.
 struct Workers {
@@ -90,16 +93,20 @@ struct Workers {
 impl Workers {
     fn processes() -> Workers {
         let execute = |mut worker: Worker| -> Execute {
-            Box::new(move |scenario, timeout| worker.run_with_timeout(scenario, timeout))
+            Box::new(move |scenario, timeout| worker.run_counted(scenario, timeout))
         };
         Workers { fresh: execute(Worker::fresh()), long_lived: execute(Worker::long_lived()) }
     }
 
     fn run(&mut self, suite: &Suite, number: u64, twice: bool) -> Result<Run, String> {
         let scenario = suite.scenario(number)?;
-        let mut result = (self.fresh)(&scenario, suite.timeout())?;
+        let mut counted = CountedResult { observed: None, ..(self.fresh)(&scenario, suite.timeout())? };
+        if let Suite::Seeds(source) = suite {
+            counted.features = source.features(number);
+        }
         if twice {
-            let again = (self.long_lived)(&scenario, suite.timeout())?;
+            let (result, again) =
+                (&mut counted.result, (self.long_lived)(&scenario, suite.timeout())?.result);
             if again.hash != result.hash {
                 let what = format!(
                     "nondeterministic run: hashes {} and {} differ between two processes",
@@ -109,14 +116,14 @@ impl Workers {
             }
             result.cpu_nanos += again.cpu_nanos;
         }
-        Ok(Run { scenario, result })
+        Ok(Run { scenario, counted })
     }
 }
 
 /// A completed run.
 struct Run {
     scenario: Scenario,
-    result: SeedResult,
+    counted: CountedResult,
 }
 
 /// Runs the suites and prints their results in order. Returns the number of failed runs.
@@ -134,6 +141,7 @@ fn run_with(
         suites,
         plan,
         print,
+        results: plan.results.as_deref().map(ResultsFile::create).transpose()?,
         queue: Queue::new(suites.iter().map(|suite| suite.numbers(plan)).collect()),
         states: suites.iter().map(|_| SuiteState::default()).collect(),
         aborted: false,
@@ -162,6 +170,7 @@ struct Progress<'a> {
     suites: &'a [Suite],
     plan: &'a Plan,
     print: &'a mut (dyn FnMut(&str) + Send),
+    results: Option<ResultsFile>,
     queue: Queue<Run>,
     /// One for each suite.
     states: Vec<SuiteState>,
@@ -190,12 +199,17 @@ impl Progress<'_> {
     /// Applies the plan's limits at once, although the result may have to wait for earlier ones.
     fn complete(&mut self, id: RunId, mut run: Run) {
         if let Suite::Seeds(_) = self.suites[id.suite] {
-            run.result.violations.retain(|violation| !run.scenario.expected.contains(&violation.invariant));
+            run.counted
+                .result
+                .violations
+                .retain(|violation| !run.scenario.expected.contains(&violation.invariant));
             let SuiteState { began, totals, .. } = &mut self.states[id.suite];
-            totals.add(&run.result);
+            totals.add(&run.counted.result);
             totals.wall_s = began.map_or(0.0, |began| began.elapsed().as_secs_f64());
             let minutes = totals.cpu_nanos as f64 / 60e9;
-            if self.plan.stops_at(&run.result) || self.plan.minutes.is_some_and(|limit| minutes >= limit) {
+            if self.plan.stops_at(&run.counted.result)
+                || self.plan.minutes.is_some_and(|limit| minutes >= limit)
+            {
                 self.queue.stop(id.suite);
             }
         }
@@ -207,7 +221,7 @@ impl Progress<'_> {
         while let Some(completed) = self.queue.pop_completed() {
             match completed {
                 Completed::Run(id, run) => match &self.suites[id.suite] {
-                    Suite::Seeds(source) => self.report_seed(id, source, &run)?,
+                    Suite::Seeds(_) => self.report_seed(id, &run)?,
                     Suite::Regressions(files) => self.report_regression(id, &files[id.number as usize], &run),
                 },
                 Completed::Suite(index) => self.report_suite(index)?,
@@ -216,14 +230,16 @@ impl Progress<'_> {
         Ok(())
     }
 
-    fn report_seed(&mut self, id: RunId, source: &Source, run: &Run) -> Result<(), String> {
+    fn report_seed(&mut self, id: RunId, run: &Run) -> Result<(), String> {
+        if let Some(results) = &mut self.results {
+            results.write(&run.counted)?;
+        }
         let Progress { plan, print, states, .. } = self;
-        let (result, seed) = (&run.result, id.number);
+        let (result, seed) = (&run.counted.result, id.number);
         if let Some(first) = result.violations.first() {
             let path = keep(&run.scenario, &plan.keep)?;
-            print(&result.describe_failure());
-            source.features(seed).inspect(|line| print(line));
-            print(&format!("  replay: cargo xtask simulate {} --seed {seed}", result.name));
+            print(&run.counted.describe_failure());
+            print(&format!("  replay: {}", run.counted.replay_command()));
             print(&format!("  scenario: {}", path.display()));
             if plan.stops_at(result) {
                 print(&format!("KILLED by seed {seed} after {} seeds", seed - plan.seeds.start + 1));
@@ -238,7 +254,7 @@ impl Progress<'_> {
     }
 
     fn report_regression(&mut self, id: RunId, file: &Path, run: &Run) {
-        if let Some(failure) = regressions::describe_failure(file, &run.scenario, &run.result) {
+        if let Some(failure) = regressions::describe_failure(file, &run.scenario, &run.counted.result) {
             (self.print)(&failure);
             self.states[id.suite].failures += 1;
         }

@@ -21,6 +21,7 @@ fn run_suites(
         until: Vec::new(),
         until_failure: false,
         ledger: false,
+        results: None,
         keep: dir.path().into(),
     };
     change(&mut plan);
@@ -42,7 +43,7 @@ fn worker(mut change: impl FnMut(&mut SeedResult) + 'static) -> Execute {
         let mut result = SeedResult::empty(scenario.name.clone(), scenario.seed);
         result.hash = format!("hash-of-{}", scenario.name);
         change(&mut result);
-        Ok(result)
+        Ok(result.into())
     })
 }
 

@@ -3,6 +3,8 @@
 mod arguments;
 mod command;
 mod coverage;
+mod effects;
+mod failure_groups;
 mod history;
 mod hunt;
 mod many;

@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::{Usage, Violation};
+use sim_harness::counts::{Counts, Effects};
 use sim_harness::harness::{self, Completions, Main};
 use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::run_seed;
 use sim_scenario::scenario::Scenario;
+use sim_scenario::scenario::variation::{self, Observed};
 use std::time::Instant;
 
 /// The result of one seed, as a worker reports it.
@@ -33,40 +35,95 @@ pub struct SeedResult {
     pub info: u64,
 }
 
+/// A result with what took effect in its run. In JSON, its fields follow those of the result.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CountedResult {
+    #[serde(flatten)]
+    pub result: SeedResult,
+    /// The file in which a hunt has kept the scenario of a failed run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<String>,
+    /// The features of a swarm seed or of its variation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub features: Vec<String>,
+    /// Empty after a panic.
+    #[serde(default)]
+    pub counts: Counts,
+    /// A worker reports this to its hunt, and results files leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed: Option<Observed>,
+}
+
+impl From<SeedResult> for CountedResult {
+    fn from(result: SeedResult) -> CountedResult {
+        CountedResult { result, kept: None, features: Vec::new(), counts: Counts::default(), observed: None }
+    }
+}
+
+impl CountedResult {
+    /// Whether a hunt has made the scenario from that of another run.
+    pub fn is_variation(&self) -> bool {
+        variation::source(&self.result.name) != self.result.name
+    }
+
+    /// The lines that name the seed, its violations and its features.
+    pub fn describe_failure(&self) -> String {
+        let mut text = self.result.describe_failure();
+        if !self.features.is_empty() {
+            text += &format!("\n  features: {}", printable(&self.features.join(", ")));
+        }
+        text
+    }
+
+    /// The command that repeats the run.
+    pub fn replay_command(&self) -> String {
+        match &self.kept {
+            Some(path) => format!("cargo xtask simulate {}", printable(path)),
+            None => format!(
+                "cargo xtask simulate {} --seed {}",
+                self.result.name.escape_debug(),
+                self.result.seed
+            ),
+        }
+    }
+}
+
 /// Runs a scenario. A panic becomes a violation if panics unwind; otherwise it aborts the process.
-pub fn run(scenario: &Scenario, broker: Main, timeline: Option<Timeline>) -> SeedResult {
+pub fn run(scenario: &Scenario, broker: Main, timeline: Option<Timeline>) -> CountedResult {
     let (cpu, wall) = (process_cpu_nanos(), Instant::now());
     let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
-    let run = run_seed(seed, params, move |world| harness::run(world, owned, broker, timeline));
+    let run = run_seed(seed, params, move |world| harness::run_counted(world, owned, broker, timeline));
     let cpu_nanos = match (cpu, process_cpu_nanos()) {
         (Some(before), Some(after)) => after.saturating_sub(before),
         _ => wall.elapsed().as_nanos() as u64,
     };
     match run {
         Ok(finished) => {
-            let Completions { ok, fail, info } = finished.value.completions;
-            SeedResult {
-                hash: format!("{}-{}", finished.hash, finished.value.history),
-                violations: finished.value.violations,
+            let (outcome, Effects { counts, observed }) = finished.value;
+            let Completions { ok, fail, info } = outcome.completions;
+            let result = SeedResult {
+                hash: format!("{}-{}", finished.hash, outcome.history),
+                violations: outcome.violations,
                 sim_nanos: finished.sim_nanos,
                 cpu_nanos,
-                peak: finished.value.peak,
+                peak: outcome.peak,
                 ok,
                 fail,
                 info,
                 ..SeedResult::empty(name, seed)
-            }
+            };
+            CountedResult { counts, observed: Some(observed), ..result.into() }
         }
         Err(failure) => {
             let violations = vec![panicked(failure.message)];
-            SeedResult { violations, cpu_nanos, ..SeedResult::empty(name, seed) }
+            SeedResult { violations, cpu_nanos, ..SeedResult::empty(name, seed) }.into()
         }
     }
 }
 
 /// Escapes the control characters that a terminal would interpret, apart from line breaks.
-fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     let escaped = |c: char| if c.is_control() && c != '\n' { c.escape_debug().to_string() } else { c.into() };
     text.chars().map(escaped).collect()
 }

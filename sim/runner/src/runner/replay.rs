@@ -17,8 +17,8 @@ pub(super) fn run(scenario: &Scenario, broker: Main, whole: bool) -> Result<(), 
     print(&format!("{name} seed {seed}: {} faults, {} clients\n", faults.len(), clients.len()));
     print(text::LEGEND);
     let (summary, violations) = if whole {
-        let result = one::run(scenario, broker, Some(Timeline::new(|line| print(&format!("{line}\n")))));
-        let one::SeedResult { hash, sim_nanos, cpu_nanos, ok, fail, info, violations, .. } = result;
+        let counted = one::run(scenario, broker, Some(Timeline::new(|line| print(&format!("{line}\n")))));
+        let one::SeedResult { hash, sim_nanos, cpu_nanos, ok, fail, info, violations, .. } = counted.result;
         (Some(Summary { hash, sim_nanos, cpu_nanos, ok, fail, info }), violations)
     } else {
         let recording = Recording::read(traces::run(scenario)?)?;

@@ -133,7 +133,7 @@ pub(super) fn compare(comparison: &Comparison) -> Result<(), String> {
 }
 
 /// Creates a file and its directory.
-fn create(path: &Path) -> Result<File, String> {
+pub(super) fn create(path: &Path) -> Result<File, String> {
     let directory = path.parent().map_or(Ok(()), std::fs::create_dir_all);
     directory.and_then(|()| File::create(path)).map_err(|e| format!("{}: {e}", path.display()))
 }

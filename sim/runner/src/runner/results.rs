@@ -1,10 +1,28 @@
 //! The results of hunts: totals, the files of JSON lines, and the `merge` command.
 
-use super::one::SeedResult;
+use super::effects::Effects;
+use super::one::CountedResult;
+use super::{failure_groups, source};
 use sim_scenario::scenario::swarm::SWARM;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+/// A file that gets one JSON line per run.
+pub(super) struct ResultsFile(File);
+
+impl ResultsFile {
+    pub(super) fn create(path: &Path) -> Result<ResultsFile, String> {
+        super::report::create(path).map(ResultsFile)
+    }
+
+    pub(super) fn write(&mut self, run: &CountedResult) -> Result<(), String> {
+        let line = serde_json::to_string(run).expect("a result is plain data") + "\n";
+        self.0.write_all(line.as_bytes()).map_err(|error| format!("cannot write the results: {error}"))
+    }
+}
 
 /// The sum of many runs.
 #[derive(Debug, Default)]
@@ -13,20 +31,34 @@ pub(super) struct Tally {
     swarm_runs: u64,
     sim_nanos: u128,
     pub(super) cpu_nanos: u128,
-    pub(super) failures: Vec<SeedResult>,
+    pub(super) failures: Vec<CountedResult>,
+    effects: Effects,
     /// Why result files are incomplete in a way that may hide a failure.
     gaps: Vec<String>,
 }
 
 impl Tally {
-    pub(super) fn add(&mut self, result: SeedResult) {
+    pub(super) fn add(&mut self, run: CountedResult) {
+        let result = &run.result;
+        self.effects.add(&run);
         self.runs += 1;
         self.swarm_runs += u64::from(result.name == SWARM);
         self.sim_nanos += u128::from(result.sim_nanos);
         self.cpu_nanos += u128::from(result.cpu_nanos);
         if !result.violations.is_empty() {
-            self.failures.push(result);
+            self.failures.push(run);
         }
+    }
+
+    /// Prints what took effect, the causes of the failures, and the totals.
+    pub(super) fn print(&self) {
+        // Results can be merged on a machine without the scenario files.
+        let swarm = source::swarm().inspect_err(|why| eprintln!("warning: cannot list the features: {why}"));
+        let features: Vec<String> =
+            swarm.iter().flat_map(|it| it.feature_names()).map(str::to_owned).collect();
+        let causes = failure_groups::describe(&self.failures);
+        self.effects.describe(&features).iter().chain(&causes).for_each(|line| println!("{line}"));
+        println!("{self}");
     }
 
     /// The result of a command: an error if a run failed.
@@ -52,23 +84,28 @@ impl fmt::Display for Tally {
 }
 
 /// Prints the failures and the totals of result files.
-pub(super) fn merge(files: &[PathBuf]) -> Result<(), String> {
+pub(super) fn merge(files: &[PathBuf], require_effects: bool) -> Result<(), String> {
     let mut texts = Vec::new();
     for path in files {
         let text = std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
         texts.push((path.display().to_string(), text));
     }
-    let (tally, warnings) = combine(&texts)?;
+    let (mut tally, warnings) = combine(&texts)?;
     warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    for failure in &tally.failures {
+    for failure in &mut tally.failures {
+        // The kept file may be on another machine, but a variation has no other replay.
+        if !failure.is_variation() {
+            failure.kept = None;
+        }
         println!("{}", failure.describe_failure());
-        println!("  replay: cargo xtask simulate {} --seed {}", failure.name.escape_debug(), failure.seed);
+        println!("  replay: {}", failure.replay_command());
     }
-    if tally.failures.iter().any(|failure| failure.name == SWARM) {
+    if tally.failures.iter().any(|failure| failure.result.name == SWARM) {
         println!("after a hunt with --without, replay the JSON file that the hunt kept instead");
     }
-    println!("{tally}");
-    tally.verdict()
+    tally.print();
+    tally.verdict()?;
+    if require_effects { tally.effects.require_all() } else { Ok(()) }
 }
 
 /// Sums up files, given as name and text. A run that several files have counts once. Also returns warnings.
@@ -79,13 +116,15 @@ fn combine(files: &[(String, String)]) -> Result<(Tally, Vec<String>), String> {
         let (before, mut repeated, mut changed) = (tally.runs, 0, 0);
         let lines = text.trim_start_matches('\u{feff}').split_inclusive('\n').enumerate();
         for (index, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
-            match serde_json::from_str::<SeedResult>(line) {
+            match serde_json::from_str::<CountedResult>(line) {
                 // The hash is part of the key: two builds may give different results for one seed.
-                Ok(result) if seen.insert((result.name.clone(), result.seed, result.hash.clone())) => {
-                    if !seeds.insert((result.name.clone(), result.seed)) {
+                Ok(run)
+                    if seen.insert((run.result.name.clone(), run.result.seed, run.result.hash.clone())) =>
+                {
+                    if !seeds.insert((run.result.name.clone(), run.result.seed)) {
                         changed += 1;
                     }
-                    tally.add(result)
+                    tally.add(run)
                 }
                 Ok(_) => repeated += 1,
                 // The hunt was killed while it wrote this line.

@@ -1,7 +1,7 @@
 //! Tests of merging result files.
 
 use super::*;
-use crate::runner::one::panicked;
+use crate::runner::one::{SeedResult, panicked};
 
 fn line(seed: u64, fails: bool) -> String {
     let violations = fails.then(|| panicked("boom".into())).into_iter().collect();

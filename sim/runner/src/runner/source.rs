@@ -38,11 +38,11 @@ impl Source {
         }
     }
 
-    /// The features of a swarm seed, as a line for a failure report.
-    pub(super) fn features(&self, seed: u64) -> Option<String> {
+    /// The features of a swarm seed.
+    pub(super) fn features(&self, seed: u64) -> Vec<String> {
         match self {
-            Source::Named(_) => None,
-            Source::Swarm(swarm) => Some(format!("  features: {}", swarm.features(seed).join(", "))),
+            Source::Named(_) => Vec::new(),
+            Source::Swarm(swarm) => swarm.features(seed).into_iter().map(str::to_owned).collect(),
         }
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn serve(broker: Main) -> Result<(), String> {
             std::process::exit(1);
         }
     };
-    let result = one::run(&Scenario::from_json(&text)?, broker, Some(Timeline::of_lines(write)));
+    let result = one::run(&Scenario::from_json(&text)?, broker, Some(Timeline::of_lines(write))).result;
     let one::SeedResult { hash, sim_nanos, cpu_nanos, ok, fail, info, .. } = result;
     write(Line::End(Summary { hash, sim_nanos, cpu_nanos, ok, fail, info }));
     Ok(())

@@ -3,7 +3,7 @@
 //! A broker panic aborts the process (see `main`), as in production. The parent knows which scenario the
 //! worker was running.
 
-use super::one::{self, SeedResult, panicked};
+use super::one::{self, CountedResult, SeedResult, panicked};
 use sim_harness::harness::Main;
 use sim_scenario::scenario::Scenario;
 use std::collections::VecDeque;
@@ -67,6 +67,11 @@ impl Worker {
 
     /// Runs a scenario in the worker. A crash or timeout of the worker becomes a violation.
     pub fn run_with_timeout(&mut self, scenario: &Scenario, timeout: Duration) -> Result<SeedResult, String> {
+        Ok(self.run_counted(scenario, timeout)?.result)
+    }
+
+    /// Like [`Worker::run_with_timeout`], with the counts of the run.
+    pub fn run_counted(&mut self, scenario: &Scenario, timeout: Duration) -> Result<CountedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
             None => Process::start(if self.fresh { "." } else { "/" })?,
@@ -95,7 +100,7 @@ impl Worker {
         };
         process.end();
         let violations = vec![panicked(what)];
-        Ok(SeedResult { violations, ..SeedResult::empty(scenario.name.clone(), scenario.seed) })
+        Ok(SeedResult { violations, ..SeedResult::empty(scenario.name.clone(), scenario.seed) }.into())
     }
 }
 

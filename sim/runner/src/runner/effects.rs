@@ -1,0 +1,182 @@
+//! Sums up the counts of many runs, and finds what never took effect.
+
+use super::one::CountedResult;
+use sim_harness::counts::{self, Category, Counts, SUCCESS, TIMED};
+use sim_scenario::scenario::swarm::SWARM;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of errors without any success from which a client's request counts as never taking effect.
+const ERRORS_MIN: u64 = 20;
+/// The number of triggers that the summary names.
+const TRIGGERS_LISTED: usize = 6;
+const LINE_WIDTH: usize = 110;
+
+/// The requests that clients send in order to get an error, as `KIND` or `KIND/API`.
+const MEANT_TO_FAIL: &[&str] = &["auditor.rejections"];
+
+/// What took effect in many runs.
+#[derive(Debug, Default)]
+pub(super) struct Effects {
+    counts: Counts,
+    /// The faults fired and drawn, by kind of source.
+    faults: BTreeMap<&'static str, (u64, u64)>,
+    swarm_seeds: u64,
+    /// The number of swarm seeds with each feature.
+    features: BTreeMap<String, u64>,
+}
+
+/// The things of one kind that never took effect.
+struct Unreached {
+    title: &'static str,
+    names: BTreeSet<String>,
+}
+
+impl Effects {
+    pub(super) fn add(&mut self, run: &CountedResult) {
+        self.counts.merge(&run.counts);
+        let is_swarm = run.result.name == SWARM;
+        let source = match (is_swarm, run.is_variation()) {
+            (true, _) => SWARM,
+            (_, true) => "variations",
+            _ => "named scenarios",
+        };
+        let total = |category| run.counts.of(category).map(|(_, count)| count).sum::<u64>();
+        let (fired, drawn) = self.faults.entry(source).or_default();
+        *fired += total(Category::FaultsFired);
+        *drawn += total(Category::FaultsDrawn);
+        if is_swarm && !run.features.is_empty() {
+            self.swarm_seeds += 1;
+            run.features.iter().for_each(|name| *self.features.entry(name.clone()).or_default() += 1);
+        }
+    }
+
+    /// The lines of the summary. `features` are all that the swarm has.
+    pub(super) fn describe(&self, features: &[String]) -> Vec<String> {
+        if self.counts.is_empty() {
+            return Vec::new();
+        }
+        let mut rates = Vec::from_iter(&self.features);
+        rates.sort_by_key(|(_, seeds)| Reverse(**seeds));
+        let rates =
+            rates.iter().map(|(name, seeds)| format!("{name} {:.1}", percent(**seeds, self.swarm_seeds)));
+        let mut lines = wrapped(&format!("features, in percent of {} swarm seeds", self.swarm_seeds), rates);
+        let unselected =
+            features.iter().filter(|name| self.swarm_seeds > 0 && !self.features.contains_key(*name));
+        let others = [
+            self.unreached("rules never evaluated", counts::rules(), Category::Rules),
+            self.unreached("events never emitted", counts::event_kinds(), Category::Events),
+            Unreached { title: "features never selected", names: unselected.cloned().collect() },
+        ];
+        for Unreached { title, names } in self.required().into_iter().chain(others) {
+            lines.extend(wrapped(title, names.into_iter()));
+        }
+        lines.extend(self.describe_faults());
+        lines
+    }
+
+    /// An error if an API, a client, a fault or a checker never took effect.
+    pub(super) fn require_all(&self) -> Result<(), String> {
+        let lines: Vec<String> =
+            self.required().into_iter().flat_map(|it| wrapped(it.title, it.names.into_iter())).collect();
+        if lines.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("not everything took effect\n{}", lines.join("\n")))
+        }
+    }
+
+    fn required(&self) -> [Unreached; 6] {
+        let kinds = |category| self.counts.of(category).map(|(name, _)| first_part(name).to_owned());
+        let always_fails = |api: &String| {
+            let responses = |name: &str| self.counts.sum(Category::Responses, name);
+            responses(api) > 0 && responses(&format!("{api}/{SUCCESS}")) == 0
+        };
+        let should_succeed =
+            |name: &str| !MEANT_TO_FAIL.contains(&name) && !MEANT_TO_FAIL.contains(&first_part(name));
+        let failing = self
+            .counts
+            .of(Category::ClientErrors)
+            .filter(|(name, errors)| *errors >= ERRORS_MIN && should_succeed(name));
+        let failing = failing.map(|(name, _)| name.to_owned());
+        let checkers = counts::rules().into_iter().map(|rule| first_part(&rule).to_owned());
+        [
+            self.unreached("APIs without a response", counts::apis(), Category::Responses),
+            Unreached {
+                title: "APIs that always failed",
+                names: counts::apis().into_iter().filter(always_fails).collect(),
+            },
+            self.unreached("clients without an effect", kinds(Category::Clients), Category::ClientSuccesses),
+            self.unreached("client requests that always failed", failing, Category::ClientSuccesses),
+            self.unreached("faults that never fired", kinds(Category::FaultsDrawn), Category::FaultsFired),
+            self.unreached("checkers that evaluated no rule", checkers, Category::Rules),
+        ]
+    }
+
+    /// Those of `expected` that have no count in the category.
+    fn unreached(
+        &self,
+        title: &'static str,
+        expected: impl IntoIterator<Item = String>,
+        category: Category,
+    ) -> Unreached {
+        Unreached {
+            title,
+            names: expected.into_iter().filter(|name| self.counts.sum(category, name) == 0).collect(),
+        }
+    }
+
+    fn describe_faults(&self) -> Vec<String> {
+        let mut triggers: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
+        for (name, count) in self.counts.of(Category::FaultsDrawn) {
+            let (fired, drawn) = triggers.entry(name.rsplit('/').next().unwrap_or(name)).or_default();
+            *fired += self.counts.sum(Category::FaultsFired, name);
+            *drawn += count;
+        }
+        let sum = |all: &BTreeMap<&str, (u64, u64)>| {
+            all.values().fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1))
+        };
+        let mut shares = vec![("all", sum(&triggers))];
+        triggers.remove(TIMED);
+        shares.push(("with an event trigger", sum(&triggers)));
+        shares.extend(self.faults.clone());
+        shares.retain(|(_, (_, drawn))| *drawn > 0);
+        let mut missed = Vec::from_iter(triggers.into_iter().filter(|(_, (fired, drawn))| fired < drawn));
+        missed.sort_by_key(|(_, (fired, drawn))| Reverse(drawn - fired));
+        missed.truncate(TRIGGERS_LISTED);
+        let share = |(name, (fired, drawn)): (&str, (u64, u64))| {
+            format!("{name} {fired} of {drawn} ({:.1} %)", percent(fired, drawn))
+        };
+        let mut lines = wrapped("faults fired", shares.into_iter().map(share));
+        lines.extend(wrapped(
+            "faults fired on the triggers that missed most often",
+            missed.into_iter().map(share),
+        ));
+        lines
+    }
+}
+
+fn first_part(name: &str) -> &str {
+    name.split_once('/').map_or(name, |(first, _)| first)
+}
+
+fn percent(part: u64, whole: u64) -> f64 {
+    100.0 * part as f64 / whole as f64
+}
+
+/// A title and its items in lines of limited width, or nothing if there is no item.
+fn wrapped(title: &str, items: impl Iterator<Item = String>) -> Vec<String> {
+    let (mut lines, mut line) = (Vec::new(), format!("{title}:"));
+    for item in items {
+        if line.len() + item.len() + 2 > LINE_WIDTH {
+            lines.push(std::mem::replace(&mut line, " ".to_owned()));
+        }
+        line += &format!(" {},", item.escape_debug());
+    }
+    lines.extend(line.strip_suffix(',').map(str::to_owned));
+    lines
+}
+
+#[cfg(test)]
+#[path = "effects_test.rs"]
+mod tests;

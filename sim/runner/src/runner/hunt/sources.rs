@@ -1,0 +1,92 @@
+//! The sources of a hunt's runs, and their shares of the processor time.
+
+use super::corpus::Corpus;
+use crate::runner::all;
+use crate::runner::arguments::HuntArguments;
+use crate::runner::one::CountedResult;
+use crate::runner::source::{self, Source};
+use crate::runner::worker::{SEED_MAX, Worker};
+use sim_runtime::random::Stream;
+use sim_scenario::scenario::Scenario;
+use std::sync::Arc;
+
+// Shares of the processor time, relative to their sum.
+const SWARM_SHARE: f64 = 55.0;
+const VARIATIONS_SHARE: f64 = 10.0;
+/// The named scenarios divide it by their weights.
+const NAMED_SHARE: f64 = 35.0;
+
+/// Maps the seeds of a hunt to runs.
+pub(super) trait HuntSource: Send + Sync {
+    /// Runs a seed, or returns `None` if the source has nothing to run yet.
+    fn run(&self, seed: u64) -> Result<Option<Run>, String>;
+}
+
+/// A completed run.
+pub(super) struct Run {
+    pub(super) counted: CountedResult,
+    /// What the hunt keeps, shrinks and varies. A run without it is replayed by its name and seed.
+    pub(super) scenario: Option<Scenario>,
+}
+
+impl Run {
+    fn of(scenario: Scenario, features: Vec<String>) -> Result<Run, String> {
+        let counted = CountedResult { features, ..Worker::fresh().run_counted(&scenario, SEED_MAX)? };
+        Ok(Run { counted, scenario: Some(scenario) })
+    }
+}
+
+impl HuntSource for Source {
+    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
+        Run::of(self.sample(seed)?, self.features(seed)).map(Some)
+    }
+}
+
+impl HuntSource for Corpus {
+    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
+        self.variation(seed).map(|(scenario, features)| Run::of(scenario, features)).transpose()
+    }
+}
+
+/// The sources of one hunt.
+pub(super) struct Sources {
+    /// Each source with its share, in the order of their first runs.
+    pub(super) all: Vec<(Arc<dyn HuntSource>, f64)>,
+    pub(super) description: String,
+}
+
+impl Sources {
+    /// The sources that the arguments select. `first_seed` decides the order of the named scenarios.
+    pub(super) fn select(
+        arguments: &HuntArguments,
+        first_seed: u64,
+        corpus: &Arc<Corpus>,
+    ) -> Result<Sources, String> {
+        let (mut named, only) = (all()?, &arguments.only);
+        if let Some(unknown) = only.iter().find(|name| named.iter().all(|it| it.name != **name)) {
+            return Err(format!("the hunt has no scenario {unknown:?}"));
+        }
+        named.retain(|it| if only.is_empty() { !it.covered_by_swarm } else { only.contains(&it.name) });
+        Stream::new(first_seed, "hunt/order").shuffle(&mut named);
+
+        let mut sources = Sources { all: Vec::new(), description: format!("{} scenarios", named.len()) };
+        if only.is_empty() {
+            let mut swarm = source::swarm()?;
+            arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
+            arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
+            sources.description.insert_str(0, "the swarm and ");
+            sources.all.push((Arc::new(Source::Swarm(swarm)), SWARM_SHARE));
+            sources.all.push((corpus.clone(), VARIATIONS_SHARE));
+        }
+        let total: f64 = named.iter().map(|it| f64::from(it.hunt_weight.get())).sum();
+        for distribution in named {
+            let share = NAMED_SHARE * f64::from(distribution.hunt_weight.get()) / total;
+            sources.all.push((Arc::new(Source::from(distribution)), share));
+        }
+        Ok(sources)
+    }
+}
+
+#[cfg(test)]
+#[path = "sources_test.rs"]
+mod tests;
