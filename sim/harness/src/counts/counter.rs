@@ -9,7 +9,7 @@ use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::random::Stream;
 use sim_runtime::runtime::NodeId;
 use sim_scenario::scenario::variation::{EventPosition, Observed, Occurrence};
-use sim_scenario::scenario::{ClientKind, EventKind, Scenario};
+use sim_scenario::scenario::{Audit, ClientKind, EventKind, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The counts of a run in progress.
@@ -180,6 +180,10 @@ impl Counter {
             }
             // A client that the scenario does not list, such as the harness, has the name of its machine.
             let client = scenario.clients.iter().find(|it| it.name == machine.name).map(|it| &it.kind);
+            if let Some(ClientKind::Auditor { audit: Audit::Cleanup, .. }) = client {
+                // It sends no request: it only enables a check of the audit phase.
+                continue;
+            }
             let kind = client.map_or_else(|| machine.name.clone(), names::client);
             counts.add(Category::Clients, &kind, 1);
             if matches!(client, Some(ClientKind::Hostile { .. } | ClientKind::Staller { .. })) {

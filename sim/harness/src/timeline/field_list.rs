@@ -35,7 +35,7 @@ impl<'a> FieldList<'a> {
         match (field, value) {
             (_, Scalar::ErrorCode(0) | Scalar::String([]))
             | ("throttle_time_ms", Scalar::Integer(0))
-            | ("cluster_id" | "node_id" | "host" | "port", _) => {}
+            | ("cluster_id" | "host" | "port", _) => {}
             (_, Scalar::Uuid(id)) if id == Uuid::ZERO || field.ends_with("directory_id") => {}
             (_, Scalar::ErrorCode(code)) => {
                 self.list_name();

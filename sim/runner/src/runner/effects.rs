@@ -13,7 +13,15 @@ const TRIGGERS_LISTED: usize = 6;
 const LINE_WIDTH: usize = 110;
 
 /// The requests that clients send in order to get an error, as `KIND` or `KIND/API`.
-const MEANT_TO_FAIL: &[&str] = &["auditor.rejections"];
+const MEANT_TO_FAIL: &[&str] = &[
+    "auditor.rejections",
+    // Any error but a denial shows that a request was authorized.
+    "auditor.restricted_user",
+    // Only fenced members and members that have left send it.
+    "auditor.groups/Heartbeat",
+    // The marker of an earlier transaction.
+    "transactional.producer/WriteTxnMarkers",
+];
 
 /// What took effect in many runs.
 #[derive(Debug, Default)]

@@ -65,9 +65,9 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         (EventKind::Trimmed, expiries.min(every("log.retention.check.interval.ms")) + deletions / 2.0),
         (EventKind::Cleaned, compactions.min(every("log.cleaner.backoff.ms"))),
         (EventKind::SnapshotTaken, every("metadata.log.max.snapshot.interval.ms")),
-        (EventKind::Left, removals / 8.0),
+        (EventKind::Left, removals / 12.0),
         (EventKind::TransactionAppended, transactions / 4.0),
-        (EventKind::CommitAppended, transactions / 8.0),
+        (EventKind::CommitAppended, transactions / 16.0),
         (EventKind::OffsetsAppended, offset_commits / 16.0),
     ];
     rates.retain(|(_, per_s)| *per_s > 0.0);

@@ -4,14 +4,16 @@
 //! fault: only a restart recovers a log. A fault keeps its kind of event if the seed is expected to have it
 //! before the fault phase ends, and otherwise gets a kind that the seed has. No trigger falls back to a time.
 
-use super::distribution::Range;
+use super::distribution::{PERCENT, Range};
 use super::{Action, DiskFault, EventKind, Fault, LinkFault, Scenario, Trigger, event_rates};
 use sim_runtime::random::Stream;
 
 /// The time that the events after a fault need, in milliseconds.
-const REACTION_MS: u64 = 2_500;
+const REACTION_MS: u64 = 3_000;
 /// A fault waits for at most this share of the steady events that are expected, since faults reduce them.
 const AWAITED_SHARE: f64 = 0.15;
+/// The percentage of seeds to which [`limit_outages`] does not apply.
+const UNLIMITED_PERCENT: u32 = 10;
 
 /// The expected course of a fault. Times are in milliseconds since the fault phase began.
 struct Planned {
@@ -45,11 +47,39 @@ struct Candidate {
 /// Changes the event triggers. A chained fault for which no time is left is not drawn.
 pub(super) fn aim(mut scenario: Scenario) -> Scenario {
     let mut faults = std::mem::take(&mut scenario.faults);
-    // Timed faults come first, because the others may wait for their effects. A parent stays before its chain.
+    let stream = &mut Stream::new(scenario.seed, "swarm/outages");
+    if !stream.chance(UNLIMITED_PERCENT * PERCENT) {
+        limit_outages(&mut faults, scenario.duration_ms, stream);
+    }
+    // Timed faults come first, since others may wait for their effects. A parent stays before its chain.
     faults.sort_by_key(|fault| !matches!(fault.trigger, Trigger::At(_)));
     let mut plan = Plan { scenario: &scenario, rates: event_rates::of(&scenario), faults: Vec::new() };
     let aimed = faults.iter().filter_map(|fault| plan.add(fault.clone(), &faults)).collect();
     Scenario { faults: aimed, ..scenario }
+}
+
+/// Keeps random chains of faults until their outages add up to the fault phase. With many more, the cluster
+/// is unavailable throughout, so it has no events and its clients test nothing.
+fn limit_outages(faults: &mut Vec<Fault>, phase_ms: u64, stream: &mut Stream) {
+    // The names of a chain start with the same two parts, as in `f3.0.then0`.
+    let chain_of = |fault: &Fault| {
+        let mut parts = fault.name.split('.').map(str::to_owned);
+        parts.next().zip(parts.next())
+    };
+    let is_outage = |fault: &&Fault| stops_progress(&fault.action);
+    let mut chains: Vec<_> = faults.iter().filter(is_outage).map(chain_of).filter(Option::is_some).collect();
+    chains.dedup();
+    stream.shuffle(&mut chains);
+    let mut total_ms = 0;
+    for chain in chains {
+        let members = || faults.iter().filter(|fault| chain_of(fault) == chain);
+        if total_ms < phase_ms || members().any(Fault::empties) {
+            let outages = members().filter(is_outage).map(|fault| duration_ms(&fault.action));
+            total_ms += outages.map(|ms| ms.min(phase_ms / 2)).sum::<u64>();
+        } else {
+            faults.retain(|fault| chain_of(fault) != chain);
+        }
+    }
 }
 
 struct Plan<'a> {
