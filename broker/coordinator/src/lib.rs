@@ -25,6 +25,7 @@ pub mod consumer_group;
 mod counts;
 mod deprecated;
 mod describe;
+mod durable;
 mod expiry;
 mod groups;
 mod kind;

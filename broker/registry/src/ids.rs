@@ -44,6 +44,10 @@ impl Ids {
         self.assigned.get(&id).copied()
     }
 
+    pub fn assignments(&self) -> &OrdMap<i32, Assignment> {
+        &self.assigned
+    }
+
     pub fn has_versions(&self) -> bool {
         !self.versions.is_empty()
     }

@@ -19,6 +19,7 @@ mod compatibility;
 mod config;
 mod content;
 mod delete;
+mod durable;
 mod entities;
 mod error;
 mod handle;

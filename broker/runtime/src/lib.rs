@@ -10,6 +10,7 @@ mod file_range;
 mod loggers;
 mod metrics;
 mod net;
+mod replay_check;
 mod task;
 
 pub mod conformance;
@@ -21,6 +22,8 @@ pub use file_range::FileRange;
 pub use loggers::{LogLevel, Loggers};
 pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
 pub use net::{Listener, Stream};
+#[doc(hidden)]
+pub use replay_check::{ReplayCheck, ReplaySource, StateOwner};
 pub use task::{Aborted, Task, YIELD_BYTES, yield_now};
 
 use model::time::Instant;
@@ -98,6 +101,18 @@ pub trait Runtime: Clone + Send + Sync + 'static {
 
     /// Reports an event. It must not block. In production it only updates counters.
     fn observe(&self, event: Event);
+
+    /// Whether the controller and the coordinators compare their state with replays of their records. That
+    /// costs CPU time and memory, but performs no I/O and changes no decision. The result must not change
+    /// while the process runs.
+    #[doc(hidden)]
+    fn checks_replay(&self) -> bool {
+        false
+    }
+
+    /// Reports one such comparison. It must not block.
+    #[doc(hidden)]
+    fn observe_replay(&self, _check: ReplayCheck) {}
 
     /// The current metrics of the process.
     fn figures(&self) -> RuntimeMetrics;

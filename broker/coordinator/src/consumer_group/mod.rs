@@ -15,6 +15,7 @@
 mod assignment;
 mod classic_members;
 mod conversion;
+pub(crate) mod durable;
 mod group;
 mod heartbeat;
 mod log;

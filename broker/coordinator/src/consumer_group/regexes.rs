@@ -53,6 +53,11 @@ impl Regexes {
         self.bytes
     }
 
+    /// Each expression with the topics that it matches.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &BTreeSet<String>)> {
+        self.by_regex.iter().map(|(regex, resolved)| (regex, &resolved.topics))
+    }
+
     /// The topics that an expression matches, sorted by name.
     pub(super) fn topics(&self, regex: &str) -> impl Iterator<Item = &String> + use<'_> {
         self.by_regex.get(regex).into_iter().flat_map(|resolved| &resolved.topics)

@@ -7,6 +7,7 @@
 //! [`ShareRequest::Done`].
 
 mod assignor;
+pub(crate) mod durable;
 mod group;
 mod heartbeat;
 mod messages;

@@ -118,6 +118,12 @@ impl ShareStates {
         records
     }
 
+    /// The state that a new coordinator must load unchanged.
+    #[doc(hidden)]
+    pub fn durable_state(&self) -> BTreeMap<&SharePartitionKey, &StoredState> {
+        self.entries.iter().map(|(key, entry)| (key, &entry.state)).collect()
+    }
+
     /// The topic of each share-partition.
     pub fn topics(&self) -> impl Iterator<Item = TopicId> {
         self.entries.keys().map(|key| key.partition.topic)

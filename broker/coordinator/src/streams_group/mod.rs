@@ -11,6 +11,7 @@
 
 mod assignor;
 mod describe;
+pub(crate) mod durable;
 mod group;
 mod heartbeat;
 mod log;

@@ -173,6 +173,20 @@ impl Transactions {
         self.ids.get(id).map(|entry| &entry.value)
     }
 
+    /// The state that a new coordinator must load unchanged, if no record was written below
+    /// `transaction_version`. At level 0, the record of an older client has no tagged fields.
+    #[doc(hidden)]
+    pub fn durable_state(&self, transaction_version: i16) -> BTreeMap<&String, TransactionValue> {
+        let durable = |mut value: TransactionValue| {
+            if transaction_version == 0 && value.client_version < 2 {
+                (value.previous_producer_id, value.next_producer_id) = (None, None);
+                (value.last_producer_epoch, value.client_version) = (None, 0);
+            }
+            value
+        };
+        self.ids.iter().map(|(id, entry)| (id, durable(entry.value.clone()))).collect()
+    }
+
     /// The ids that match `filter`.
     pub fn list(&self, filter: &ListFilter, wall: Timestamp) -> Vec<Listing> {
         let matching = self.ids.iter().filter(|(_, Entry { value, .. })| {

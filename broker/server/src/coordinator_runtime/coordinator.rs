@@ -1,9 +1,11 @@
 //! The traits that a coordinator implements to run in the coordinator runtime.
 
+use super::log_copy::LogCopy;
 use super::txn_writes::TxnWrite;
 use bytes::Bytes;
 use model::{Instant, Timestamp};
 use records::batch::{BatchError, BatchHeader};
+use runtime::StateOwner;
 
 /// Identifies a request, so that the coordinator can respond to it later.
 pub type Token = u64;
@@ -26,6 +28,9 @@ pub trait Coordinator: Send + Sync + 'static {
     type Loader: Loader;
     /// The state after all records that the coordinator has generated, committed or not.
     type State: Send;
+
+    /// Names the coordinator in the results of replay checks.
+    const OWNER: StateOwner;
 
     /// Starts a load from the beginning of the log.
     fn loader(&self) -> Self::Loader;
@@ -89,6 +94,15 @@ pub trait Coordinator: Send + Sync + 'static {
     /// Whether the response would be wrong if a newer leader had already accepted writes. The runtime checks
     /// with the shard that it still leads before it sends such a response.
     fn needs_current_leader(response: &Self::Response) -> bool;
+
+    /// Loads `log` into a second state, and compares the durable parts of the two. It must have no effect on
+    /// the broker.
+    fn compare_with_replay(&self, state: &Self::State, log: &LogCopy, time: Time) -> Result<(), String>;
+
+    /// If the topic is not compacted: the records with which the coordinator would replace its log.
+    fn snapshot(_state: &Self::State, _time: Time) -> Option<LogCopy> {
+        None
+    }
 }
 
 /// Replays the batches of a partition in offset order.

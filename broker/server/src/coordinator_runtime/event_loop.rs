@@ -23,9 +23,11 @@
 
 use super::coordinator::{Coordinator, Output, Release, Time, Token};
 use super::partition_log::{CoordinatorLog, LogTail, PendingAppend, ReloadNeeded, SentBatch};
+use super::replay_check::ReplayChecker;
 use super::router::{Inbox, QueuedRequest, Responder};
 use super::txn_writes::TxnWrite;
 use super::write_backoff::WriteBackoff;
+use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, Offset, Timestamp};
 use protocol::ErrorCode;
@@ -79,6 +81,8 @@ struct InFlight<Response> {
     uncommitted: VecDeque<UncommittedAppend<Response>>,
     /// One past the last record in the state. Tracked only if clients may write to the partition.
     log_end: Option<Offset>,
+    /// Present if the runtime checks replays.
+    checker: Option<ReplayChecker>,
 }
 
 struct UncommittedAppend<Response> {
@@ -164,7 +168,10 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         let uncommitted = tail.uncommitted.map(UncommittedAppend::new).into_iter().collect();
         let (mut state, output) = self.coordinator.loaded(loader, self.time());
         let log_end = C::client_records(&mut state).map(|_| tail.end);
-        let mut in_flight = InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted, log_end };
+        let checker = self.rt.checks_replay().then(ReplayChecker::default);
+        let mut in_flight =
+            InFlight { waiting: BTreeMap::new(), next_token: 0, uncommitted, log_end, checker };
+        in_flight.copy_batches(&tail.batches);
         self.carry_out(&mut in_flight, vec![output]).await?;
         let mut batch = Vec::with_capacity(DRAIN_MAX);
         loop {
@@ -196,10 +203,14 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 let tail = self.log.read(&self.rt, in_flight.log_end, loader).await?;
                 in_flight.log_end = Some(tail.end);
                 in_flight.uncommitted.extend(tail.uncommitted.map(UncommittedAppend::new));
+                in_flight.copy_batches(&tail.batches);
             }
             let time = self.time();
             self.process(&mut state, &mut in_flight, &mut batch, time).await?;
             in_flight.time_out(time.now, self.commit_timeout);
+            if let Some(checker) = &mut in_flight.checker {
+                checker.check(&self.rt, self.log.partition(), &self.coordinator, &state, time);
+            }
         }
     }
 
@@ -276,6 +287,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 let header = BatchHeader::parse(&batch).expect("the runtime built the batch");
                 self.coordinator.txn_appended(state, &header, &batch);
                 in_flight.uncommitted.push_back(UncommittedAppend::new(append));
+                in_flight.copy_batches(&[batch]);
             }
             in_flight.hold(vec![held]);
         }
@@ -307,6 +319,9 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
                 }
             }
         }
+        if let Some(checker) = &mut in_flight.checker {
+            checker.log.push_records(&records, wall);
+        }
         let appends = match &mut in_flight.log_end {
             Some(end) => self.log.append_at(end, records, wall).await?,
             None => self.log.append(records, wall).await,
@@ -331,6 +346,13 @@ impl<Response> InFlight<Response> {
     fn token(&mut self) -> Token {
         self.next_token += 1;
         self.next_token - 1
+    }
+
+    /// Passes batches that the state has applied to the replay checks.
+    fn copy_batches(&mut self, batches: &[Bytes]) {
+        if let Some(checker) = &mut self.checker {
+            batches.iter().for_each(|batch| checker.log.push_batch(batch));
+        }
     }
 
     /// Holds responses until all appends so far are committed.

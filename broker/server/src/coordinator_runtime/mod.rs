@@ -15,7 +15,9 @@
 mod coordinator;
 mod event_loop;
 mod handles;
+mod log_copy;
 mod partition_log;
+mod replay_check;
 mod router;
 mod txn_writes;
 mod write_backoff;
@@ -23,6 +25,7 @@ mod write_backoff;
 pub use coordinator::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
 pub use event_loop::EventLoop;
 pub use handles::CoordinatorHandles;
+pub use log_copy::LogCopy;
 pub use partition_log::CoordinatorLog;
 pub use router::{Inbox, PendingResponse, Router};
 pub use txn_writes::{TxnBatch, TxnWrite};

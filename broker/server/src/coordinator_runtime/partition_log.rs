@@ -69,6 +69,8 @@ pub(super) struct LogTail {
     /// The last records, if they are not known to be committed. Another leader could lack them, so the caller
     /// must await their commit.
     pub(super) uncommitted: Option<PendingAppend>,
+    /// The batches that were read, if the runtime checks replays.
+    pub(super) batches: Vec<Bytes>,
 }
 
 /// A batch that the shard has yet to append or reject.
@@ -258,6 +260,7 @@ impl CoordinatorLog {
             None => self.offset(Target::Earliest).await?.unwrap_or(Offset::ZERO),
         };
 
+        let mut copied = Vec::new();
         let (mut uncommitted, mut empty_reads) = (0, 0);
         while next < end {
             let fetched = self.fetch(next, ServingReplicas::LocalCoordinator).await?;
@@ -282,6 +285,7 @@ impl CoordinatorLog {
                 if !committed {
                     uncommitted += applied;
                 }
+                copied.extend(rt.checks_replay().then_some(batch));
             }
             empty_reads = if next == before { empty_reads + 1 } else { 0 };
             if empty_reads == EMPTY_READS_MAX {
@@ -292,7 +296,7 @@ impl CoordinatorLog {
             records: uncommitted,
             source: CommitSource::HighWatermark(self.watch(rt, next)),
         };
-        Ok(LogTail { end: next, uncommitted: (uncommitted > 0).then(watched) })
+        Ok(LogTail { end: next, uncommitted: (uncommitted > 0).then(watched), batches: copied })
     }
 
     fn unreadable(&self, error: &dyn std::fmt::Display) -> ReloadNeeded {

@@ -6,9 +6,10 @@ use super::loader::{self, GroupLoader};
 use super::memory::{GroupMemory, Sender, Share};
 use super::request::{ClientRequest, CoordinatorResponse, Request, TxnCommit};
 use crate::coordinator_runtime::{
-    Coordinator, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
+    Coordinator, LogCopy, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
 use crate::diagnostics::timeline::TimelineRecorder;
+use crate::support::state_diff;
 use ::coordinator::consumer_group::ConsumerRequest;
 use ::coordinator::streams_group::StreamsRequest;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
@@ -17,7 +18,7 @@ use controller::ClusterImage;
 use model::{Instant, PartitionKey, Uuid};
 use records::batch::BatchHeader;
 use records::group::GroupRecord;
-use runtime::Runtime;
+use runtime::{Runtime, StateOwner};
 use std::sync::Arc;
 use sync::Snapshot;
 
@@ -84,6 +85,8 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
     type Response = CoordinatorResponse;
     type Loader = GroupLoader;
     type State = GroupState;
+
+    const OWNER: StateOwner = StateOwner::Groups;
 
     fn loader(&self) -> GroupLoader {
         GroupLoader::new(self.partition, Groups::new(self.settings.clone()))
@@ -227,6 +230,14 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
 
     fn needs_current_leader(response: &CoordinatorResponse) -> bool {
         matches!(response.body, GroupResponse::Offsets(_))
+    }
+
+    fn compare_with_replay(&self, state: &GroupState, log: &LogCopy, time: Time) -> Result<(), String> {
+        let mut loaded = log.replay(self.loader())?.finish();
+        loaded.set_cluster(self.views.latest());
+        drop(loaded.loaded(time.now, time.wall));
+        let [live, replayed] = state.groups.durable_states(&loaded);
+        state_diff::compare(&live, &replayed)
     }
 }
 

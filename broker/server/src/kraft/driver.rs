@@ -13,6 +13,7 @@ use super::log_replay::ReplayError;
 use super::members::{LeaderAddress, QuorumMembers};
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
+use super::replay_check::ReplayChecker;
 use super::security_image::SecurityImage;
 use super::snapshot::SnapshotInProgress;
 use super::snapshot::policy::SnapshotPolicy;
@@ -103,6 +104,8 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
     /// State of the warning that there is no active controller.
     pub(super) no_controller_warning: NoControllerWarning,
+    /// Present on the active controller, if the runtime checks replays.
+    pub(super) replay_checker: Option<ReplayChecker>,
 }
 
 /// A Raft request that awaits its response.

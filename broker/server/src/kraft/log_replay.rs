@@ -95,7 +95,7 @@ pub(super) async fn read_voters<D: Disk>(
 }
 
 /// Verifies the checksum of the batch at offset `at` and decodes it.
-fn decode(at: Offset, bytes: &Bytes) -> Result<Batch, ReplayError> {
+pub(super) fn decode(at: Offset, bytes: &Bytes) -> Result<Batch, ReplayError> {
     let invalid = |error| ReplayError::Batch(at, error);
     let header = BatchHeader::parse(bytes).map_err(invalid)?;
     check_crc(bytes).map_err(invalid)?;

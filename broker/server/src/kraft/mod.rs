@@ -31,6 +31,7 @@ mod members;
 mod no_controller_warning;
 mod peers;
 mod raft_effects;
+mod replay_check;
 mod replica_limit;
 mod security_image;
 mod security_writes;

@@ -5,6 +5,7 @@
 
 use super::driver::{DriverError, KraftDriver, METADATA, PendingRaftRequest, RaftReply};
 use super::log_replay::ReplayError;
+use super::replay_check::ReplayChecker;
 use super::{log_replay, timestamps};
 use crate::storage::checkpoints::LogOffsets;
 use bytes::Bytes;
@@ -75,6 +76,7 @@ impl<R: Runtime> KraftDriver<R> {
                     self.activation.clear();
                     self.pending.resigned();
                     self.snapshot_policy.resigned();
+                    self.replay_checker = None;
                 }
                 Effect::WriteSnapshot(piece) => {
                     if let Some(input) = self.write_chunk(piece).await? {
@@ -118,12 +120,16 @@ impl<R: Runtime> KraftDriver<R> {
     /// Appends consecutive batches in one write. They must be validated or locally built.
     pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), DriverError> {
         self.check_dir()?;
+        let copy = self.replay_checker.as_mut().map(|checker| (checker, batches.clone()));
         let whole = |batch: Result<Bytes, BatchError>| {
             let batch = batch.expect("batches that were checked");
             AppendBatch::whole(BatchHeader::parse(&batch).expect("a batch that was checked"), batch)
         };
         let batches: Vec<AppendBatch> = records::batch::split(batches).map(whole).collect();
         self.log.append(&batches).await.map_err(DriverError::Append)?;
+        if let Some((checker, batches)) = copy {
+            checker.appended(batches);
+        }
         for AppendBatch { header, .. } in &batches {
             self.rt.observe(Event::Appended {
                 partition: METADATA,
@@ -261,6 +267,9 @@ impl<R: Runtime> KraftDriver<R> {
         self.pending.events(to).for_each(|event| self.rt.observe(event));
         self.security_image.replace(|| self.applied.committed(self.controller.committed().clone()));
         self.pending.committed(to);
+        if let Some(checker) = &mut self.replay_checker {
+            checker.committed(&self.rt, self.controller.committed(), to);
+        }
         Ok(())
     }
 
@@ -281,5 +290,7 @@ impl<R: Runtime> KraftDriver<R> {
         }
         info!(%epoch, records = %self.log.end(), "became the active controller");
         self.applied.timeline.elected(self.settings.node_id, epoch);
+        self.replay_checker =
+            self.rt.checks_replay().then(|| ReplayChecker::new(self.controller.committed()));
     }
 }

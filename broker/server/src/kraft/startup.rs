@@ -167,6 +167,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             next_token: 0,
             leadership: leadership.clone(),
             no_controller_warning: NoControllerWarning::default(),
+            replay_checker: None,
         };
         checkpoints.record(driver.log_offsets());
         rt.spawn_detached("metadata", driver.run());

@@ -5,12 +5,14 @@
 
 use super::acls::Rights;
 use super::messages::Generation;
-use crate::coordinator_runtime::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
+use crate::coordinator_runtime::{Coordinator, Loader, LogCopy, Output, Release, RequestClass, Time, Token};
+use crate::support::state_diff;
 use ::registry::{Check, Checked, Error, Outcome, Registry, Request, Response, Step, TOPIC};
 use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
 use records::batch::{BatchError, BatchHeader, records};
+use runtime::StateOwner;
 use tracing::warn;
 
 /// Maximum log messages about skipped records after one load.
@@ -126,6 +128,8 @@ impl Coordinator for RegistryCoordinator {
     type Loader = RegistryState;
     type State = RegistryState;
 
+    const OWNER: StateOwner = StateOwner::Registry;
+
     fn loader(&self) -> RegistryState {
         let generation = Generation { load: (self.draw)(), changes: 0 };
         RegistryState { registry: Registry::default(), generation, skipped: 0, next_read: Instant(0) }
@@ -193,6 +197,12 @@ impl Coordinator for RegistryCoordinator {
     /// The task of the request confirms the leadership with the other replicas.
     fn needs_current_leader(_: &Reply) -> bool {
         false
+    }
+
+    fn compare_with_replay(&self, state: &RegistryState, log: &LogCopy, _: Time) -> Result<(), String> {
+        // `loader` would draw a random number.
+        let loaded = log.replay(RegistryState { registry: Registry::default(), ..*state })?;
+        state_diff::compare(&state.registry.durable_state(), &loaded.registry.durable_state())
     }
 }
 

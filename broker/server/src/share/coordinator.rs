@@ -8,10 +8,11 @@
 //! sender still waited for it. Otherwise the sender must repeat it, which it does only if it still waits.
 
 use super::ShareService;
-use crate::coordinator_runtime::{Coordinator, Loader, Output, Release, RequestClass, Time, Token};
+use crate::coordinator_runtime::{Coordinator, Loader, LogCopy, Output, Release, RequestClass, Time, Token};
 use crate::shard::cleanup::messages::{DeletePart, DeleteRecords};
 use crate::shard::fetch::offset_messages::Target;
 use crate::shard::messages::Message;
+use crate::support::state_diff;
 use ::coordinator::share_state::{SharePartitionKey, ShareStates, StateError, StateOperation, StoredState};
 use bytes::Bytes;
 use model::time::Duration;
@@ -19,6 +20,7 @@ use model::{Instant, LeaderEpoch, PartitionKey};
 use protocol::ErrorCode;
 use records::batch::{BatchError, BatchHeader, records};
 use records::share_state::ShareStateRecord;
+use runtime::StateOwner;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -108,6 +110,8 @@ impl Coordinator for ShareCoordinator {
     type Response = StateResponse;
     type Loader = LoadedStates;
     type State = LoadedStates;
+
+    const OWNER: StateOwner = StateOwner::ShareState;
 
     fn loader(&self) -> LoadedStates {
         let states = ShareStates::new(self.service.settings.share.updates_per_snapshot);
@@ -207,6 +211,19 @@ impl Coordinator for ShareCoordinator {
 
     fn needs_current_leader(response: &StateResponse) -> bool {
         !response.has_record
+    }
+
+    fn compare_with_replay(&self, state: &LoadedStates, log: &LogCopy, _: Time) -> Result<(), String> {
+        let loaded = log.replay(self.loader())?;
+        state_diff::compare(&state.states.durable_state(), &loaded.states.durable_state())
+    }
+
+    fn snapshot(state: &LoadedStates, time: Time) -> Option<LogCopy> {
+        let mut log = LogCopy::default();
+        for record in state.states.clone().snapshot_all(|_| true, time.wall) {
+            log.push_records(&[record.encode().expect("the key was encoded before")], time.wall);
+        }
+        Some(log)
     }
 }
 

@@ -12,7 +12,9 @@ mod login_failures;
 pub(crate) mod node_client;
 pub(crate) mod node_security;
 pub(crate) mod principal;
+pub(crate) mod replay_budget;
 pub(crate) mod request_memory;
+pub(crate) mod state_diff;
 #[cfg(test)]
 #[path = "image_fixture_test.rs"]
 pub(crate) mod test_image;

@@ -5,14 +5,15 @@ use super::handle::{MarkerTaskId, TransactionCoordinators, TransactionRequest, T
 use super::loader::TransactionLoader;
 use super::markers::MarkerSender;
 use super::stats::MemoryShare;
-use crate::coordinator_runtime::{Coordinator, Output, Release, RequestClass, Time, Token};
+use crate::coordinator_runtime::{Coordinator, LogCopy, Output, Release, RequestClass, Time, Token};
+use crate::support::state_diff;
 use ::coordinator::When;
 use ::coordinator::transaction::{
     Effects, Environment, Markers, Operation, Request, Settings, Success, TransactionError, Transactions,
 };
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, PartitionKey};
-use runtime::Runtime;
+use runtime::{Runtime, StateOwner};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -47,6 +48,8 @@ struct MarkerTask {
 pub(super) struct LoadedTransactions {
     transactions: Transactions,
     memory: MemoryShare,
+    /// The lowest `transaction.version` of any step since the load.
+    lowest_version: i16,
 }
 
 impl<R: Runtime> TransactionCoordinator<R> {
@@ -82,6 +85,7 @@ impl<R: Runtime> TransactionCoordinator<R> {
         step: impl FnOnce(&mut Transactions, &Environment) -> Effects,
     ) -> Output<TransactionResponse> {
         let environment = self.environment(state, time);
+        state.lowest_version = state.lowest_version.min(environment.transaction_version);
         let effects = step(&mut state.transactions, &environment);
         state.memory.set(state.transactions.metadata_bytes());
         let stats = &self.coordinators.stats;
@@ -171,6 +175,8 @@ impl<R: Runtime> Coordinator for TransactionCoordinator<R> {
     type Loader = TransactionLoader;
     type State = LoadedTransactions;
 
+    const OWNER: StateOwner = StateOwner::Transactions;
+
     fn loader(&self) -> TransactionLoader {
         TransactionLoader::new(self.leadership.0, Transactions::new(self.settings.clone()))
     }
@@ -181,7 +187,8 @@ impl<R: Runtime> Coordinator for TransactionCoordinator<R> {
         time: Time,
     ) -> (LoadedTransactions, Output<Self::Response>) {
         let memory = MemoryShare::new(self.coordinators.stats.clone());
-        let mut state = LoadedTransactions { transactions: loader.finish(), memory };
+        let mut state =
+            LoadedTransactions { transactions: loader.finish(), memory, lowest_version: i16::MAX };
         state.memory.set(state.transactions.metadata_bytes());
         let is_completing =
             |id: &str| state.transactions.describe(id).is_some_and(|it| it.state.is_completing());
@@ -265,5 +272,17 @@ impl<R: Runtime> Coordinator for TransactionCoordinator<R> {
     /// A verification and a rejection write no record whose commit would show that this broker still leads.
     fn needs_current_leader(response: &TransactionResponse) -> bool {
         matches!(response, TransactionResponse::Operation(Ok(Success::Missing(_)) | Err(_)))
+    }
+
+    fn compare_with_replay(
+        &self,
+        state: &LoadedTransactions,
+        log: &LogCopy,
+        time: Time,
+    ) -> Result<(), String> {
+        let mut loaded = log.replay(self.loader())?.finish();
+        loaded.loaded(&self.environment(state, time));
+        let version = state.lowest_version;
+        state_diff::compare(&state.transactions.durable_state(version), &loaded.durable_state(version))
     }
 }
