@@ -1,6 +1,10 @@
 //! The simulator's independent parser for a data directory, written from Kafka's file formats without the
 //! broker's code. It computes what a broker should recover.
 
+#[doc(hidden)]
+pub mod journal_frames;
+#[doc(hidden)]
+pub mod power_loss;
 mod scrub;
 
 pub use scrub::scrub;

@@ -3,6 +3,7 @@
 use super::data_dir::Files;
 use bytes::{Buf, Bytes};
 use records::batch::crc32c;
+use std::ops::Range;
 
 const BLOCK: usize = 4096;
 
@@ -11,7 +12,15 @@ pub(super) struct Entry {
     key: u64,
     /// The log end offset before the batches.
     pub(super) from: i64,
+    /// The log end offset after them.
+    pub(super) to: i64,
     pub(super) batches: Bytes,
+    /// The salt of its file.
+    pub(super) salt: u64,
+    /// The positions of its frame's header and entries in the file.
+    pub(super) table: Range<usize>,
+    /// The position of its batches.
+    pub(super) position: usize,
 }
 
 /// The intact entries of a data directory's journal, oldest first.
@@ -30,6 +39,11 @@ impl Journal {
             }
         }
         Journal(entries)
+    }
+
+    /// Whether a later frame in the same file proves that the entry was fsynced.
+    pub(super) fn is_followed(&self, entry: &Entry) -> bool {
+        self.0.iter().rfind(|last| last.salt == entry.salt).is_some_and(|last| last.table != entry.table)
     }
 
     /// The entries for which the log in `dir` has a token.
@@ -59,10 +73,11 @@ fn read_frame(file: &Bytes, position: usize, salt: u64, entries: &mut Vec<Entry>
     }
     let mut at = position + 8 + table.len();
     for mut row in table[4..].chunks(32) {
-        let (key, from, _to, len, crc) =
+        let (key, from, to, len, crc) =
             (row.get_u64(), row.get_i64(), row.get_i64(), row.get_u32() as usize, row.get_u32());
         if file.get(at..at + len).is_some_and(|batches| crc32c(batches) == crc) {
-            entries.push(Entry { key, from, batches: file.slice(at..at + len) });
+            let (batches, table) = (file.slice(at..at + len), position..position + 8 + table.len());
+            entries.push(Entry { key, from, to, batches, salt, table, position: at });
         }
         at += len;
     }

@@ -1,15 +1,18 @@
 //! Supervises broker processes: starts, stops and restarts each one as an init system would.
 
+mod corruption;
+
 use crate::recorder::{MachineInspector, Recorder};
 use model::PartitionKey;
 use model::time::Duration;
 use sim_checkers::checkers::Usage;
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir::{
-    Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored, unproven,
+    Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored,
 };
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
+use sim_runtime::disk::Rot;
 use sim_runtime::runtime::{NodeHandle, SimRuntime, World};
 use sim_scenario::ports::PORT;
 use sim_scenario::scenario::BrokerParams;
@@ -105,6 +108,8 @@ struct State {
     disk_lied: bool,
     /// Whether the last process exited with an error.
     exited_with_error: bool,
+    /// The last corruption of the journal, unless the file was restored.
+    corrupt_journal: Option<Rot>,
     stop: Option<watch::Sender<bool>>,
 }
 
@@ -136,6 +141,7 @@ impl Broker {
             }),
         };
         recorder.name_broker(node.id(), id, inspector);
+        recorder.observe_broker(&node, id);
         let format = params.formatted.then_some(Format::New);
         let listen = SocketAddr::new(node.ip(), PORT);
         let descriptors_max = DESCRIPTORS_MAX.max(4 * budget.descriptors);
@@ -147,6 +153,7 @@ impl Broker {
             wiped: false,
             disk_lied: false,
             exited_with_error: false,
+            corrupt_journal: None,
             stop: None,
         };
         let inner = Inner {
@@ -179,9 +186,7 @@ impl Broker {
     pub fn kill(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
         self.node.kill();
-        if self.node.disk().params().rots {
-            self.node.disk().rot(&unproven(&self.files()));
-        }
+        self.corrupt_segment();
     }
 
     /// Cuts the power and restarts the broker after `down_ms`, which heals `fault`.
@@ -191,6 +196,8 @@ impl Broker {
         if self.node.disk().params().lies {
             self.inner.recorder.note(Note::DiskLied { broker: self.id });
             self.lock().disk_lied = true;
+        } else {
+            self.corrupt_journal();
         }
     }
 
@@ -316,6 +323,7 @@ impl Broker {
     }
 
     fn boot(&self) {
+        self.restore_journal();
         self.replace_lying_disk();
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {

@@ -4,6 +4,7 @@
 //! The recorder never calls the world while it holds its own lock, because the world calls the recorder with
 //! each record.
 
+mod broker_observer;
 mod leader_appends;
 mod quorum_leaders;
 mod security;

@@ -96,6 +96,19 @@ impl DiskControl {
         Some(rot)
     }
 
+    /// Flips a bit back, as an operator does who restores the file from a copy. Does nothing if the file no
+    /// longer exists.
+    #[doc(hidden)]
+    pub fn restore(&self, rot: &Rot) {
+        let mut state = self.world.shared.lock();
+        let tree = &mut state.machine_mut(self.node).disk.tree;
+        let Ok(inode) = tree.find_file(&rot.path) else { return };
+        let file = tree.file(inode);
+        file.durable.flip(rot.offset, rot.bit);
+        file.live.flip(rot.offset, rot.bit);
+        state.record(self.node, RecordKind::Note(format!("restored {} from a copy", rot.path.display())));
+    }
+
     /// Replaces the disk with an empty one. Panics if a process is running.
     pub fn wipe(&self) {
         self.load(&Snapshot::default());

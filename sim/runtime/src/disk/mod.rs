@@ -16,12 +16,15 @@ mod file;
 mod image;
 mod params;
 mod perform;
+mod removal;
 mod state;
 mod tree;
 
 pub use adapter::{SimDisk, SimFile, SimLock};
 pub use control::{DiskControl, Rot, Snapshot};
 pub use params::{DiskOp, DiskParams, NextFailure};
+#[doc(hidden)]
+pub use removal::Removal;
 
 pub(crate) use state::DiskState;
 

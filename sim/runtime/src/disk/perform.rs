@@ -210,7 +210,7 @@ impl State {
         let wall_ms = self.machine(node).clock.wall_ms(now);
         let disk = &mut self.machine_mut(node).disk;
         let io = |request: &DiskRequest| Err(request.error(DiskErrorKind::Io, "injected input/output error"));
-        match &request {
+        let outcome = match &request {
             DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. } if fails => {
                 Err(request.error(DiskErrorKind::Unreadable, "injected input/output error"))
             }
@@ -282,7 +282,8 @@ impl State {
             }
             _ if fails => io(&request),
             _ => self.disk_names(node, &request).map_err(|(kind, detail)| request.error(kind, detail)),
-        }
+        };
+        outcome.inspect(|_| self.disk_observe(node, &request))
     }
 
     fn disk_names(&mut self, node: NodeId, request: &DiskRequest) -> Result<DiskResponse, NameError> {

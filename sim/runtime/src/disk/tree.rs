@@ -310,7 +310,14 @@ impl Tree {
         Ok(())
     }
 
-    fn as_dir(&self, inode: Inode) -> Option<&DirNode> {
+    pub(super) fn as_file(&self, inode: Inode) -> Option<&FileNode> {
+        match self.nodes.get(&inode) {
+            Some(Node::File(file)) => Some(file),
+            _ => None,
+        }
+    }
+
+    pub(super) fn as_dir(&self, inode: Inode) -> Option<&DirNode> {
         match self.nodes.get(&inode) {
             Some(Node::Dir(dir)) => Some(dir),
             _ => None,

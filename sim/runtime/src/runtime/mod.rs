@@ -4,6 +4,7 @@
 pub use crate::deprecated::runtime::*;
 
 mod event_queue;
+mod observer;
 mod process;
 mod scheduler;
 mod seed;
@@ -11,6 +12,8 @@ mod sleep;
 mod state;
 mod world;
 
+#[doc(hidden)]
+pub use observer::MachineObserver;
 #[doc(hidden)]
 pub use process::Boxed;
 pub use process::{SimRuntime, SimTask};

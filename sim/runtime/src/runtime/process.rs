@@ -8,7 +8,7 @@ use crate::disk::SimDisk;
 use crate::net::{Dial, SimListener, SimStream};
 use crate::random::Stream;
 use crate::trace::RecordKind;
-use ::runtime::{Aborted, Event, Runtime, RuntimeMetrics, Task};
+use ::runtime::{Aborted, Event, ReplayCheck, Runtime, RuntimeMetrics, Task};
 use madsim::task::JoinHandle;
 use model::time::Instant;
 use std::future::Future;
@@ -163,6 +163,20 @@ impl Runtime for SimRuntime {
         let mut state = self.inner.process.shared.lock();
         if state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
             state.record(self.inner.process.node, RecordKind::Event(event));
+        }
+    }
+
+    fn checks_replay(&self) -> bool {
+        self.inner.process.shared.lock().machine(self.node()).observer.is_some()
+    }
+
+    fn observe_replay(&self, check: ReplayCheck) {
+        let mut state = self.inner.process.shared.lock();
+        let now = state.queue.now();
+        if state.is_alive(self.node(), self.incarnation())
+            && let Some(observer) = &mut state.machine_mut(self.node()).observer
+        {
+            observer.replay_checked(now, check);
         }
     }
 

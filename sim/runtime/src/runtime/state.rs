@@ -4,7 +4,7 @@
 //! `Send + Sync`. Wakers and subscribers run after it is released (see `Locked`), so they may lock it again.
 
 use super::world::{NodeId, WorldParams};
-use super::{EventQueue, Scheduler, Shared};
+use super::{EventQueue, MachineObserver, Scheduler, Shared};
 use crate::clock::Clock;
 use crate::disk::DiskState;
 use crate::net::{Fabric, NetDue};
@@ -45,6 +45,7 @@ pub(crate) struct Machine {
     pub(crate) executor: Option<madsim::task::NodeId>,
     /// Tasks waiting for the process to end.
     pub(crate) exit_waiters: Vec<Waker>,
+    pub(crate) observer: Option<Box<dyn MachineObserver>>,
 }
 
 /// The state of a world.

@@ -3,7 +3,7 @@
 use super::process::{Boxed, SimRuntime, SimTask, boxed};
 use super::sleep::TrueSleep;
 use super::state::{Locked, Machine};
-use super::{EventQueue, Process, ScheduledEvent, Scheduler, State};
+use super::{EventQueue, MachineObserver, Process, ScheduledEvent, Scheduler, State};
 use crate::clock::Clock;
 use crate::disk::{DiskControl, DiskParams, DiskState};
 use crate::net::{Fabric, NetControl, NetParams};
@@ -153,6 +153,7 @@ impl World {
             scheduler: None,
             executor: None,
             exit_waiters: Vec::new(),
+            observer: None,
         };
         state.machines.push(machine);
         state.by_name.insert(name.to_owned(), id);
@@ -322,6 +323,12 @@ impl NodeHandle {
     /// Sets the scheduler of the processes that start from now on.
     pub fn set_scheduler(&self, scheduler: Option<Scheduler>) {
         self.world.shared.lock().machine_mut(self.id).scheduler = scheduler;
+    }
+
+    /// Sets the machine's observer, which turns on the replay checks. Call it before the first boot.
+    #[doc(hidden)]
+    pub fn set_observer(&self, observer: impl MachineObserver + 'static) {
+        self.world.shared.lock().machine_mut(self.id).observer = Some(Box::new(observer));
     }
 
     /// Starts a process: `main` gets its Runtime and the process exits when the future ends. Switches the

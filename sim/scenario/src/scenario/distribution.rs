@@ -204,7 +204,9 @@ impl Distribution {
 
     /// The broker configs that no broker knows. They have no effect, so they are probably misspelled.
     pub fn unknown_configs(&self) -> impl Iterator<Item = &str> {
-        let is_unknown = |name: &&str| matches!(lookup(Scope::Broker, name), Lookup::Unknown);
+        let is_unknown = |name: &&str| {
+            !name.starts_with("simulator.") && matches!(lookup(Scope::Broker, name), Lookup::Unknown)
+        };
         self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
     }
 

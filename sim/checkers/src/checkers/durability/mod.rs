@@ -3,6 +3,9 @@
 pub(crate) mod acked_durable;
 pub(crate) mod acked_offset;
 pub(crate) mod acked_synced;
+pub(crate) mod corrupt_journal;
 pub(crate) mod definite_error;
+pub(crate) mod file_removals;
 pub(crate) mod recovered;
+pub(crate) mod replayed_state;
 pub(crate) mod sound_disks;

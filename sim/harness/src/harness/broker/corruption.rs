@@ -1,0 +1,59 @@
+//! What the fault `rot` does to the disk of a stopped broker: it flips a bit in a segment after a kill or, if
+//! the scenario says so, in the journal after a power loss.
+
+use super::Broker;
+use sim_checkers::checkers::Audited;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
+
+/// The setting that selects the files: `segments`, the default, or `journal`.
+const ROT_FILES: &str = "simulator.rot.files";
+
+impl Broker {
+    fn corrupts(&self, files: &str) -> bool {
+        self.node.disk().params().rots
+            && self.inner.spec.configs.get(ROT_FILES).map_or("segments", String::as_str) == files
+    }
+
+    pub(super) fn corrupt_segment(&self) {
+        if self.corrupts("segments") {
+            self.node.disk().rot(&unproven(&self.files()));
+        }
+    }
+
+    /// Corrupts a frame that a log needs, unless the journal is still corrupt.
+    pub(super) fn corrupt_journal(&self) {
+        if !self.corrupts("journal") {
+            return;
+        }
+        let files = self.files();
+        if self
+            .lock()
+            .corrupt_journal
+            .as_ref()
+            .is_some_and(|rot| files.contains_key(&*rot.path.to_string_lossy()))
+        {
+            return;
+        }
+        let Some(rot) = self.node.disk().rot(&journal_frames::needed(&files)) else { return };
+        self.lock().corrupt_journal = Some(rot);
+        let (after, began) = (replay(&self.files()).logs, self.inner.world.now_nanos());
+        for (partition, before) in replay(&files).logs {
+            if after[&partition].end != before.end {
+                let what = Observation::JournalCorrupted { broker: self.id, partition, end: before.end.0 };
+                self.inner.recorder.audited(&Audited { client: "harness", began, what });
+            }
+        }
+    }
+
+    /// Restores the journal if the broker has failed, as it does if no other replica is complete.
+    pub(super) fn restore_journal(&self) {
+        let mut state = self.lock();
+        if state.exited_with_error
+            && let Some(rot) = state.corrupt_journal.take()
+        {
+            drop(state);
+            self.node.disk().restore(&rot);
+        }
+    }
+}
