@@ -139,3 +139,31 @@ fn unknown_producer_continues_at_new_leader_after_one_retry() {
     }
     assert!(tried > 0, "the controller was the leader in every seed");
 }
+
+#[test]
+fn replaced_leader_returns_retriable_error_for_sequence_gap() {
+    let (done, finished) = std::sync::mpsc::channel();
+    for seed in 20..26 {
+        let done = done.clone();
+        run(seed, &[], move |fixture| async move {
+            fixture.in_sync(3).await;
+            fixture.produce(1, 1).await;
+            let (old, _) = fixture.leader().await;
+            // The controller must stay reachable.
+            if old == 0 {
+                return;
+            }
+            assert_eq!(fixture.produce_sequence(old, 7, 0).await, ErrorCode::None);
+            let others = [fixture.nodes[0].id(), fixture.nodes[3 - old].id()];
+            fixture.world.net().partition(&[fixture.nodes[old].id()], &others);
+            fixture.in_sync(2).await;
+            fixture.produce(1, 1).await;
+            let (new, _) = fixture.leader().await;
+            assert_eq!(fixture.produce_sequence(new, 7, 1).await, ErrorCode::None);
+            assert_eq!(fixture.produce_sequence(old, 7, 2).await, ErrorCode::NotLeaderOrFollower);
+            assert_eq!(fixture.produce_sequence(new, 7, 2).await, ErrorCode::None);
+            done.send(()).unwrap();
+        });
+    }
+    assert!(finished.try_recv().is_ok(), "the controller was the leader in every seed");
+}

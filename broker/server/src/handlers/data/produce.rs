@@ -12,7 +12,8 @@
 //!   that is known to be in the log gets DUPLICATE_SEQUENCE_NUMBER at the same point. Other violations get
 //!   OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_PRODUCER_EPOCH. An unknown producer may start at any sequence
 //!   (KIP-360). A batch that overtakes one with a retriable error, or one that still awaits a response
-//!   elsewhere, must be retried with it; see the shard's sequence gate.
+//!   elsewhere, must be retried with it; see the shard's sequence gate. A leader that may have been replaced
+//!   reports no gap; see `sequence_errors`.
 //! * The first batch of a transaction in a partition waits until the transaction coordinator has verified the
 //!   partition or, from version 12 on, added it (KIP-890); see `transactional`. Transactional batches without
 //!   a transactional ID, or of more than one producer, fail the whole request.
@@ -31,6 +32,7 @@ mod own_writes;
 mod response;
 mod schema_scan;
 mod schemas;
+mod sequence_errors;
 mod transactional;
 mod validation;
 
@@ -116,7 +118,8 @@ async fn apply(
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
-        let slots = results.await;
+        let mut slots = results.await;
+        sequence_errors::confirm(&context, request_ctx.arrived, &mut slots).await;
         let events = acknowledged(&slots, acks);
         let throttle_time_ms = quotas::throttle_ms(throttle);
         let response =

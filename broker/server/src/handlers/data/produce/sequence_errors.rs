@@ -1,0 +1,30 @@
+//! Returns OUT_OF_ORDER_SEQUENCE_NUMBER only after this broker has confirmed its leadership.
+//!
+//! A replaced leader that does not know it yet lacks the batches that its successor has appended, so it finds
+//! a gap before the producer's next batch. The error would make the producer abort its transaction or
+//! renumber its batches.
+
+use super::appends::ProduceSlot;
+use crate::context::Context;
+use model::{Instant, PartitionKey};
+use protocol::ErrorCode;
+
+/// Replaces the error with NOT_LEADER_OR_FOLLOWER wherever another broker may have led at `arrived`.
+pub(super) async fn confirm(context: &Context, arrived: Instant, slots: &mut [ProduceSlot]) {
+    if !slots.iter().any(is_out_of_order) {
+        return;
+    }
+    // Boxed to keep the future of every delayed produce small.
+    let is_current = Box::pin(context.is_current(arrived)).await;
+    let image = context.image();
+    let leader = |key: PartitionKey| image.topic(key.topic)?.partitions.get(&key.index)?.leader;
+    for slot in slots.iter_mut().filter(|slot| is_out_of_order(slot)) {
+        if !is_current || slot.partition.and_then(leader) != Some(context.settings.node_id) {
+            slot.result = Err(ErrorCode::NotLeaderOrFollower.into());
+        }
+    }
+}
+
+fn is_out_of_order(slot: &ProduceSlot) -> bool {
+    slot.result.as_ref().is_err_and(|error| error.code == ErrorCode::OutOfOrderSequenceNumber)
+}
