@@ -1,7 +1,7 @@
 //! Tests compaction of a replicated partition: every replica keeps the last record of each key at its
 //! original offset.
 
-use super::retention::{FETCH, Fixture, LATEST, PARTITION, PRODUCE, SMALL, run, topic};
+use super::retention::{FETCH, Fixture, LATEST, LIST, PARTITION, PRODUCE, SMALL, run, topic};
 use crate::runtime::NodeHandle;
 use ::client::single::{self, FetchLimits};
 use ::runtime::{Disk, File, OpenMode, Runtime};
@@ -257,4 +257,38 @@ fn max_compaction_lag_compacts_segment_that_is_not_full() {
         fixture.seconds(10).await;
         fixture.assert_stored_at_most(3);
     });
+}
+
+#[test]
+fn reads_succeed_at_once_while_compaction_replaces_their_segment() {
+    for (max_wait_ms, min_bytes, searches) in [(0, 0, false), (30_000, 1, false), (0, 0, true)] {
+        run(11, COMPACT, move |fixture| async move {
+            fixture.put_each(5, 2).await;
+            // The first records leave the tail cache.
+            fixture.seconds(35).await;
+            let leader = fixture.leader().await.0;
+            let disk = fixture.nodes[leader].disk();
+            let mut slow = disk.params();
+            (slow.slow_percent, slow.instant_ppm) = (1_000, 0);
+            disk.set_params(slow);
+            let mut connection = fixture.connect(leader).await;
+            let limits = FetchLimits { max_wait_ms, min_bytes, ..LIMITS };
+            let request = single::fetch(&topic(), PARTITION, Offset::ZERO, limits);
+            for _ in 0..20 {
+                fixture.put_each(5, 2).await;
+                let cleaned_by = fixture.client.now() + Duration::from_secs(2);
+                while fixture.client.now() < cleaned_by {
+                    let deadline = fixture.client.now() + Duration::from_secs(10);
+                    if searches {
+                        let by_timestamp = single::list_offsets(&topic(), PARTITION, 0);
+                        let response = connection.call(LIST, &by_timestamp, deadline).await.unwrap();
+                        assert_eq!(single::listed(&response).unwrap().error_code, 0);
+                        continue;
+                    }
+                    let response = connection.call(FETCH, &request, deadline).await.unwrap();
+                    assert!(!single::fetched(&response).unwrap().records.is_empty(), "{response:?}");
+                }
+            }
+        });
+    }
 }

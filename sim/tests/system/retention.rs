@@ -20,7 +20,7 @@ use std::net::SocketAddr;
 const CREATE: i16 = 2;
 const DELETE_RECORDS: i16 = 2;
 pub(super) const FETCH: i16 = 11;
-const LIST: i16 = 6;
+pub(super) const LIST: i16 = 6;
 const METADATA: i16 = 9;
 pub(super) const PRODUCE: i16 = 9;
 

@@ -60,6 +60,9 @@ impl ShareService {
             }
             records => records,
         };
+        if matches!(records, Records::Replaced) {
+            return Box::pin(self.read((partition, epoch), from, bytes_max, read_committed)).await;
+        }
         let mut read = LogRead {
             batches: Vec::new(),
             bytes: Vec::new(),

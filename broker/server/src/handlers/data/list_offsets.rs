@@ -38,6 +38,8 @@ use std::sync::Arc;
 
 /// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
+/// Maximum searches for one partition. If the log changes during each, the client gets a retriable error.
+const SEARCHES_MAX: usize = 8;
 
 /// Waits for the connection's own acks=0 writes, then applies the request.
 pub(crate) async fn handle(
@@ -64,7 +66,8 @@ async fn apply(
     let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
     let is_node = request.replica_id != CONSUMER && access.allows_cluster(AclOperation::ClusterAction);
     let replica_id = if is_node { request.replica_id } else { CONSUMER };
-    let mut queries = OffsetQueries::new(context, requester(replica_id, request.isolation_level));
+    let requester = requester(replica_id, request.isolation_level);
+    let (mut queries, mut searches) = (OffsetQueries::new(context, requester), BTreeMap::new());
     for (at, topic) in request.topics.into_iter().enumerate() {
         let known = find_topic(&image, &topic.name, model::Uuid::ZERO);
         let is_allowed = access.authorize(AclOperation::Describe, ResourceType::Topic, &topic.name);
@@ -85,7 +88,11 @@ async fn apply(
                 (None, Ok(target), Some(topic)) => {
                     let key = PartitionKey { topic: topic.id, index };
                     let position = (topics.len(), partitions.len());
-                    queries.push(context, position, key, LeaderEpoch(partition.current_leader_epoch), target);
+                    let epoch = LeaderEpoch(partition.current_leader_epoch);
+                    queries.push(context, position, key, epoch, target);
+                    if matches!(target, Target::At(_) | Target::MaxTimestamp) {
+                        searches.insert(position, (key, epoch, target));
+                    }
                     // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
                 }
@@ -101,13 +108,7 @@ async fn apply(
     for ((topic, partition), result) in queries.run(context).await {
         let response = &mut topics[topic].partitions[partition];
         response.error_code = ErrorCode::None as i16;
-        let result = match result {
-            Ok(Listing::Known(known)) => Ok(known),
-            Ok(Listing::Incomplete(_)) => Err(ErrorCode::NotLeaderOrFollower),
-            Ok(Listing::Search(search)) => run_search(context, memory, &search).await,
-            Err(code) => Err(code),
-        };
-        match result {
+        match resolve(context, memory, requester, searches.remove(&(topic, partition)), result).await {
             Ok(Some(found)) => {
                 response.offset = found.offset.0;
                 response.timestamp = found.timestamp.0;
@@ -127,6 +128,30 @@ async fn apply(
     }
     let response = ListOffsetsResponse { topics, ..ListOffsetsResponse::default() };
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
+}
+
+/// Completes a shard's result. If compaction or retention has removed a segment since the shard planned its
+/// search, sends `query` again.
+async fn resolve(
+    context: &Context,
+    memory: &mut Reservation,
+    requester: OffsetRequester,
+    query: Option<(PartitionKey, LeaderEpoch, Target)>,
+    mut listing: Result<Listing, ErrorCode>,
+) -> Result<Option<FoundOffset>, ErrorCode> {
+    for _ in 0..SEARCHES_MAX {
+        let result = match listing? {
+            Listing::Known(known) => return Ok(known),
+            Listing::Incomplete(_) => break,
+            Listing::Search(search) => run_search(context, memory, &search).await,
+        };
+        let is_outdated = matches!(result, Err(ErrorCode::NotLeaderOrFollower | ErrorCode::OffsetOutOfRange));
+        let Some((key, epoch, target)) = query.filter(|_| is_outdated) else { return result };
+        let mut queries = OffsetQueries::new(context, requester);
+        queries.push(context, (0, 0), key, epoch, target);
+        listing = queries.run(context).await.into_iter().next().ok_or(ErrorCode::KafkaStorageError)?.1;
+    }
+    Err(ErrorCode::NotLeaderOrFollower)
 }
 
 /// Runs a search in the smallest size class that is large enough for it.

@@ -149,6 +149,8 @@ pub enum Records {
         /// The future that reads them.
         read: ColdRead,
     },
+    /// Compaction replaced the segment before a [`ColdRead`] opened it. The reader must query the shard again.
+    Replaced,
 }
 
 impl Records {
@@ -165,7 +167,7 @@ impl Records {
         match self {
             Records::Memory { bytes, to, .. } => Some((*bytes, *to)),
             Records::File { records, to } => Some((records.range.remaining(), *to)),
-            Records::None | Records::Disk { .. } => None,
+            Records::None | Records::Disk { .. } | Records::Replaced => None,
         }
     }
 }

@@ -9,7 +9,6 @@ use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
 use crate::shard::{corruption, error_codes};
 use crate::support::file_records::FileRecords;
-use bytes::Bytes;
 use log::{ReadBatches, ReadError, TimedOffset};
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
@@ -249,8 +248,7 @@ impl<D: Disk> Partition<D> {
         let read = Box::pin(async move {
             let permit = file_ranges.and_then(|limit| limit.try_acquire());
             let read = match slice.read_batches(permit.is_some()).await {
-                // The segment was compacted meanwhile. Return nothing; the next fetch reads the new one.
-                Err(ReadError::Replaced) => Ok(ReadBatches::Bytes(Bytes::new())),
+                Err(ReadError::Replaced) => return validator.read(Ok(Records::Replaced)),
                 read => read,
             };
             Ok(match validator.read(read)? {

@@ -83,6 +83,7 @@ pub(super) async fn can_complete(
         if let Records::Disk { read, .. } = std::mem::replace(records, Records::None) {
             let _open = reads.acquire().await;
             match read.await {
+                Ok(Records::Replaced) => *records = Records::Replaced,
                 Ok(read) => {
                     let Some((len, to)) = read.extent() else { continue };
                     bytes += len;
@@ -109,7 +110,7 @@ fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
         Records::Memory { bytes, to, .. } => (bytes, to),
         Records::File { ref records, to } => (records.range.remaining(), to),
         Records::None if !part.replica.is_some_and(|replica| replica.throttled) => (0, part.from),
-        Records::None | Records::Disk { .. } => return 0,
+        Records::None | Records::Disk { .. } | Records::Replaced => return 0,
     };
     if to < found.read_limit { part.bytes_max.saturating_sub(bytes) } else { 0 }
 }

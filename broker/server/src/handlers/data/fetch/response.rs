@@ -35,6 +35,8 @@ struct ResponseBudget<'a> {
     used: usize,
     /// The length of a first batch that was left out because the pool had no memory for it.
     missing: Option<usize>,
+    /// Whether compaction has replaced a segment that a partition was to be read from.
+    has_replaced: bool,
     allowance: Allowance,
     pool: &'a Pool,
 }
@@ -74,23 +76,33 @@ pub(super) struct ResponseOptions {
     pub(super) throttle: Option<Throttle>,
 }
 
-/// Reads the records into memory. Fails with the length of the first batch if the pool has no memory for it
-/// now.
+/// Why a fetch must query the shards again.
+pub(super) enum LoadError {
+    /// The pool has no memory now for the first batch, which has this length.
+    NoMemory(usize),
+    /// The response would be empty only because compaction has replaced a segment.
+    Replaced,
+}
+
+/// Reads the records into memory.
 pub(super) async fn load(
     context: &Context,
     pool: &Pool,
     slots: &[FetchSlot],
     found: Vec<Result<PartitionRead, ErrorCode>>,
     allowance: Allowance,
-) -> Result<LoadedRecords, usize> {
-    let mut budget = ResponseBudget { used: 0, missing: None, allowance, pool };
+) -> Result<LoadedRecords, LoadError> {
+    let mut budget = ResponseBudget { used: 0, missing: None, has_replaced: false, allowance, pool };
     let mut partitions = Vec::with_capacity(found.len());
     for (slot, found) in slots.iter().zip(found) {
         let partition_max = slot.part.as_ref().map_or(0, |part| part.bytes_max);
         partitions.push(fill(context, found, partition_max, &mut budget).await);
         if let Some(first_batch) = budget.missing {
-            return Err(first_batch);
+            return Err(LoadError::NoMemory(first_batch));
         }
+    }
+    if budget.has_replaced && budget.used == 0 {
+        return Err(LoadError::Replaced);
     }
     Ok(LoadedRecords { partitions, bytes: budget.used, lease: budget.allowance.lease, pool: pool.clone() })
 }
@@ -305,6 +317,7 @@ async fn fill(
         }
         records => records,
     };
+    budget.has_replaced |= matches!(records, Records::Replaced);
     let len = records.extent().map_or(0, |(len, _)| len);
     // Each shard applies the limit separately and gives a first batch whole, but only the first batch of the
     // response may exceed a limit.
@@ -317,7 +330,7 @@ async fn fill(
     let (records, file, to) = match records {
         Records::Memory { pieces, to, .. } => (RecordBytes::from(pieces), None, to),
         Records::File { records, to } => (RecordBytes::gap(len), Some(records), to),
-        Records::None | Records::Disk { .. } => (RecordBytes::new(), None, Offset::ZERO),
+        Records::None | Records::Disk { .. } | Records::Replaced => (RecordBytes::new(), None, Offset::ZERO),
     };
     budget.used += records.len();
     Ok(LoadedPartition {

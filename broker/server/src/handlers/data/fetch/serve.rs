@@ -5,14 +5,14 @@ use super::delay::{apply_replication_throttle, can_complete, wait_for_change, wa
 use super::follower;
 use super::memory::{Allowance, Sizing};
 use super::replica_selector::{eligible_replicas, preferred_read_replicas, redirect_to_leader};
-use super::response::{LoadedRecords, ResponseOptions, load, respond};
+use super::response::{LoadError, LoadedRecords, ResponseOptions, load, respond};
 use super::session::{FetchSession, ResolvedFetch, SessionAction, TopicName};
 use super::slots::{CountedRead, FetchSlot, ReadOptions, Readable, add_slots};
 use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
 use crate::handlers::common::{RequestContext, ResponseResult, encode};
 use crate::quotas::Throttle;
-use crate::shard::fetch::messages::{PartitionRead, Wake};
+use crate::shard::fetch::messages::{PartitionRead, Records, Wake};
 use crate::shard::purgatory::WatchedOffset;
 use crate::support::client_pools::ReadHistory;
 use model::BrokerId;
@@ -150,6 +150,11 @@ impl PendingFetch<'_> {
                 drop((found, allowance));
                 return Some(self.query().await);
             }
+            // The new segment has the records already, so no change would end the wait.
+            if found.iter().flatten().any(|found| matches!(found.records, Records::Replaced)) {
+                may_wait = context.now() < deadline;
+                continue;
+            }
             // The delayed fetch holds no data.
             let session = session_action.session();
             let watched = if session.is_none() { watched(slots, &found) } else { Vec::new() };
@@ -231,7 +236,8 @@ impl PendingFetch<'_> {
                 // Boxed, like `respond`, to keep the future of a delayed fetch small.
                 match Box::pin(load(context, self.sizing.pool, &self.slots, found, allowance)).await {
                     Ok(loaded) => return (loaded, read_replicas),
-                    Err(first_batch) => self.sizing.first_batch = first_batch,
+                    Err(LoadError::NoMemory(first_batch)) => self.sizing.first_batch = first_batch,
+                    Err(LoadError::Replaced) => {}
                 }
             }
             reads = self.query().await;
