@@ -149,7 +149,8 @@ pub enum Records {
         /// The future that reads them.
         read: ColdRead,
     },
-    /// Compaction replaced the segment before a [`ColdRead`] opened it. The reader must query the shard again.
+    /// Compaction replaced the segment before a [`ColdRead`] opened it. The reader must query the shard
+    /// again.
     Replaced,
 }
 

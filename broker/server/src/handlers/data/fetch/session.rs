@@ -92,7 +92,7 @@ pub struct FetchSession {
     unwatched: Vec<u64>,
     /// Partitions that became active during the current fetch, and that it does not read yet.
     activated: Vec<u64>,
-    /// The time up to which refreshes have been done, and the ID with which they continue.
+    /// The time up to which refreshes have been done, and the ID below which they continue.
     refreshed: Option<(Instant, u64)>,
     /// The value of `Access::acl_changes` for which the idle partitions are authorized.
     acl_changes: u64,
@@ -273,9 +273,11 @@ impl FetchSession {
         }
         let each = (period / self.len().max(1) as u32).max(Duration::from_nanos(1));
         let due = (now.since(until).as_nanos() / each.as_nanos()).min(self.len() as u128) as usize;
-        let in_turn = self.partitions.range(cursor..).chain(self.partitions.range(..cursor));
+        // A follower keeps removing and adding its busy partitions, which gives them higher IDs. In ascending
+        // order, the cursor would follow those and never return to the idle ones.
+        let in_turn = self.partitions.range(cursor..).chain(self.partitions.range(..cursor)).rev();
         for (id, cached) in in_turn.take(due) {
-            cursor = id + 1;
+            cursor = *id;
             if self.active.insert(cached.position, *id).is_none() {
                 self.activated.push(*id);
             }

@@ -258,7 +258,22 @@ fn idle_partitions_are_refreshed_in_turn() {
             refreshed.push((ms, at.partition));
         }
     }
-    assert_eq!(refreshed, [(500, 0), (1000, 1), (1500, 0), (2000, 1)]);
+    assert_eq!(refreshed, [(500, 1), (1000, 0), (1500, 1), (2000, 0)]);
+}
+
+#[test]
+fn idle_partition_is_refreshed_while_another_is_removed_and_added_again() {
+    let (mut session, _watchers) = idle_session();
+    let mut refreshed = Vec::new();
+    for ms in (500..=3000).step_by(500) {
+        session.remove(&topic("b"), 1);
+        session.upsert(topic("b"), FetchPartition { partition: 1, ..FetchPartition::default() });
+        for (topic, at) in session.further_partitions(0, Instant(ms * 1_000_000), PERIOD) {
+            session.record_response(&topic, &data(at.partition, at.fetch_offset, b""), true);
+            refreshed.push((ms, at.partition));
+        }
+    }
+    assert_eq!(refreshed, [(1000, 0), (2000, 0), (3000, 0)]);
 }
 
 #[test]
