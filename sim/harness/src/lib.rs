@@ -11,4 +11,5 @@ pub mod harness;
 pub mod memory;
 mod recorder;
 pub mod timeline;
+mod wire;
 pub mod workload;

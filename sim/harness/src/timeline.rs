@@ -11,14 +11,13 @@
 //! and response on the network.
 
 mod classify;
-mod frames;
 #[doc(hidden)]
 pub mod line;
 mod messages;
 
 #[doc(hidden)]
 pub use crate::deprecated::timeline::*;
-use frames::Frames;
+use crate::wire::frames::Frames;
 use line::{HARNESS, Kind, Line, TraceEvent};
 use model::{BrokerId, PartitionKey, TopicId};
 use runtime::Event;
@@ -180,11 +179,6 @@ impl Timeline {
             (self.write)(Line::Violation(violation.clone()));
         }
         self.violations = all.len();
-    }
-
-    /// Whether the timeline needs [`Timeline::socket_call`].
-    pub(crate) fn wants_messages(&self) -> bool {
-        self.frames.is_some()
     }
 
     /// Writes the requests and responses that a process has sent or received with this call.

@@ -2,12 +2,14 @@
 
 use super::support::allowed_starts::AllowedStarts;
 use super::support::conditions::Conditions;
+use super::support::leaders::{Leaders, Leadership};
 use super::support::page_cache_loss::Exposure;
 use super::support::unclean_elections::UncleanElections;
 use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
 use model::{Offset, PartitionKey, TopicId};
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A topic name and partition index.
@@ -35,7 +37,10 @@ pub struct Context {
     pub(super) starts: AllowedStarts,
     /// Present if the scenario enables unclean leader elections.
     pub(super) unclean: Option<UncleanElections>,
+    /// For each partition: the era of its topic that began with the partition's latest unclean loss.
+    unclean_eras: BTreeMap<TopicPartition, u32>,
     pub(super) conditions: Conditions,
+    pub(super) leaders: Leaders,
     pub(super) transactions: Tracker,
     pub(super) security: super::security::tracker::Tracker,
 }
@@ -106,6 +111,40 @@ impl Context {
         let unclean = self.unclean.iter().flat_map(UncleanElections::losses);
         let of_topic = unclean.filter(|(id, _)| self.names.get(id).is_some_and(|name| name == topic));
         self.page_cache_era(topic) + of_topic.map(|(_, losses)| losses).sum::<u32>()
+    }
+
+    /// Whether a partition may have lost records since its topic had the era `era`. In a durable topic, only
+    /// an unclean election of that partition counts.
+    pub(super) fn may_have_lost(&self, place: &TopicPartition, era: u32) -> bool {
+        match self.durable(&place.0) {
+            true => self.unclean_eras.get(place).is_some_and(|latest| *latest > era),
+            false => self.era(&place.0) > era,
+        }
+    }
+
+    pub(super) fn track_unclean_elections(&mut self, broker: i32, event: &Event) {
+        if let Some(key) = self.unclean.as_mut().and_then(|unclean| unclean.observe(broker, event))
+            && let Some(topic) = self.topic(key)
+        {
+            let (place, era) = ((topic.to_owned(), key.index.0), self.era(topic));
+            self.unclean_eras.insert(place, era);
+        }
+    }
+
+    /// The leaders of partition `index`, or of all partitions, of the topics that have had this name.
+    pub(super) fn leaderships(&self, topic: &str, index: Option<i32>) -> impl Iterator<Item = &Leadership> {
+        let ids = self.names.iter().filter(move |(_, name)| *name == topic);
+        ids.flat_map(move |(id, _)| self.leaders.of(*id, index))
+    }
+
+    /// Whether partition `index`, or any partition, has changed or lacked its leader since `time`.
+    pub(super) fn leader_changed(&self, topic: &str, index: Option<i32>, time: u64) -> bool {
+        self.leaderships(topic, index).any(|it| it.stable_leader(time).is_none())
+    }
+
+    /// Whether a replaced leader of one of a topic's partitions may have responded since `time`.
+    pub(super) fn had_replaced_leader(&self, topic: &str, time: u64) -> bool {
+        self.leaderships(topic, None).any(|it| it.had_replaced_leader(time))
     }
 
     /// Whether the scenario lets a topic lose committed records, by losing page caches or by an unclean

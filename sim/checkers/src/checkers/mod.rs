@@ -363,6 +363,7 @@ impl Checkers {
             with_events(audits::controlled_shutdown::ControlledShutdown::default()),
             without_events(audits::overdue::Overdue),
             without_events(audits::responses::Responses),
+            without_events(audits::error_causes::ErrorCauses::default()),
             without_events(audits::same_state::SameState),
             without_events(quorum::controller_rules::ControllerRules::default()),
             without_events(transactions::committed_reads::CommittedReads),
@@ -378,7 +379,7 @@ impl Checkers {
             without_events(security::authorization::Authorization),
             without_events(security::authentication::Authentication),
             without_events(security::security_changes::SecurityChanges::default()),
-            without_events(security::security_progress::SecurityProgress),
+            without_events(security::security_progress::SecurityProgress::default()),
             without_events(registry::schema_ids::SchemaIds::default()),
             without_events(registry::subject_versions::SubjectVersions::default()),
             without_events(membership::one_owner::OneOwner::default()),
@@ -465,9 +466,6 @@ impl Checkers {
                     self.context.power_losses += 1;
                     self.context.cache_lost(*broker);
                 }
-                if let Note::Killed { .. } | Note::PowerLost { .. } | Note::Stopped { .. } = note {
-                    self.context.conditions.fault();
-                }
                 self.see(&Seen::Note(note));
             }
         }
@@ -488,8 +486,8 @@ impl Checkers {
     pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
         self.context.now = now;
         let context = &mut self.context;
-        if let (Some(unclean), Seen::Event { broker, event }) = (&mut context.unclean, seen) {
-            unclean.observe(*broker, event);
+        if let Seen::Event { broker, event } = seen {
+            context.track_unclean_elections(*broker, event);
         }
         if let Some((_, _, observed)) = transactions::observed(seen) {
             context.transactions.observe(now, observed, &context.starts);
@@ -523,10 +521,6 @@ impl Checkers {
                     context.starts.on_recovered(place, *start);
                 }
             }
-            Seen::Event {
-                event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
-                ..
-            } if epoch.0 > 0 => context.conditions.leader_changed(now),
             Seen::Event { event: Event::Left { partition }, .. } => {
                 context.left.extend(place(&context.names, partition));
             }
@@ -542,6 +536,8 @@ impl Checkers {
 
     fn see(&mut self, seen: &Seen<'_>) {
         self.report.now = self.context.now;
+        self.context.conditions.observe(self.context.now, seen);
+        self.context.leaders.observe(self.context.now, seen);
         if self.context.conditions.tracks_security {
             self.context.security.observe(self.context.now, seen);
         }

@@ -70,6 +70,7 @@ impl Run {
                 }
                 self.world.sleep(CHECK_EVERY).await;
             }
+            self.recorder.audited(&Audited { client: "harness", began, what: Observation::WorkDone });
         }
     }
 

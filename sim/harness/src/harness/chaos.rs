@@ -30,6 +30,8 @@ pub struct Chaos {
     active: Mutex<BTreeMap<String, ActiveFault>>,
     /// What each active partition blocks, by the name of its fault.
     partitions: Mutex<BTreeMap<String, Vec<Blocked>>>,
+    /// The names of the faults since the last `heal`.
+    injected: Mutex<Vec<String>>,
     /// Whether all faults have been healed and injection has ended.
     finished: AtomicBool,
 }
@@ -85,6 +87,7 @@ impl Chaos {
             link,
             active: Mutex::new(BTreeMap::new()),
             partitions: Mutex::new(BTreeMap::new()),
+            injected: Mutex::default(),
             finished: AtomicBool::new(false),
         })
     }
@@ -120,6 +123,8 @@ impl Chaos {
             }
             action => format!("{action:?}"),
         };
+        self.recorder.faults(|faults, now| faults.inject(&fault.name, &fault.action, fault.broker, now));
+        self.injected.lock().unwrap_or_else(PoisonError::into_inner).push(fault.name.clone());
         self.recorder.remark(format!("fault {}: {what} of b{}", fault.name, fault.broker));
         self.recorder.injected(&fault.name, fault.broker);
         match &fault.action {
@@ -190,6 +195,8 @@ impl Chaos {
     /// Heals all faults and stops injecting new ones.
     pub fn heal(&self) {
         self.finished.store(true, Ordering::Relaxed);
+        let injected = std::mem::take(&mut *self.injected.lock().unwrap_or_else(PoisonError::into_inner));
+        self.recorder.faults(|faults, now| injected.iter().for_each(|name| faults.heal(name, now)));
         let partitions = std::mem::take(&mut *self.partitions.lock().unwrap_or_else(PoisonError::into_inner));
         self.unblock(partitions.into_values().flatten());
         let healed = std::mem::take(&mut *self.active.lock().unwrap_or_else(PoisonError::into_inner));

@@ -44,7 +44,7 @@ use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::{Audited, Checkers, Expected, Usage, Violation};
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir;
-use sim_runtime::runtime::{Boxed, NodeHandle, Scheduler, World, WorldParams};
+use sim_runtime::runtime::{Boxed, NodeHandle, World, WorldParams};
 use sim_runtime::trace::TraceHash;
 use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
 use sim_scenario::scenario::transactions::TransactionalClient;
@@ -110,6 +110,7 @@ async fn run_scenario(world: World, scenario: Scenario, main: Main, timeline: Op
     let recorder = Recorder::new(&world, checkers, triggers, timeline);
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
     let run = Run::new(world, recorder, scenario, main);
+    run.recorder.watch_errors(&run.scenario.clients, &run.clients, &run.harness);
     if run.play(timed).await.is_err() {
         run.world.note("the run ended early");
     }
@@ -308,10 +309,6 @@ impl Run {
         let chaos = Chaos::new(&self.world, &self.recorder, &self.brokers, clients, *disk, net.link);
         let injector = chaos.clone();
         self.world.delay_tasks(true);
-        if self.scenario.scheduler.is_some_and(Scheduler::may_time_out) {
-            // Long delays suspend the checkers' time limits, as a fault does.
-            self.recorder.injected("scheduler", self.brokers[0].id);
-        }
         self.recorder.arm(Arc::new(move |fault| injector.due(fault)));
         for (ms, faults) in timed {
             self.world.sleep_until(end.min(begin + ms * 1_000_000)).await;

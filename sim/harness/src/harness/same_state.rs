@@ -43,6 +43,8 @@ impl Run {
     pub(super) async fn compare_cluster(&self, before: Option<Facts>, marker: &str) {
         let Some(before) = before else { return };
         let Some(after) = self.describe_cluster().await else { return };
+        let (began, what) = (self.world.now_nanos(), Observation::StateCompared);
+        self.recorder.audited(&Audited { client: "harness", began, what });
         if let Some(fact) = before.symmetric_difference(&after).find(|fact| !fact.contains(marker)) {
             let when = if before.contains(fact) { "before" } else { "after" };
             self.state_differs(format!("only {when} the restart, {fact}"));

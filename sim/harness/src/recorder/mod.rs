@@ -4,6 +4,8 @@
 //! The recorder never calls the world while it holds its own lock, because the world calls the recorder with
 //! each record.
 
+mod client_errors;
+mod faults;
 mod leader_appends;
 mod quorum_leaders;
 mod security;
@@ -46,6 +48,7 @@ struct Inner {
     quorum_leaders: QuorumLeaders,
     leader_appends: LeaderAppends,
     hasher: TraceHasher,
+    client_errors: client_errors::ClientErrors,
     timeline: Option<Timeline>,
     brokers: BTreeMap<NodeId, i32>,
     inspectors: BTreeMap<NodeId, MachineInspector>,
@@ -106,13 +109,13 @@ impl Recorder {
         triggers: Triggers,
         timeline: Option<Timeline>,
     ) -> Arc<Recorder> {
-        let wants_messages = timeline.as_ref().is_some_and(Timeline::wants_messages);
         let inner = Inner {
             checkers,
             triggers,
             quorum_leaders: QuorumLeaders::default(),
             leader_appends: LeaderAppends::default(),
             hasher: TraceHasher::default(),
+            client_errors: Default::default(),
             timeline,
             brokers: BTreeMap::new(),
             inspectors: BTreeMap::new(),
@@ -137,16 +140,15 @@ impl Recorder {
                 recorder.record(record);
             }
         });
-        if wants_messages {
-            let listener = Arc::downgrade(&recorder);
-            world.tap_sockets(move |call| {
-                if let Some(recorder) = listener.upgrade()
-                    && let Some(timeline) = &mut recorder.lock().timeline
-                {
-                    timeline.socket_call(call);
-                }
-            });
-        }
+        let listener = Arc::downgrade(&recorder);
+        world.tap_sockets(move |call| {
+            let Some(recorder) = listener.upgrade() else { return };
+            let mut inner = recorder.lock();
+            inner.find_errors(call);
+            if let Some(timeline) = &mut inner.timeline {
+                timeline.socket_call(call);
+            }
+        });
         recorder
     }
 
@@ -184,7 +186,6 @@ impl Recorder {
     pub fn injected(&self, fault: &str, broker: i32) {
         let mut inner = self.lock();
         inner.triggers.injected(fault, broker);
-        inner.checkers.conditions().fault();
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -195,6 +196,7 @@ impl Recorder {
         if let Some(timeline) = &mut inner.timeline {
             timeline.healed(now, fault);
         }
+        inner.checkers.conditions().faults.heal(fault, now);
     }
 
     /// Records the start of a client operation and returns its ID.
@@ -371,6 +373,7 @@ impl Recorder {
     }
 
     fn observe(&self, seen: &Seen<'_>) {
+        self.report_packet_loss();
         let now = self.world.now_nanos();
         let mut inner = self.lock();
         inner.checkers.observe(now, seen);

@@ -3,8 +3,8 @@
 //! Produce and Fetch have a short form. The APIs of the quorum, the controller, groups and transactions show
 //! their fields, and all others only their name. A semicolon precedes the part about each further partition.
 
-use super::frames::{self, SentRequest};
 use super::line::{Kind, TraceEvent};
+use crate::wire::frames::{self, SentRequest};
 use bytes::Bytes;
 use model::Uuid;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};

@@ -1,7 +1,7 @@
 //! Tests the one-line descriptions of requests and responses.
 
 use super::*;
-use crate::timeline::frames::Frames;
+use crate::wire::frames::Frames;
 use protocol::messages::fetch::{EpochEndOffset, FetchableTopicResponse, PartitionData};
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 

@@ -123,6 +123,12 @@ impl NetControl {
         self.world.shared.lock().net.connections.len()
     }
 
+    /// The time of the last packet that was lost by chance since the previous call.
+    #[doc(hidden)]
+    pub fn take_last_loss(&self) -> Option<u64> {
+        self.world.shared.lock().net.last_loss.take()
+    }
+
     fn between(&self, a: NodeId, b: NodeId) -> Vec<u64> {
         let state = self.world.shared.lock();
         let wanted = [(a, b), (b, a)];

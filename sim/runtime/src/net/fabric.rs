@@ -22,6 +22,8 @@ pub(crate) struct Fabric {
     pub(super) connections: Connections,
     next_port: BTreeMap<NodeId, u16>,
     pub(super) tap: Option<super::tap::Tap>,
+    /// When a link last lost a packet by chance.
+    pub(super) last_loss: Option<u64>,
 }
 
 /// One direction between two machines.
@@ -85,6 +87,7 @@ impl Fabric {
             connections: Connections::new(),
             next_port: BTreeMap::new(),
             tap: None,
+            last_loss: None,
         }
     }
 

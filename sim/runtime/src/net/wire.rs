@@ -36,7 +36,11 @@ impl State {
         let now = self.queue.now();
         let responds_to = self.net.connections[id].last_request.api_key.filter(|_| side == 1);
         let link = self.link(from, to);
-        if link.drops(port, side) || link.wire.chance(params.loss_ppm) {
+        if link.drops(port, side) {
+            return None;
+        }
+        if link.wire.chance(params.loss_ppm) {
+            self.net.last_loss = Some(now);
             return None;
         }
         let mut wait = params.latency.sample(&mut link.wire);

@@ -3,11 +3,14 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Operation, Report, Seen};
+use crate::checkers::{Checker, Operation, Report, Rule, Seen};
 use crate::history::Call;
 use model::{BrokerId, PartitionEpoch, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const LEAVES_ISR: Rule =
+    Rule::new("leaves_isr", "A broker of a healthy cluster leaves every shared ISR before it stops.");
 
 /// The state of the `controlled_shutdown` checker.
 #[derive(Default)]
@@ -27,6 +30,10 @@ impl Checker for ControlledShutdown {
 
     fn invariant(&self) -> &'static str {
         "I47"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[LEAVES_ISR]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -67,8 +74,9 @@ impl ControlledShutdown {
                 }
             }
             Event::Stopped { broker } => {
-                let left = self.stopping.take().filter(|(id, _)| id == broker);
-                if let Some(partition) = left.as_ref().and_then(|(_, left)| left.first()) {
+                let Some((_, left)) = self.stopping.take().filter(|(id, _)| id == broker) else { return };
+                report.evaluated(LEAVES_ISR);
+                if let Some(partition) = left.first() {
                     let name = context.name(*partition);
                     report.violation(format!("{name}: broker {broker} shut down while it was in the ISR"));
                 }

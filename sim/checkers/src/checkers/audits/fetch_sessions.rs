@@ -7,7 +7,13 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+
+const ALL_CHANGES: Rule =
+    Rule::new("all_changes", "An incremental fetch response has every change of its session.");
+const ONLY_SESSION: Rule = Rule::new("only_session", "It has no partition outside the session.");
+const STALE_EPOCH: Rule = Rule::new("stale_epoch", "A stale leader epoch in a session is an error.");
+const NO_STARVATION: Rule = Rule::new("no_starvation", "A size limit starves no partition.");
 
 /// Twice the number of partitions in an auditor's session.
 const PASSED_OVER_MAX: usize = 8;
@@ -57,21 +63,37 @@ impl Checker for FetchSessions {
         "I41"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ALL_CHANGES, ONLY_SESSION, STALE_EPOCH, NO_STARVATION]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        let Seen::Audited(Audited { client, what: Observation::Fetched(fetch), .. }) = seen else { return };
+        let Seen::Audited(Audited { client, what: Observation::Fetched(fetch), began }) = seen else {
+            return;
+        };
+        let is_overloaded = context.conditions.overloaded_since(*began);
+        report.evaluated(ONLY_SESSION);
         if fetch.unrequested > 0 {
             let count = fetch.unrequested;
             report.violation(format!("{client} got {count} partitions that are not in its fetch session"));
         }
         // A partition's error completes the fetch at once. A full memory pool may leave it empty.
-        let may_be_empty = fetch.bytes > 0
-            || context.conditions.crowded
-            || fetch.partitions.iter().any(|known| known.failed);
+        let may_be_empty =
+            fetch.bytes > 0 || is_overloaded || fetch.partitions.iter().any(|known| known.failed);
+        if fetch.partitions.iter().any(|known| known.stale_epoch) {
+            report.evaluated(STALE_EPOCH);
+        }
         for known in fetch.partitions.iter().filter(|known| !known.failed) {
             let SessionPartition { place: (topic, partition), from, log_start, high_watermark, .. } = known;
+            if known.listed.is_some() {
+                report.evaluated(ALL_CHANGES);
+            }
+            if !is_overloaded {
+                report.evaluated(NO_STARVATION);
+            }
             let why = match known.listed {
                 _ if known.stale_epoch => "has a stale leader epoch, but got no error".to_string(),
-                _ if known.passed_over > PASSED_OVER_MAX && !context.conditions.crowded => {
+                _ if known.passed_over > PASSED_OVER_MAX && !is_overloaded => {
                     format!("got none of the records at offset {from} in {} responses", known.passed_over)
                 }
                 Some((earliest, latest)) if *log_start < earliest || *high_watermark < latest => {

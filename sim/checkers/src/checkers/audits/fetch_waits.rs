@@ -1,17 +1,21 @@
 //! Invariant I42: a fetch waits for `fetch.min.bytes`, at most for `fetch.max.wait.ms`, and completes when
 //! the high watermark passes its offset.
 //!
-//! A fetch may complete early if a partition has an error or more records than fit. Checked only while the
-//! run is [undisturbed](crate::checkers::support::conditions).
+//! A fetch may complete early if a partition has an error or more records than fit. The upper limits apply
+//! while the run is [undisturbed](crate::checkers::support::conditions).
 
-use super::fetch_sessions::SessionFetch;
+use super::fetch_sessions::{SessionFetch, SessionPartition};
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::{MS, SLACK_MS};
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{Offset, PartitionKey};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const MIN_BYTES: Rule = Rule::new("min_bytes", "A fetch waits for its minimum bytes.");
+const MAX_WAIT: Rule = Rule::new("max_wait", "It waits at most for its maximum wait.");
+const WAKES: Rule = Rule::new("wakes", "It completes when records are committed.");
 
 /// The state of the `fetch_waits` checker.
 #[derive(Default)]
@@ -36,6 +40,10 @@ impl Checker for FetchWaits {
         "I42"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[MIN_BYTES, MAX_WAIT, WAKES]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Event { event: Event::HighWatermark { partition, to }, .. } => {
@@ -51,12 +59,9 @@ impl Checker for FetchWaits {
             }
             Seen::Audited(Audited { client, began, what: Observation::Fetched(fetch) }) => {
                 let pending = self.pending.remove(*client).filter(|pending| pending.began == *began);
-                if context.conditions.undisturbed_since(*began) && !context.conditions.crowded {
-                    let since = |time: u64| (context.now - time) / MS;
-                    let ready_ms = pending.and_then(|pending| pending.ready_at).map(since);
-                    if let Some(why) = check(fetch, since(*began), ready_ms) {
-                        report.violation(format!("a fetch of {client} {why}"));
-                    }
+                let ready_at = pending.and_then(|pending| pending.ready_at);
+                if let Some(why) = check(fetch, *began, ready_at, context, report) {
+                    report.violation(format!("a fetch of {client} {why}"));
                 }
             }
             _ => {}
@@ -64,18 +69,43 @@ impl Checker for FetchWaits {
     }
 }
 
-/// Describes what is wrong with a fetch that took `took_ms`, and whose records were committed `ready_ms` ago.
-fn check(fetch: &SessionFetch, took_ms: u64, ready_ms: Option<u64>) -> Option<String> {
+/// Describes what is wrong with a fetch whose records were committed at `ready_at`.
+fn check(
+    fetch: &SessionFetch,
+    began: u64,
+    ready_at: Option<u64>,
+    context: &Context,
+    report: &mut Report,
+) -> Option<String> {
+    let (conditions, took_ms) = (&context.conditions, (context.now - began) / MS);
+    if conditions.overloaded_since(began) {
+        return None;
+    }
     let SessionFetch { max_wait_ms, min_bytes, bytes, .. } = *fetch;
     let has_all = fetch.partitions.iter().all(|known| !known.failed && known.next >= known.high_watermark);
-    if took_ms > max_wait_ms + SLACK_MS {
-        Some(format!("took {took_ms} ms; its maximum wait is {max_wait_ms} ms"))
-    } else if took_ms + 1 < max_wait_ms && bytes < min_bytes && has_all {
-        Some(format!("returned {bytes} of {min_bytes} bytes after {took_ms} of {max_wait_ms} ms"))
-    } else {
-        let late = ready_ms.filter(|ms| *ms > SLACK_MS);
-        late.map(|ms| format!("completed {ms} ms after the high watermark had passed its offset"))
+    let is_undisturbed = conditions.undisturbed_since(began);
+    let has_moved =
+        |known: &SessionPartition| context.leader_changed(&known.place.0, Some(known.place.1), began);
+    if has_all
+        && (is_undisturbed || !conditions.drifted_since(began) && !fetch.partitions.iter().any(has_moved))
+    {
+        report.evaluated(MIN_BYTES);
+        if took_ms + 1 < max_wait_ms && bytes < min_bytes {
+            return Some(format!(
+                "returned {bytes} of {min_bytes} bytes after {took_ms} of {max_wait_ms} ms"
+            ));
+        }
     }
+    if !is_undisturbed {
+        return None;
+    }
+    report.evaluated(MAX_WAIT);
+    if took_ms > max_wait_ms + SLACK_MS {
+        return Some(format!("took {took_ms} ms; its maximum wait is {max_wait_ms} ms"));
+    }
+    let ms = (context.now - ready_at?) / MS;
+    report.evaluated(WAKES);
+    (ms > SLACK_MS).then(|| format!("completed {ms} ms after the high watermark had passed its offset"))
 }
 
 #[cfg(test)]

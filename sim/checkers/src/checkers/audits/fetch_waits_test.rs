@@ -1,7 +1,7 @@
 //! Fetches that complete too early and too late.
 
 use super::*;
-use crate::checkers::support::conditions::Conditions;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark};
 
 fn empty() -> Observation {
@@ -13,7 +13,7 @@ fn empty_fetch_takes_its_maximum_wait_unless_there_is_a_fault() {
     HistoryBuilder::topic(true).audited(5_000, empty()).assert_violations(&[]);
     HistoryBuilder::topic(true).audited(4_000, empty()).assert_violations(&["fetch_waits"]);
     HistoryBuilder::topic(true).audited(9_000, empty()).assert_violations(&["fetch_waits"]);
-    HistoryBuilder::topic(true).under(Conditions::fault).audited(9_000, empty()).assert_violations(&[]);
+    HistoryBuilder::topic(true).fault(FaultKind::Delay).audited(9_000, empty()).assert_violations(&[]);
 }
 
 #[test]

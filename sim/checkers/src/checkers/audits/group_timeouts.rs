@@ -4,7 +4,19 @@
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::{MS, SLACK_MS};
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::support::faults::FaultKind;
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
+use crate::checkers::{Checker, Report, Rule, Seen};
+
+const NOT_EARLY: Rule = Rule::new(
+    "not_early",
+    "A member that omits its heartbeats, its rejoin or its SyncGroup is not removed before its timeout.",
+);
+const NOT_LATE: Rule = Rule::new(
+    "not_late",
+    "It is removed at its timeout, and an unused member id delays a rebalance for at most 5 s.",
+);
+const HEALTHY_STAYS: Rule = Rule::new("healthy_stays", "A healthy member of the same group stays.");
 
 /// The part of the protocol that a member leaves out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +79,10 @@ impl Checker for GroupTimeouts {
         "I43"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[NOT_EARLY, NOT_LATE, HEALTHY_STAYS]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { began, what: Observation::Rebalance(rebalance), .. }) = seen else {
             return;
@@ -76,14 +92,30 @@ impl Checker for GroupTimeouts {
         let undisturbed = conditions.undisturbed_since(*began);
         let has_minimum = match omission {
             // The member is in the log, so a new coordinator knows it too.
-            Omission::Heartbeat | Omission::StaticHeartbeat | Omission::Rejoin => !conditions.unsteady_clocks,
+            Omission::Heartbeat | Omission::StaticHeartbeat | Omission::Rejoin => {
+                !conditions.drifted_since(*began)
+            }
             Omission::LeaderSync
             | Omission::FollowerSync
             | Omission::AllAfterJoin
-            | Omission::AllAfterSync => undisturbed,
+            | Omission::AllAfterSync => {
+                // A coordinator that loads its state again does not know the member.
+                undisturbed
+                    || !context.leader_changed(OFFSETS_TOPIC, None, *began)
+                        && !conditions
+                            .faults
+                            .kinds_since(&[FaultKind::ClockDrift, FaultKind::DiskError], *began)
+            }
             Omission::SecondJoin => false,
         };
         let limit_ms = timeout_ms + 2 * conditions.config("group.initial.rebalance.delay.ms", 0) + SLACK_MS;
+        if has_minimum && *ending == Ending::Alone {
+            report.evaluated(NOT_EARLY);
+        }
+        if undisturbed {
+            report.evaluated(NOT_LATE);
+            report.evaluated(HEALTHY_STAYS);
+        }
         let why = match ending {
             Ending::Alone if has_minimum && took_ms + 1 < *timeout_ms => "was removed after only",
             Ending::Removed if undisturbed => "caused the removal of a healthy member after",

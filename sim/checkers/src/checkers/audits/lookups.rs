@@ -7,9 +7,15 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::COMPACTED;
 use std::collections::BTreeMap;
+
+const OFFSETS: Rule =
+    Rule::new("offsets", "The earliest and the latest offset agree with the offsets in a fetch response.");
+const TIMESTAMP: Rule = Rule::new("timestamp", "ListOffsets by timestamp agrees with the log.");
+const EPOCH_END: Rule = Rule::new("epoch_end", "OffsetForLeaderEpoch agrees with the log.");
+const MONOTONIC: Rule = Rule::new("monotonic", "The latest offset never decreases across leaders.");
 
 /// One lookup, with the requests before and after it.
 #[derive(Clone, Debug)]
@@ -64,19 +70,28 @@ impl Checker for Lookups {
         "I40"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[OFFSETS, TIMESTAMP, EPOCH_END, MONOTONIC]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, what: Observation::Lookup(lookup), .. }) = seen else { return };
         let Lookup { place: place @ (topic, partition), epoch, latest, .. } = lookup;
+        report.evaluated(OFFSETS);
+        report.evaluated(match lookup.result {
+            LookupResult::EpochEnd { .. } => EPOCH_END,
+            LookupResult::Timestamp { .. } | LookupResult::MaxTimestamp { .. } => TIMESTAMP,
+        });
         if let Some(why) = check_offsets(lookup).or_else(|| check_result(lookup)) {
             report.violation(format!("{topic}-{partition}: in leader epoch {epoch}, {client} {why}"));
         }
         // KIP-207: a new leader withholds the latest offset until it has reached its predecessor's.
         let previous = self.previous.insert((client.to_string(), place.clone()), (*epoch, *latest));
-        if let Some((old_epoch, old)) = previous
-            && old_epoch <= *epoch
-            && old > *latest
-            && context.era(topic) == 0
-        {
+        let comparable =
+            previous.filter(|(old_epoch, _)| old_epoch <= epoch && !context.may_have_lost(place, 0));
+        let Some((old_epoch, old)) = comparable else { return };
+        report.evaluated(MONOTONIC);
+        if old > *latest {
             report.violation(format!(
                 "{topic}-{partition}: {client} got latest offset {old} in leader epoch {old_epoch}, and then \
                  {latest} in leader epoch {epoch}"

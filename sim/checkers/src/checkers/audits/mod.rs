@@ -2,6 +2,7 @@
 //! of responses that the history does not record, and the times at which the broker acts.
 
 pub(crate) mod controlled_shutdown;
+pub mod error_causes;
 pub mod fetch_sessions;
 pub(crate) mod fetch_waits;
 pub mod group_timeouts;
@@ -10,7 +11,7 @@ pub(crate) mod offset_expiry;
 pub(crate) mod overdue;
 pub(crate) mod producer_ids;
 pub mod quotas;
-pub(crate) mod responses;
+pub mod responses;
 pub(crate) mod same_state;
 
 use model::{Offset, PartitionKey};
@@ -60,8 +61,16 @@ pub enum Observation {
     LeaderReplaced { leader: i32, voter: i32 },
     /// The harness stopped waiting for the work that this text describes.
     Overdue(String),
-    /// A response differs from the one that an auditor's model predicts, as this text describes.
+    /// The periodic work that the harness waited for is done.
+    WorkDone,
+    /// A client got a response that no fault explains, as this text describes.
     Unexpected(String),
+    /// An auditor has compared a response with its model. The text describes a difference.
+    Compared(responses::Assumptions, Option<String>),
+    /// The harness compares the state of the idle cluster across a restart.
+    StateCompared,
+    /// A broker has sent an error code to a client.
+    Error(error_causes::ErrorResponse),
     /// The state of the idle cluster differs between brokers or across a restart, as this text describes.
     StateDiffers(String),
     /// A client of the transactional topics has sent or received something.

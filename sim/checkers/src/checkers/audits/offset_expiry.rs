@@ -1,20 +1,24 @@
 //! Invariant I46: a committed offset is kept for its retention time, and is deleted within two expiry checks
 //! after that.
 //!
-//! Offsets are compared only while the run is [undisturbed](crate::checkers::support::conditions), because a
-//! deposed coordinator lacks the latest ones. Commits from the fault phase are compared in the audit phase.
+//! A replaced coordinator lacks the latest offsets, and a wrong wall clock moves their expiry.
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::{MS, SLACK_MS};
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
+use crate::checkers::{Checker, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const NOT_EARLY: Rule = Rule::new("not_early", "A committed offset does not expire early.");
+const NOT_LATE: Rule =
+    Rule::new("not_late", "It is deleted within two expiry checks after its retention time.");
 
 /// The state of the `offset_expiry` checker.
 #[derive(Default)]
 pub struct OffsetExpiry {
-    /// By group: the earliest and the latest time at which its offset's retention ends.
-    expiries: BTreeMap<String, (u64, u64)>,
+    /// By group: the time of its commit, and the earliest and the latest time at which its retention ends.
+    expiries: BTreeMap<String, (u64, u64, u64)>,
 }
 
 impl Checker for OffsetExpiry {
@@ -26,6 +30,10 @@ impl Checker for OffsetExpiry {
         "I46"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[NOT_EARLY, NOT_LATE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { began, what, .. }) = seen else { return };
         let conditions = &context.conditions;
@@ -33,17 +41,29 @@ impl Checker for OffsetExpiry {
             Observation::OffsetCommitted { group, retention_ms } => {
                 let broker_ms = 60_000 * conditions.config("offsets.retention.minutes", 10_080);
                 let retention = retention_ms.unwrap_or(broker_ms) * MS;
-                self.expiries.insert(group.clone(), (began + retention, context.now + retention));
+                self.expiries.insert(group.clone(), (*began, began + retention, context.now + retention));
             }
-            Observation::OffsetFetched { group, found }
-                if conditions.undisturbed_since(*began) && !conditions.unsteady_clocks =>
-            {
-                let Some(&(earliest, latest)) = self.expiries.get(group) else { return };
+            Observation::OffsetFetched { group, found } => {
+                let Some(&(committed, earliest, latest)) = self.expiries.get(group) else { return };
+                if conditions.wall_clock_wrong_since(committed)
+                    || context.had_replaced_leader(OFFSETS_TOPIC, *began)
+                {
+                    return;
+                }
                 let allowed_ms =
                     2 * conditions.config("offsets.retention.check.interval.ms", 600_000) + SLACK_MS;
+                if context.now + MS < earliest {
+                    report.evaluated(NOT_EARLY);
+                }
                 if !found && context.now + MS < earliest {
                     let ms = (earliest - context.now) / MS;
                     report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
+                }
+                if conditions.expiry_may_lag(*began) {
+                    return;
+                }
+                if conditions.undisturbed_since(*began) && context.now + MS >= earliest {
+                    report.evaluated(NOT_LATE);
                 }
                 if *found && conditions.is_overdue(latest, allowed_ms, *began) {
                     let ms = (began - latest) / MS;

@@ -1,15 +1,19 @@
 //! Invariant I45: no producer ID is assigned twice. A partition knows an idle producer for
 //! `producer.id.expiration.ms`, and forgets it within three expiration checks after that.
 //!
-//! The expiration starts at the timestamp of the producer's last batch, which the auditor chooses. The
-//! partition's producers are compared only while the run is
-//! [undisturbed](crate::checkers::support::conditions), because a deposed leader lacks the latest ones.
+//! The expiration starts at the timestamp of the producer's last batch, which the auditor chooses. A
+//! replaced leader lacks the latest producers, and a clock that jumps ahead expires them.
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::SLACK_MS;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::support::faults::FaultKind;
+use crate::checkers::{Checker, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const UNIQUE: Rule = Rule::new("unique", "A producer id is assigned once.");
+const NOT_EARLY: Rule = Rule::new("not_early", "An idle producer does not expire early.");
+const NOT_LATE: Rule = Rule::new("not_late", "It is removed within three checks after its expiration.");
 
 /// The state of the `producer_ids` checker.
 #[derive(Default)]
@@ -35,11 +39,16 @@ impl Checker for ProducerIds {
         "I45"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[UNIQUE, NOT_EARLY, NOT_LATE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, began, what }) = seen else { return };
         let conditions = &context.conditions;
         match what {
             Observation::ProducerId(id) => {
+                report.evaluated(UNIQUE);
                 if let Some(other) = self.assigned.insert(*id, client.to_string()) {
                     report.violation(format!("{client} got producer ID {id}, which {other} got before"));
                 }
@@ -48,12 +57,20 @@ impl Checker for ProducerIds {
                 let written = Written { id: *id, acknowledged: context.now, expired: *expired };
                 self.written.entry(client.to_string()).or_default().push(written);
             }
-            Observation::Producers(ids)
-                if conditions.undisturbed_since(*began) && !conditions.unsteady_clocks =>
-            {
+            Observation::Producers(ids) if !context.had_replaced_leader(client, *began) => {
                 let allowed_ms =
                     3 * conditions.config("producer.id.expiration.check.interval.ms", 600_000) + SLACK_MS;
                 for Written { id, acknowledged, expired } in self.written.get(*client).into_iter().flatten() {
+                    if conditions.faults.kinds_since(&[FaultKind::ClockJump], *acknowledged)
+                        || *expired && conditions.expiry_may_lag(*began)
+                    {
+                        continue;
+                    }
+                    if !expired {
+                        report.evaluated(NOT_EARLY);
+                    } else if conditions.is_overdue(*acknowledged, allowed_ms, *began) {
+                        report.evaluated(NOT_LATE);
+                    }
                     let why = match (expired, ids.contains(id)) {
                         (false, false) => "is unknown before its expiration",
                         (true, true) if conditions.is_overdue(*acknowledged, allowed_ms, *began) => {

@@ -7,7 +7,13 @@
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::SLACK_MS;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+
+const BYTE_RATE: Rule = Rule::new(
+    "byte_rate",
+    "A byte rate quota limits a client, delays it no longer than its excess requires, and ends when it is \
+     removed.",
+);
 
 /// The most bytes that a request or a response has besides its records.
 const OVERHEAD_BYTES: u64 = 200;
@@ -44,6 +50,10 @@ impl Checker for Quotas {
         "I44"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[BYTE_RATE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, began, what: Observation::QuotaUse(used) }) = seen else {
             return;
@@ -51,10 +61,11 @@ impl Checker for Quotas {
         let conditions = &context.conditions;
         let window_s =
             conditions.config("quota.window.num", 11) * conditions.config("quota.window.size.seconds", 1);
-        if conditions.undisturbed_since(*began)
-            && !conditions.crowded
-            && let Some(why) = check(used, window_s)
-        {
+        if !conditions.undisturbed_since(*began) || conditions.overloaded_since(*began) {
+            return;
+        }
+        report.evaluated(BYTE_RATE);
+        if let Some(why) = check(used, window_s) {
             report.violation(format!("{client}, with a {} of {}, {why}", used.key, used.bytes_per_s));
         }
     }

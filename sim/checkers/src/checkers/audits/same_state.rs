@@ -5,7 +5,14 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+
+const ACROSS_RESTART: Rule = Rule::new(
+    "across_restart",
+    "An idle cluster has the same topics, configs, groups and committed offsets after a power loss on all \
+     machines. It is not checked with permanent packet loss, disks that ignore fsync, a short offset \
+     retention or more than 10 brokers.",
+);
 
 /// The state of the `same_state` checker.
 pub struct SameState;
@@ -19,7 +26,14 @@ impl Checker for SameState {
         "I50"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ACROSS_RESTART]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        if let Seen::Audited(Audited { what: Observation::StateCompared, .. }) = seen {
+            report.evaluated(ACROSS_RESTART);
+        }
         if let Seen::Audited(Audited { what: Observation::StateDiffers(what), .. }) = seen {
             report.violation(what.clone());
         }

@@ -6,16 +6,24 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply, Value};
 use std::collections::BTreeMap;
+
+const ONE_OFFSET: Rule = Rule::new(
+    "one_offset",
+    "A record is stored once, at the acknowledged offset. Only an unclean election of its partition may \
+     bring back a copy.",
+);
+
+/// The partition's number, the offset, whether the value was first seen as acknowledged or as read, and the
+/// topic's era when that request began.
+type Location = (usize, i64, &'static str, u32);
 
 /// The state of the `acked_offset` checker.
 #[derive(Default)]
 pub struct AckedOffset {
-    /// Per value: the partition's number, the offset, whether it was first seen as acknowledged or as read,
-    /// and the topic's era when that request began.
-    locations: ByValue<(usize, i64, &'static str, u32)>,
+    locations: ByValue<Location>,
     /// The number assigned to each partition.
     partitions: BTreeMap<TopicPartition, usize>,
 }
@@ -29,23 +37,24 @@ impl Checker for AckedOffset {
         "I3"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_OFFSET]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
-        let eras = |topic: &str| Eras {
-            invoked: operation.era,
-            now: context.unclean.is_some().then(|| context.era(topic)),
-        };
+        let era = operation.era;
         match (&operation.call, reply) {
             (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
-                let (partition, eras) = (self.number(topic, *partition), eras(topic));
+                let partition = self.number(topic, *partition);
                 for (offset, value) in (*base..).zip(values) {
-                    self.record_location(*value, partition, offset, "acknowledged", eras, report);
+                    self.record_location(*value, (partition, offset, "acknowledged", era), context, report);
                 }
             }
             (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
-                let (partition, eras) = (self.number(topic, *partition), eras(topic));
+                let partition = self.number(topic, *partition);
                 for (offset, value) in records {
-                    self.record_location(*value, partition, *offset, "read", eras, report);
+                    self.record_location(*value, (partition, *offset, "read", era), context, report);
                 }
             }
             _ => {}
@@ -53,33 +62,31 @@ impl Checker for AckedOffset {
     }
 }
 
-/// The topic's [era](Context::era) at the start and at the end of an operation.
-#[derive(Clone, Copy)]
-struct Eras {
-    invoked: u32,
-    /// `None` unless unclean elections are enabled.
-    now: Option<u32>,
-}
-
 impl AckedOffset {
     fn record_location(
         &mut self,
         value: Value,
-        partition: usize,
-        offset: i64,
-        source: &'static str,
-        eras: Eras,
+        (partition, offset, source, era): Location,
+        context: &Context,
         report: &mut Report,
     ) {
         let Some((partition_before, offset_before, previous_source, era_before)) =
             self.locations.get(value).copied()
         else {
-            self.locations.insert(value, (partition, offset, source, eras.invoked));
+            self.locations.insert(value, (partition, offset, source, era));
             return;
         };
-        if (partition_before, offset_before) != (partition, offset)
-            && eras.now.is_none_or(|now| now == era_before.min(eras.invoked))
+        let may_have_lost = |(place, number): (&TopicPartition, &usize)| {
+            *number == partition && context.may_have_lost(place, era_before.min(era))
+        };
+        if partition_before == partition
+            && context.unclean.is_some()
+            && self.partitions.iter().any(may_have_lost)
         {
+            return;
+        }
+        report.evaluated(ONE_OFFSET);
+        if (partition_before, offset_before) != (partition, offset) {
             let (before, now) = (self.name_of(partition_before), self.name_of(partition));
             report.violation(format!(
                 "{value} was {previous_source} at {before} offset {offset_before} and {source} at {now} \

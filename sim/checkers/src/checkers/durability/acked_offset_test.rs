@@ -1,6 +1,9 @@
 //! Tests that `acked_offset` reports duplicates and records at the wrong offset.
 
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::Checkers;
+use crate::checkers::support::history_builder::{HistoryBuilder, TOPIC};
+use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, PartitionKey};
+use runtime::Event;
 
 #[test]
 fn record_at_other_than_acked_offset_is_reported() {
@@ -34,4 +37,24 @@ fn duplicate_is_reported_if_unclean_elections_are_enabled_but_none_has_happened(
         .acked(1, &[1], -1)
         .read("c1", 0, &[(0, 1), (1, 1)], 2)
         .assert_violations(&["acked_offset"]);
+}
+
+#[test]
+fn unclean_election_exempts_only_its_own_partition() {
+    for (index, expected) in [(0, &[][..]), (1, &["acked_offset"])] {
+        let isr = |n| Event::IsrWritten {
+            partition: PartitionKey { topic: TOPIC, index: PartitionIndex(index) },
+            epoch: LeaderEpoch(n),
+            partition_epoch: PartitionEpoch(n),
+            members: vec![BrokerId(n)],
+        };
+        HistoryBuilder::with(Checkers::only(super::AckedOffset::default()))
+            .unclean()
+            .created(true, 2)
+            .event(isr(1))
+            .acked(1, &[1], 0)
+            .event(isr(2))
+            .read("c1", 3, &[(3, 1)], 4)
+            .assert_violations(expected);
+    }
 }

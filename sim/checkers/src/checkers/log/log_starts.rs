@@ -6,20 +6,36 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionEpoch, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const COMMITTED: Rule = Rule::new("committed", "A log start offset passes only committed records.");
+const ELIGIBLE: Rule =
+    Rule::new("eligible", "It passes only records that retention or DeleteRecords allows deleting.");
+const DURABLE: Rule = Rule::new(
+    "durable",
+    "It decreases only if the log is truncated or replaced, or if the broker was removing the replica for a \
+     reassignment.",
+);
 
 /// The state of the `log_starts` checker.
 #[derive(Default)]
 pub struct LogStarts {
     /// The log start offset that each broker has reported.
     reported: BTreeMap<(i32, PartitionKey), Offset>,
-    /// Replicas that a reassignment may be removing. A broker drops a log's checkpoints before it renames the
-    /// directory, so a crash in between leaves the log without its start offset.
+    /// The replicas that a requested reassignment or cancellation may remove.
+    requested: BTreeSet<(i32, PartitionKey)>,
+    /// Those whose removal may have begun, because they were outside the ISR while their broker ran. A broker
+    /// drops a log's checkpoints before it renames the directory, so a crash in between leaves the log
+    /// without its start offset. The exemption ends when the replica is removed or is in the ISR again.
     leaving: BTreeSet<(i32, PartitionKey)>,
+    /// The latest ISR of each partition.
+    isrs: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
+    /// The brokers that have stopped, and have not served clients since.
+    down: BTreeSet<i32>,
     /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
 }
@@ -33,6 +49,10 @@ impl Checker for LogStarts {
         "I28"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED, ELIGIBLE, DURABLE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
@@ -44,8 +64,28 @@ impl Checker for LogStarts {
                         (context.topic(*key), key.index.0) == (Some(topic.as_str()), *partition)
                             && brokers.as_ref().is_none_or(|brokers| !brokers.contains(broker))
                     };
-                    self.leaving.extend(self.reported.keys().filter(is_removed));
+                    self.requested.extend(self.reported.keys().filter(is_removed));
+                    self.update_leaving();
                 }
+            }
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                // A broker also removes replicas while it starts.
+                self.down.remove(broker);
+                self.update_leaving();
+                self.down.insert(*broker);
+            }
+            Seen::Event { broker, event: Event::Started { .. } } => {
+                self.down.remove(broker);
+                self.update_leaving();
+            }
+            Seen::Event {
+                event:
+                    Event::IsrWritten { partition, partition_epoch, members, .. }
+                    | Event::InSync { partition, partition_epoch, members, .. },
+                ..
+            } if self.isrs.get(partition).is_none_or(|(known, _)| known <= partition_epoch) => {
+                self.isrs.insert(*partition, (*partition_epoch, members.clone()));
+                self.update_leaving();
             }
             Seen::Event { event: Event::HighWatermark { partition, to }, .. } => {
                 let committed = self.committed.entry(*partition).or_default();
@@ -59,6 +99,7 @@ impl Checker for LogStarts {
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.reported.remove(&(*broker, *partition));
                 self.leaving.remove(&(*broker, *partition));
+                self.requested.remove(&(*broker, *partition));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, .. } } => {
                 let replica = (*broker, *partition);
@@ -68,7 +109,9 @@ impl Checker for LogStarts {
                 // at the base of the batch that contains the start offset.
                 let may_be_replaced = end.0 == *start
                     && context.topic(*partition).is_some_and(|topic| context.replicated(topic));
-                if let Some(reported) = reported.filter(|reported| reported > start && !may_be_replaced) {
+                let Some(reported) = reported.filter(|_| !may_be_replaced) else { return };
+                report.evaluated(DURABLE);
+                if reported > *start {
                     report.violation(format!(
                         "{}: broker {broker} recovered with log start offset {start}, but had reported \
                          {reported}",
@@ -80,14 +123,16 @@ impl Checker for LogStarts {
                 self.reported.insert((*broker, *partition), *start);
                 let name = context.name(*partition);
                 let committed = self.committed.get(partition).copied().unwrap_or_default();
+                report.evaluated(COMMITTED);
                 if *start > committed {
                     report.violation(format!(
                         "{name}: broker {broker} advanced the log start offset to {start}, beyond the \
                          high watermark {committed}"
                     ));
                 }
-                let allowed = context.may_begin(*partition);
-                if let Some(allowed) = allowed.filter(|allowed| start > allowed) {
+                let Some(allowed) = context.may_begin(*partition) else { return };
+                report.evaluated(ELIGIBLE);
+                if *start > allowed {
                     report.violation(format!(
                         "{name}: broker {broker} advanced the log start offset to {start}; the highest \
                          allowed is {allowed}"
@@ -95,6 +140,18 @@ impl Checker for LogStarts {
                 }
             }
             _ => {}
+        }
+    }
+}
+
+impl LogStarts {
+    fn update_leaving(&mut self) {
+        for replica @ (broker, key) in &self.requested {
+            if self.isrs.get(key).is_none_or(|(_, isr)| isr.contains(&BrokerId(*broker))) {
+                self.leaving.remove(replica);
+            } else if !self.down.contains(broker) {
+                self.leaving.insert(*replica);
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Tests that `log_starts` reports a log start offset that advances too far or moves back.
 
 use super::LogStarts;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, recovered};
+use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, in_sync, recovered};
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use model::{LogEnd, Offset};
@@ -38,11 +38,23 @@ fn log_start_offset_moving_back_is_reported() {
 
 #[test]
 fn only_a_replica_that_is_being_removed_may_lose_its_log_start_offset() {
-    for (brokers, expected) in [(vec![2, 3], &[][..]), (vec![1, 2], &["log_starts"])] {
-        let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers: Some(brokers) };
-        advance_log_start(deleted(5), 5)
-            .done("m1", call, Step::Ok { reply: Reply::Done })
-            .event(recovered(4, 9))
-            .assert_violations(expected);
+    let requested = |brokers| {
+        let call = Call::MovePartition { topic: "t".into(), partition: 0, brokers };
+        advance_log_start(deleted(5), 5).event(in_sync(1, &[1, 2])).done(
+            "m1",
+            call,
+            Step::Ok { reply: Reply::Done },
+        )
+    };
+    let removed = || in_sync(2, &[2]);
+    for (history, expected) in [
+        (requested(Some(vec![2])).event(removed()).power_lost(), &[][..]),
+        (requested(None).event(removed()).power_lost(), &[]),
+        (requested(None).power_lost(), &["log_starts"]),
+        (requested(Some(vec![1, 2])).event(removed()).power_lost(), &["log_starts"]),
+        (requested(Some(vec![2])).power_lost().event(removed()), &["log_starts"]),
+        (requested(None).event(removed()).event(in_sync(3, &[1, 2])).power_lost(), &["log_starts"]),
+    ] {
+        history.event(recovered(4, 9)).assert_violations(expected);
     }
 }

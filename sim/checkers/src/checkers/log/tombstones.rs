@@ -6,9 +6,15 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::read_back::ReadBack;
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
+
+const DELETED_KEY: Rule = Rule::new(
+    "deleted_key",
+    "A tombstone stays for `delete.retention.ms`, and the records that it deletes do not outlive it.",
+);
+const LIVE_KEY: Rule = Rule::new("live_key", "A key disappears only after a tombstone.");
 
 /// The state of the `tombstones` checker.
 #[derive(Default)]
@@ -30,8 +36,8 @@ struct Key {
     sent_at: Option<u64>,
     /// Whether the tombstone was acknowledged, and where.
     deleted: Option<Option<i64>>,
-    /// The topic's era at the first acknowledgement. An unclean election since then may have lost the key's
-    /// records.
+    /// The topic's era when the first acknowledged record was sent. An unclean election of the partition
+    /// since then may have lost the key's records.
     era: Option<u32>,
 }
 
@@ -42,6 +48,10 @@ impl Checker for Tombstones {
 
     fn invariant(&self) -> &'static str {
         "I18"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[DELETED_KEY, LIVE_KEY]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -59,10 +69,12 @@ impl Checker for Tombstones {
                 _ => {}
             },
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
-                (Call::Produce { topic, partition, values, .. }, Reply::Produced { base })
+                (Call::Produce { topic, partition, values, acks }, Reply::Produced { base })
                     if topic.starts_with(COMPACTED) && context.durable(topic) =>
                 {
-                    for (n, value) in (0..).zip(values).filter(|_| context.binding(operation, topic)) {
+                    let is_binding = (*acks == -1 || !context.replicated(topic))
+                        && !context.may_have_lost(&(topic.clone(), *partition), operation.era);
+                    for (n, value) in (0..).zip(values).filter(|_| is_binding) {
                         self.acked(
                             (topic.clone(), *partition),
                             *value,
@@ -115,7 +127,11 @@ impl Tombstones {
             let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
             let has_expired = |since: u64| context.now - since >= retention;
             let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
-            if found.contains(&(place, *tombstone)) || key.era != Some(context.era(topic)) {
+            if key.era.is_none_or(|era| context.may_have_lost(place, era)) {
+                continue;
+            }
+            report.evaluated(if key.deleted.is_some() { DELETED_KEY } else { LIVE_KEY });
+            if found.contains(&(place, *tombstone)) {
                 continue;
             }
             let may_have_expired = key.sent_at.is_some_and(has_expired);

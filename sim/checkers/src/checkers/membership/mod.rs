@@ -1,5 +1,6 @@
 //! The checkers of the groups whose coordinator assigns through heartbeats.
 
+mod deletions;
 pub(crate) mod member_commits;
 pub(crate) mod one_owner;
 

@@ -2,7 +2,9 @@
 
 use super::CommitResult::{Acknowledged, Rejected, Unknown};
 use super::*;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
 
 type Steps = Vec<(&'static str, Observed)>;
 
@@ -30,11 +32,16 @@ fn commit(epoch: i32, offset: i64, result: CommitResult) -> Steps {
 /// Checks steps that follow the assignment of the partitions 0 and 1 to member `a` in epoch 1.
 #[track_caller]
 fn check(steps: &[Steps], violations: &[&str]) {
+    check_after(HistoryBuilder::topic(true), steps, violations);
+}
+
+#[track_caller]
+fn check_after(history: HistoryBuilder, steps: &[Steps], violations: &[&str]) {
     let add = |history: HistoryBuilder, (member, observed): (&str, Observed)| {
         history.later(1).audited(1, Observation::Membership(member.into(), observed))
     };
     let steps = heartbeat("a", &[], 1, &[0, 1]).into_iter().chain(steps.concat());
-    steps.fold(HistoryBuilder::topic(true), add).assert_violations(violations);
+    steps.fold(history, add).assert_violations(violations);
 }
 
 #[test]
@@ -103,4 +110,25 @@ fn group_has_its_latest_acknowledged_commit_or_an_unknown_one() {
         let fetched = vec![("b", Observed::Fetched { partition: ("t".into(), 0), offset })];
         check(&[commits.concat(), fetched], if is_valid { &[] } else { &["member_commits"] });
     }
+}
+
+#[test]
+fn epochs_restart_only_in_a_group_without_offsets() {
+    let expiring = || {
+        HistoryBuilder::topic(true)
+            .under(|run| _ = run.configs.insert("offsets.retention.check.interval.ms".into(), "50".into()))
+    };
+    let repeated = || [heartbeat("a", &[0, 1], 2, &[0, 1]), heartbeat("b", &[], 2, &[1])].concat();
+    check_after(expiring(), &[repeated()], &[]);
+    check_after(expiring(), &[commit(1, 7, Acknowledged), repeated()], &TWO_OWNERS);
+    check_after(expiring(), &[repeated(), commit(2, 7, Acknowledged)], &TWO_OWNERS);
+}
+
+#[test]
+fn during_faults_only_a_replaced_coordinator_may_fence_a_healthy_member() {
+    let faulty = || HistoryBuilder::topic(true).fault(FaultKind::Network).elected(OFFSETS_TOPIC, 1, 1);
+    let fenced = [vec![("a", Observed::Fenced)]];
+    check_after(faulty(), &fenced, &TWO_OWNERS);
+    check_after(faulty().power_lost().elected(OFFSETS_TOPIC, 2, 2), &fenced, &TWO_OWNERS);
+    check_after(faulty().elected(OFFSETS_TOPIC, 2, 2), &fenced, &[]);
 }

@@ -4,16 +4,42 @@
 //! heartbeats. So two members may believe that they own a partition. But an acknowledged commit proves that
 //! the member was in the group, and so had to release its partitions before another member could get them.
 
+use super::deletions::Deletions;
 use super::{CommitResult, Observed, Partition, Partitions, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const ONE_PER_EPOCH: Rule = Rule::new(
+    "one_per_epoch",
+    "In one epoch, a partition or task is assigned to one member. The epochs start again if the group \
+     converts without members, or is deleted without members and offsets.",
+);
+const RELEASED_FIRST: Rule = Rule::new(
+    "released_first",
+    "Another member gets it only after its owner has released it or was removed.",
+);
+const EPOCH_GROWS: Rule =
+    Rule::new("epoch_grows", "The epoch of a member that owns partitions never decreases.");
+const STALE_COMMIT: Rule = Rule::new(
+    "stale_commit",
+    "A member cannot commit after it has left, in a future epoch, or for a released partition in an old \
+     epoch.",
+);
+const NOT_FENCED: Rule = Rule::new(
+    "not_fenced",
+    "A member that follows the protocol is not fenced and can commit, except at a replaced coordinator or \
+     while a clock drifts.",
+);
 
 /// The state of the `one_owner` checker.
 #[derive(Default)]
 pub(crate) struct OneOwner {
     members: BTreeMap<String, Member>,
-    /// The instance ID, or else the member ID, that has got each partition in each epoch.
-    owners: BTreeMap<(Partition, i32), String>,
+    /// The instance ID, or else the member ID, that has got each partition in each epoch, and the time of
+    /// its heartbeat.
+    owners: BTreeMap<(Partition, i32), (String, u64)>,
+    deletions: Deletions,
 }
 
 #[derive(Default)]
@@ -24,6 +50,8 @@ struct Member {
     reported: Partitions,
     /// The partitions that each lost heartbeat reported. Such a heartbeat may release all others.
     lost: Vec<Partitions>,
+    /// When the member gave up the last of them.
+    lost_at: u64,
     /// The partitions that the coordinator may count as the member's, each with the lowest epoch in which
     /// it may have assigned them.
     may_own: BTreeMap<Partition, i32>,
@@ -47,6 +75,10 @@ impl Checker for OneOwner {
         "I90"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_PER_EPOCH, RELEASED_FIRST, EPOCH_GROWS, STALE_COMMIT, NOT_FENCED]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((id, sent, observed)) = observed(seen) else { return };
         let member = self.members.entry(id.to_owned()).or_default();
@@ -55,11 +87,19 @@ impl Checker for OneOwner {
                 member.holds.retain(|partition, _| owned.contains(partition));
                 member.reported = owned.clone();
             }
-            Observed::Lost => member.lost.push(member.reported.clone()),
+            Observed::Lost => {
+                member.lost.push(member.reported.clone());
+                member.lost_at = context.now;
+            }
             Observed::Accepted { instance, epoch, epochs_restart, assigned } => {
-                if (0..member.epoch).contains(epoch) && !member.reported.is_empty() && member.lost.is_empty()
-                {
-                    report.violation(format!("{id} went back from epoch {} to {epoch}", member.epoch));
+                if !member.reported.is_empty() && member.lost.is_empty() {
+                    report.evaluated(EPOCH_GROWS);
+                    if (0..member.epoch).contains(epoch) {
+                        report.violation(format!("{id} went back from epoch {} to {epoch}", member.epoch));
+                    }
+                }
+                if assigned.is_some() {
+                    member.expire_lost_heartbeats(sent, context);
                 }
                 let with_epoch = |partition: &Partition| {
                     (
@@ -70,32 +110,47 @@ impl Checker for OneOwner {
                 member.may_own =
                     member.reported.iter().chain(assigned.iter().flatten()).map(with_epoch).collect();
                 member.epoch = *epoch;
-                // A deposed coordinator may repeat an assignment of an earlier epoch.
-                let replaces = |hold: &Hold| {
-                    hold.since < sent
-                        && (context.conditions.undisturbed_since(sent)
-                            || (hold.epoch < *epoch && !epochs_restart))
-                };
+                if member.must_stay(sent, context) {
+                    report.evaluated(NOT_FENCED);
+                }
                 for partition in assigned.iter().flatten() {
+                    let may_restart = |since: u64| {
+                        *epochs_restart || self.deletions.is_possible(&partition.0, since.min(sent), context)
+                    };
                     let owner = instance.as_deref().unwrap_or(id);
-                    let first = self.owners.entry((partition.clone(), *epoch)).or_insert(owner.to_owned());
-                    if first != owner && !epochs_restart {
-                        report.violation(format!(
-                            "{first} and {owner} both got {partition:?} in epoch {epoch}"
-                        ));
+                    let previous = self.owners.insert((partition.clone(), *epoch), (owner.to_owned(), sent));
+                    if !may_restart(previous.as_ref().map_or(sent, |(_, since)| *since)) {
+                        report.evaluated(ONE_PER_EPOCH);
+                        if let Some((first, _)) = previous.filter(|(first, _)| first != owner) {
+                            report.violation(format!(
+                                "{first} and {owner} both got {partition:?} in epoch {epoch}"
+                            ));
+                        }
                     }
+                    // A replaced coordinator may repeat an assignment of an earlier epoch.
+                    let (is_current, has_order) =
+                        (!context.had_replaced_leader(OFFSETS_TOPIC, sent), !may_restart(sent));
+                    let replaces =
+                        |hold: &Hold| hold.since < sent && (is_current || has_order && hold.epoch < *epoch);
                     self.assign(id, partition, context.now, *epoch, replaces);
                 }
             }
             Observed::Invalid(what) => report.violation(format!("{id} {what}")),
             Observed::Fenced => {
-                let conditions = &context.conditions;
-                if member.lost.is_empty() && conditions.undisturbed_since(sent) && !conditions.unsteady_clocks
-                {
+                if member.must_stay(sent, context) {
+                    report.evaluated(NOT_FENCED);
+
                     report.violation(format!("{id} was fenced although it had followed the protocol"));
                 }
             }
             Observed::Commit { epoch, partition, result: CommitResult::Acknowledged, .. } => {
+                for (topic, _) in member.holds.keys().chain([partition]) {
+                    self.deletions.committed(topic, sent, context);
+                }
+                report.evaluated(RELEASED_FIRST);
+                if member.lost.is_empty() {
+                    report.evaluated(STALE_COMMIT);
+                }
                 member
                     .check_commit(id, *epoch, partition, sent)
                     .into_iter()
@@ -127,6 +182,21 @@ impl OneOwner {
 }
 
 impl Member {
+    /// Whether nothing since `time` lets a coordinator reject the member within its session timeout.
+    fn must_stay(&self, time: u64, context: &Context) -> bool {
+        self.lost.is_empty()
+            && !context.had_replaced_leader(OFFSETS_TOPIC, time)
+            && !context.conditions.drifted_since(time)
+    }
+
+    /// Ends the exemption for lost heartbeats, if none of them can arrive after `time`.
+    fn expire_lost_heartbeats(&mut self, time: u64, context: &Context) {
+        if !context.conditions.faults.may_delay(self.lost_at, time) {
+            let lost = std::mem::take(&mut self.lost);
+            self.holds.retain(|held, _| lost.iter().all(|owned| owned.contains(held)));
+        }
+    }
+
     fn check_commit(&self, id: &str, epoch: i32, partition: &Partition, sent: u64) -> Option<String> {
         if self.epoch < 0 && self.lost.is_empty() {
             return Some(format!("{id} committed for {partition:?} after it had left the group"));

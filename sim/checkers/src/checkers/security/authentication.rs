@@ -3,15 +3,24 @@
 //! super users and the PLAIN users of its settings.
 //!
 //! The [tracker](super::tracker) says which committed states a node may act on. Expiry times are not checked
-//! in a scenario with clock faults.
+//! while a fault makes the node's clock wrong.
 
 use super::observed::{Credential, Login, Observed};
 use super::state::SecurityState;
 use super::tracker::Decider;
 use crate::checkers::context::Context;
 use crate::checkers::support::conditions::MS;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::support::faults::FaultKind;
+use crate::checkers::{Checker, Report, Rule, Seen};
 use sim_scenario::scenario::security::{SESSION_MS, STATIC_PASSWORD};
+
+const ACCEPTED: Rule = Rule::new(
+    "accepted",
+    "A node accepts a login only if the credential is committed and has not expired. Until it has loaded \
+     the credentials, it accepts no SCRAM or token login of a restricted user.",
+);
+const REJECTED: Rule = Rule::new("rejected", "It rejects no login with such a credential.");
+const SESSION_EXPIRY: Rule = Rule::new("session_expiry", "It does not serve an expired session.");
 
 /// The state of the `authentication` checker.
 pub struct Authentication;
@@ -25,12 +34,25 @@ impl Checker for Authentication {
         "I71"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ACCEPTED, REJECTED, SESSION_EXPIRY]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match super::observed(seen) {
             Some((_, began, Observed::Login(login))) => check_login(login, began, context, report),
-            Some((_, began, Observed::Request(request))) if !context.conditions.unsteady_clocks => {
+            Some((_, began, Observed::Request(request)))
+                if !context.conditions.faults.on_broker_since(
+                    request.node,
+                    &[FaultKind::ClockDrift],
+                    request.logged_in,
+                ) =>
+            {
                 let (age_ms, limit_ms) =
                     ((began - request.logged_in) / MS, context.conditions.config(SESSION_MS, 0));
+                if limit_ms > 0 {
+                    report.evaluated(SESSION_EXPIRY);
+                }
                 if limit_ms > 0 && age_ms > limit_ms {
                     report.violation(format!(
                         "{request} {age_ms} ms after the login, but the session ends after {limit_ms} ms"
@@ -46,7 +68,7 @@ fn check_login(login: &Login, began: u64, context: &Context, report: &mut Report
     let window = context.security.window(Decider::Node(login.node), began);
     // The earliest and the latest time that the node's clock may have shown.
     let (earliest_ms, latest_ms) =
-        if context.conditions.unsteady_clocks { (i64::MIN, i64::MAX) } else { login.wall_ms };
+        if context.conditions.wall_clock_wrong_since(began) { (i64::MIN, i64::MAX) } else { login.wall_ms };
     let is_valid = |state: &SecurityState, at_ms: i64| match &login.credential {
         Credential::Scram { user, mechanism, password } => {
             state.password(user, *mechanism) == Some(password.as_str())
@@ -57,6 +79,11 @@ fn check_login(login: &Login, began: u64, context: &Context, report: &mut Report
     // The settings have the PLAIN passwords, so a node needs no metadata for them.
     let is_static = matches!(login.credential, Credential::Plain { .. })
         && is_valid(&SecurityState::default(), earliest_ms);
+    if login.accepted {
+        report.evaluated(ACCEPTED);
+    } else if !window.loading {
+        report.evaluated(REJECTED);
+    }
     if login.accepted && !is_static && !window.any(|state| is_valid(state, earliest_ms)) {
         report.violation(format!("{login}, but {}", window.describe("that credential is invalid")));
     }

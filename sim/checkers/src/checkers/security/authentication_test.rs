@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::checkers::security::builder::{cluster, password, scram};
+use crate::checkers::support::faults::FaultKind;
 
 const VIOLATED: &[&str] = &["authentication"];
 
@@ -55,5 +56,9 @@ fn expired_session_gets_no_response() {
     let limited = || cluster().under(|run| _ = run.configs.insert(SESSION_MS.into(), "5000".into()));
     limited().decided(2, false).assert_violations(&[]);
     limited().later(5).decided(2, false).assert_violations(VIOLATED);
-    limited().under(|run| run.unsteady_clocks = true).later(5).decided(2, false).assert_violations(&[]);
+    limited()
+        .under(|run| run.faults.begin("drift", FaultKind::ClockDrift, None, 0))
+        .later(5)
+        .decided(2, false)
+        .assert_violations(&[]);
 }

@@ -9,8 +9,15 @@ use super::rules::{self, Access};
 use super::state::SecurityState;
 use super::tracker::Decider;
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use sim_scenario::scenario::security::allows_if_no_acl;
+
+const PERMITTED: Rule = Rule::new(
+    "permitted",
+    "A node permits no request that the committed ACLs forbid. Until it has loaded the ACLs, it permits \
+     only super users.",
+);
+const DENIED: Rule = Rule::new("denied", "It denies no request that they allow.");
 
 /// The state of the `authorization` checker.
 pub struct Authorization;
@@ -22,6 +29,10 @@ impl Checker for Authorization {
 
     fn invariant(&self) -> &'static str {
         "I70"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[PERMITTED, DENIED]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -39,14 +50,16 @@ impl Checker for Authorization {
         };
         let window = context.security.window(decider, began);
         if *permitted {
+            report.evaluated(PERMITTED);
             let may_pass = |access: &Access| window.any(|state| allows(state, access));
             if let Some(forbidden) = needs.iter().find(|one_of| !one_of.iter().any(may_pass)) {
                 let why = window.describe(&format!("the ACLs forbid {}", forbidden[0]));
                 report.violation(format!("{request}, but {why}"));
             }
-        } else {
+        } else if !window.loading {
+            report.evaluated(DENIED);
             let must_pass = |access: &Access| window.all(|state| allows(state, access));
-            if !window.loading && needs.iter().all(|one_of| one_of.iter().any(must_pass)) {
+            if needs.iter().all(|one_of| one_of.iter().any(must_pass)) {
                 report.violation(format!("{request}, but {}", window.describe("the ACLs allow it")));
             }
         }

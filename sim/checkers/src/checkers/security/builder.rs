@@ -91,7 +91,7 @@ pub(super) fn cluster() -> HistoryBuilder {
         without_events(authorization::Authorization),
         without_events(authentication::Authentication),
         without_events(security_changes::SecurityChanges::default()),
-        without_events(security_progress::SecurityProgress),
+        without_events(security_progress::SecurityProgress::default()),
     ]);
     let history = HistoryBuilder::with(checkers).under(|conditions| conditions.tracks_security = true);
     let started = history.note(Note::Starting { broker: 1 }).note(Note::Starting { broker: 2 });

@@ -13,10 +13,16 @@ use super::observed::{Change, Observed};
 use super::state::SecurityState;
 use super::tracker::{Decider, Tracker};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Metadata, Report, Seen};
+use crate::checkers::{Checker, Metadata, Report, Rule, Seen};
 use model::Offset;
 use model::security::{AclBinding, ScramMechanism};
 use records::metadata::MetadataRecord;
+
+const COMMITTED: Rule = Rule::new("committed", "An acknowledged change is committed.");
+const REQUESTED: Rule =
+    Rule::new("requested", "No ACL or credential changes without a request, or for a denied one.");
+const SNAPSHOT: Rule = Rule::new("snapshot", "Every snapshot has exactly a committed state.");
+const LISTED: Rule = Rule::new("listed", "Every DescribeAcls response has exactly a committed state.");
 
 /// The state of the `security_changes` checker.
 #[derive(Default)]
@@ -34,6 +40,10 @@ impl Checker for SecurityChanges {
         "I72"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED, REQUESTED, SNAPSHOT, LISTED]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let tracker = &context.security;
         if let Seen::Replayed { broker, metadata, .. } | Seen::Snapshotted { broker, metadata } = seen
@@ -47,19 +57,25 @@ impl Checker for SecurityChanges {
             Observed::Denied(change) => self.complete(client, change),
             Observed::Acknowledged(change) => {
                 self.complete(client, change);
+                report.evaluated(COMMITTED);
                 let window = tracker.window_of_change(began);
                 if !window.any(|state| has_taken_effect(change, state)) {
                     report.violation(format!("{observed}, but {}", window.describe("it has no effect")));
                 }
             }
             Observed::Committed(offset, record) => {
+                report.evaluated(REQUESTED);
                 if let Some(effect) = self.unrequested(record, tracker) {
                     report.violation(format!("the metadata record at {offset} {effect} without a request"));
                 }
             }
             Observed::Listed { node, acls } => {
                 let window = tracker.window(Decider::Node(*node), began);
-                if !window.loading && !window.any(|state| state.sorted_acls() == *acls) {
+                if window.loading {
+                    return;
+                }
+                report.evaluated(LISTED);
+                if !window.any(|state| state.sorted_acls() == *acls) {
                     report.violation(format!("{observed}, but {}", window.describe("the ACLs differ")));
                 }
             }
@@ -123,6 +139,7 @@ fn check_snapshots(broker: i32, metadata: &Metadata, tracker: &Tracker, report: 
     // A snapshot at offset 0 holds the bootstrap records, which are not committed yet.
     for snapshot in metadata.snapshots.iter().filter(|snapshot| snapshot.end > Offset::ZERO) {
         let (found, committed) = (SecurityState::of(&snapshot.records), tracker.at(snapshot.end));
+        report.evaluated(SNAPSHOT);
         if found == *committed {
             continue;
         }

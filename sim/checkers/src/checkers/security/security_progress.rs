@@ -6,10 +6,21 @@
 
 use super::observed::Observed;
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::history::Note;
+
+const SERVED: Rule = Rule::new(
+    "served",
+    "After the faults have healed, every node accepts each user's password, permits the requests that the \
+     ACLs allow, and lists the committed ACLs, within the scenario's time limit.",
+);
 
 /// The state of the `security_progress` checker.
-pub struct SecurityProgress;
+#[derive(Default)]
+pub struct SecurityProgress {
+    /// Whether the faults have healed.
+    has_healed: bool,
+}
 
 impl Checker for SecurityProgress {
     fn name(&self) -> &'static str {
@@ -20,7 +31,17 @@ impl Checker for SecurityProgress {
         "I73"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SERVED]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        self.has_healed |= matches!(seen, Seen::Note(Note::ReadDone { round: 1 }));
+        if self.has_healed
+            && matches!(super::observed(seen), Some((.., Observed::Listed { .. } | Observed::Unserved(_))))
+        {
+            report.evaluated(SERVED);
+        }
         if let Some((client, began, Observed::Unserved(what))) = super::observed(seen) {
             let waited_s = (context.now - began) / 1_000_000_000;
             report.violation(format!("{client} waited {waited_s} s for {what}, after all faults had healed"));

@@ -3,7 +3,7 @@
 use super::AcknowledgeResult::{Rejected, Succeeded, Unknown};
 use super::AcknowledgeType::{Accept, Reject, Release, Renew};
 use super::*;
-use crate::checkers::support::conditions::Conditions;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::HistoryBuilder;
 
 type Steps = Vec<Observed>;
@@ -54,8 +54,9 @@ fn healthy(steps: &[Steps]) -> HistoryBuilder {
     after(HistoryBuilder::topic(true), steps)
 }
 
+/// The partition has lost its leader.
 fn faulty(steps: &[Steps]) -> HistoryBuilder {
-    after(HistoryBuilder::topic(true).under(Conditions::fault), steps)
+    after(HistoryBuilder::topic(true).elected("t", 1, 1).power_lost(), steps)
 }
 
 #[test]
@@ -126,4 +127,16 @@ fn exactly_the_holder_can_acknowledge() {
 fn records_in_flight_are_limited() {
     healthy(&[deliver("b", 2_000, 1)]).assert_violations(&[]);
     healthy(&[deliver("b", 2_100, 1)]).assert_violations(&LOCKS);
+}
+
+#[test]
+fn fault_that_keeps_the_leader_suspends_only_time_limits() {
+    for kind in [FaultKind::Network, FaultKind::ClockJump] {
+        let delayed = |steps: &[Steps]| after(HistoryBuilder::topic(true).fault(kind), steps);
+        delayed(&[wait(31), deliver("b", 0, 1)]).assert_violations(&DELIVERIES);
+        delayed(&[acknowledge(Accept, Rejected)]).assert_violations(&LOCKS);
+        delayed(&[acknowledge(Release, Succeeded), acknowledge(Accept, Succeeded)]).assert_violations(&LOCKS);
+        delayed(&[acknowledge(Accept, Unknown)]).assert_violations(&[]);
+        delayed(&[wait(31), acknowledge(Accept, Succeeded)]).assert_violations(&[]);
+    }
 }

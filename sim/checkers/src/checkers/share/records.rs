@@ -3,6 +3,7 @@
 use super::{AcknowledgeResult, AcknowledgeType, Acknowledgements, Delivery, Holder, Observed, observed};
 use crate::checkers::membership::{Partition, Partitions};
 use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::checkers::{Context, Seen};
 use crate::history::Note;
 use std::collections::BTreeMap;
@@ -56,8 +57,8 @@ pub(super) struct Sessions {
     /// The last one that the broker has closed on request.
     pub(super) closed: Option<u32>,
     pub(super) is_closing: bool,
-    /// Whether the member has closed a connection. The broker may notice that at any later time.
-    pub(super) has_disconnected: bool,
+    /// When the member last closed a connection. A fault delays the time at which the broker notices that.
+    pub(super) disconnected_at: Option<u64>,
 }
 
 struct Fetch {
@@ -75,6 +76,14 @@ pub(super) fn delivery_limit(context: &Context) -> i16 {
 
 pub(super) fn lock_nanos(context: &Context) -> u64 {
     context.conditions.config("group.share.record.lock.duration.ms", 30_000) * MS
+}
+
+/// Whether a partition's leader has kept its locks and delivery counts since `time`. They are only in its
+/// memory, and it loads the partition again after a change of the leader or of the share coordinator.
+pub(super) fn keeps_state((topic, index): &Partition, time: u64, context: &Context) -> bool {
+    context.conditions.undisturbed_since(time)
+        || !context.leader_changed(topic, Some(*index), time)
+            && !context.leader_changed(SHARE_STATE_TOPIC, None, time)
 }
 
 impl Record {
@@ -167,7 +176,7 @@ impl Records {
                 let sessions = self.sessions.entry(holder.clone()).or_default();
                 match observed {
                     Observed::Closed(_) => sessions.closed = Some(sessions.current),
-                    _ => sessions.has_disconnected = true,
+                    _ => sessions.disconnected_at = Some(context.now),
                 }
                 (sessions.current, sessions.is_closing) = (sessions.current + 1, false);
             }

@@ -1,11 +1,29 @@
 //! Invariant I92: a share group gets each record of the log until a member has accepted or rejected it, or
 //! until its delivery limit, and never afterwards. The delivery counts are right.
 
-use super::records::{Record, Records, delivery_limit};
+use super::records::{Record, Records, delivery_limit, keeps_state};
 use super::{Delivery, Observed, observed};
 use crate::checkers::membership::Partition;
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const COMPLETED: Rule = Rule::new(
+    "completed",
+    "A record is not delivered after a successful accept or reject, or beyond its delivery limit.",
+);
+const NONE_SKIPPED: Rule =
+    Rule::new("none_skipped", "The start offset passes no other record, unless it was deleted.");
+const COUNT_AFTER_RELEASE: Rule =
+    Rule::new("count_after_release", "A delivery count grows after a successful release.");
+const COUNT_GROWS: Rule = Rule::new(
+    "count_grows",
+    "It grows after every delivery while the partition keeps its leader and its share coordinator.",
+);
+const COMMITTED_RECORDS: Rule = Rule::new(
+    "committed_records",
+    "Delivered records are committed records of the log, and a delivery count never exceeds the number of \
+     deliveries.",
+);
 
 /// The state of the `share_deliveries` checker.
 #[derive(Default)]
@@ -26,10 +44,15 @@ impl Checker for ShareDeliveries {
         "I92"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMPLETED, NONE_SKIPPED, COUNT_AFTER_RELEASE, COUNT_GROWS, COMMITTED_RECORDS]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match observed(seen) {
             Some((sent, Observed::Delivered((member, _), partition, deliveries))) => {
-                let check = |it: &Delivery| Some((*it, self.check_delivery(partition, it, sent, context)?));
+                let check =
+                    |it: &Delivery| Some((*it, self.check_delivery(partition, it, sent, context, report)?));
                 if let Some((Delivery { offset, count, .. }, why)) = deliveries.iter().find_map(check) {
                     report.violation(format!(
                         "{member} got offset {offset} of {partition:?} with delivery count {count}, but {why}"
@@ -37,6 +60,10 @@ impl Checker for ShareDeliveries {
                 }
             }
             Some((_, Observed::Drained { partition, log, end })) => {
+                if !log.is_empty() {
+                    report.evaluated(COMMITTED_RECORDS);
+                    report.evaluated(NONE_SKIPPED);
+                }
                 let defect = self.check_received(partition, log, *end, context);
                 if let Some((offset, why)) = defect.or_else(|| self.check_skipped(partition, log, context)) {
                     report.violation(format!("offset {offset} of {partition:?} {why}"));
@@ -60,8 +87,10 @@ impl ShareDeliveries {
         &Delivery { offset, count, value }: &Delivery,
         sent: u64,
         context: &Context,
+        report: &mut Report,
     ) -> Option<String> {
         let Some(value) = value else { return Some("the response has no such record".into()) };
+        report.evaluated(COMPLETED);
         if !(1..=delivery_limit(context)).contains(&count) {
             return Some(format!("the limit is {}", delivery_limit(context)));
         }
@@ -75,12 +104,18 @@ impl ShareDeliveries {
         if record.value != value {
             return Some("an earlier delivery had another value".into());
         }
+        if !record.releases.is_empty() {
+            report.evaluated(COUNT_AFTER_RELEASE);
+        }
         if let Some((_, released)) = record.releases.iter().find(|(at, it)| *at <= sent && *it >= count) {
             return Some(format!("a member had released delivery {released}"));
         }
         // A new leader does not know of the deliveries that were in progress.
-        let mut counted =
-            record.locks.iter().filter(|it| context.conditions.undisturbed_since(it.sent.min(sent)));
+        let mut counted = record
+            .locks
+            .iter()
+            .filter(|it| keeps_state(partition, it.sent.min(sent), context))
+            .inspect(|_| report.evaluated(COUNT_GROWS));
         let earlier = counted.find(|it| it.count == count || (it.count > count && it.received <= sent))?;
         Some(format!("{} had got delivery {}", earlier.holder.0, earlier.count))
     }

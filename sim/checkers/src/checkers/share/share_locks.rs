@@ -4,13 +4,24 @@
 //! A lock also ends with its leader epoch and with its connection, which the member notices late. So under
 //! faults a second delivery is a violation only if the first member's connection responds afterwards.
 
-use super::records::{Lock, Record, Records, lock_nanos};
+use super::records::{Lock, Record, Records, keeps_state, lock_nanos};
 use super::{AcknowledgeResult, Acknowledgements, BATCH_RECORDS_MAX, Holder, Observed, observed};
 use crate::checkers::membership::Partition;
 use crate::checkers::support::conditions::MS;
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::support::faults::FaultKind;
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const ONE_HOLDER: Rule = Rule::new("one_holder", "In one leader epoch, one member holds a record at a time.");
+const IN_FLIGHT: Rule = Rule::new("in_flight", "The records in flight stay within their limit.");
+const ONLY_HOLDER: Rule =
+    Rule::new("only_holder", "A member cannot acknowledge a record after its lock has ended.");
+const HOLDER_ACKNOWLEDGES: Rule = Rule::new(
+    "holder_acknowledges",
+    "The leader does not reject the acknowledgement of a member that holds the record. Without faults, the \
+     acknowledgement succeeds.",
+);
 
 /// Time that a healthy broker may take to end an expired lock.
 const EXPIRY_SLACK: u64 = 100 * MS;
@@ -34,17 +45,26 @@ impl Checker for ShareLocks {
         "I93"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_HOLDER, IN_FLIGHT, ONLY_HOLDER, HOLDER_ACKNOWLEDGES]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Event { event: Event::BecameLeader { partition, .. }, .. } = seen
             && let Some(topic) = context.topic(*partition)
         {
             self.elected.insert((topic.to_owned(), partition.index.0), context.now);
         }
-        let violation = match observed(seen).filter(|_| !context.conditions.unsteady_clocks) {
-            Some((sent, Observed::Delivered(holder, partition, deliveries))) => deliveries
-                .iter()
-                .find_map(|it| self.check_delivery(holder, partition, it.offset, sent, context))
-                .or_else(|| self.check_in_flight(partition, deliveries.last()?.offset, context)),
+        let violation = match observed(seen) {
+            Some((sent, Observed::Delivered(holder, partition, deliveries))) => {
+                report.evaluated(ONE_HOLDER);
+                report.evaluated(IN_FLIGHT);
+
+                deliveries
+                    .iter()
+                    .find_map(|it| self.check_delivery(holder, partition, it.offset, sent, context))
+                    .or_else(|| self.check_in_flight(partition, deliveries.last()?.offset, context))
+            }
             Some((sent, Observed::Responded(holder))) => {
                 self.conflicts.get(holder).filter(|(at, _)| *at <= sent).map(|(_, what)| what.clone())
             }
@@ -53,10 +73,11 @@ impl Checker for ShareLocks {
                 None
             }
             Some((sent, Observed::Acknowledged(holder, partition, all, AcknowledgeResult::Succeeded))) => {
-                self.check_success(holder, partition, all, sent, context)
+                self.check_success(holder, partition, all, sent, context, report)
             }
-            Some((_, Observed::Acknowledged(holder, partition, all, _))) => {
-                self.check_failure(holder, partition, all, context)
+            Some((_, Observed::Acknowledged(holder, partition, all, result))) => {
+                report.evaluated(HOLDER_ACKNOWLEDGES);
+                self.check_failure(holder, partition, all, *result, context)
             }
             _ => None,
         };
@@ -86,7 +107,7 @@ impl ShareLocks {
         }
         let is_same_epoch =
             lock.holder.1 == *broker && self.elected.get(partition).is_none_or(|at| *at < lock.sent);
-        if is_later && is_same_epoch && !sessions.has_disconnected {
+        if is_later && is_same_epoch && !self.may_close_late(lock, context) {
             self.conflicts.entry(lock.holder.clone()).or_insert((context.now, what));
         }
         None
@@ -112,25 +133,23 @@ impl ShareLocks {
         all: &Acknowledgements,
         sent: u64,
         context: &Context,
+        report: &mut Report,
     ) -> Option<String> {
         all.iter().find_map(|(&offset, kind)| {
             let record = self.records.get(partition, offset)?;
-            let lock = record.lock_of(holder)?;
+            let lock = record.lock_of(holder).filter(|lock| keeps_state(partition, lock.sent, context))?;
+            report.evaluated(ONLY_HOLDER);
+
             let has_ended = lock.ended == Some(AcknowledgeResult::Succeeded)
-                || lock.expiry_max + EXPIRY_SLACK < sent
+                || lock.expiry_max + EXPIRY_SLACK < sent && context.conditions.undisturbed_since(lock.sent)
                 || self.records.sessions(holder).closed == Some(lock.session);
             let is_wrong = has_ended
                 && record.completions == u32::from(kind.completes())
                 && self.records.unseen(partition, record, context) == 0
                 && !self.records.may_be_dropped(partition, offset, record, context);
-            is_wrong
-                .then(|| {
-                    format!(
-                        "{} acknowledged offset {offset} of {partition:?} after its lock had ended",
-                        holder.0
-                    )
-                })
-                .filter(|_| context.conditions.undisturbed_since(lock.sent))
+            is_wrong.then(|| {
+                format!("{} acknowledged offset {offset} of {partition:?} after its lock had ended", holder.0)
+            })
         })
     }
 
@@ -139,13 +158,19 @@ impl ShareLocks {
         holder: &Holder,
         partition: &Partition,
         all: &Acknowledgements,
+        result: AcknowledgeResult,
         context: &Context,
     ) -> Option<String> {
+        // A fault can fail the write of the state, but only the end of the lock explains a rejection.
+        let must_succeed = |lock: &Lock| {
+            context.conditions.undisturbed_since(lock.sent)
+                || result == AcknowledgeResult::Rejected
+                    && keeps_state(partition, lock.sent, context)
+                    && !self.may_close_late(lock, context)
+        };
         let is_held = |record: &Record| {
             record.lock_of(holder).is_some_and(|lock| {
-                lock.ended.is_none()
-                    && self.is_current(lock, context)
-                    && context.conditions.undisturbed_since(lock.sent)
+                lock.ended.is_none() && self.is_current(lock, context) && must_succeed(lock)
             })
         };
         all.keys()
@@ -155,6 +180,14 @@ impl ShareLocks {
 
     /// Whether a lock has not expired, and its session has not ended as far as the member knows.
     fn is_current(&self, lock: &Lock, context: &Context) -> bool {
-        context.now < lock.expiry_min && self.records.sessions(&lock.holder).current == lock.session
+        context.now < lock.expiry_min
+            && self.records.sessions(&lock.holder).current == lock.session
+            && !context.conditions.faults.on_broker_since(lock.holder.1, &[FaultKind::ClockDrift], lock.sent)
+    }
+
+    /// Whether the end of an earlier connection of the holder may have reached the broker after the delivery.
+    fn may_close_late(&self, lock: &Lock, context: &Context) -> bool {
+        let disconnected_at = self.records.sessions(&lock.holder).disconnected_at;
+        disconnected_at.is_some_and(|at| context.conditions.faults.may_delay(at, lock.sent))
     }
 }

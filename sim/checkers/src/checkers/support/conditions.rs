@@ -1,47 +1,57 @@
-//! The conditions of a run that decide whether a checker may apply a time limit.
+//! The conditions of a run: the scenario's settings, and the [faults](super::faults) so far.
 //!
-//! A fault can delay any response for any time, and a new leader starts its timers again. So a checker
-//! applies an upper time limit only to a period without either. It applies a lower limit under all faults
-//! except those of clocks.
+//! A fault can delay any response, and a new leader starts its timers again. So a checker applies an upper
+//! time limit only to a period without either. A safety rule stays on, and asks for the kind of fault or the
+//! leader change that can explain an exception.
 
+use super::faults::{FaultKind, Faults};
+use crate::checkers::Seen;
+use crate::history::Note;
+use runtime::Event;
+use sim_runtime::runtime::Scheduler;
 use sim_scenario::scenario::{ClientKind, Scenario};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Nanoseconds per millisecond.
 pub const MS: u64 = 1_000_000;
 /// Time that a broker may take beyond a timeout, for the network, its disk and its scheduler.
 pub const SLACK_MS: u64 = 3_000;
 
-/// What the scenario says about the run, and when the run was last disturbed.
+/// The name of the fault that a scenario's scheduler is, if its delays exceed timeouts.
+const SCHEDULER: &str = "delayed tasks";
+/// The name of the fault that stalled and hostile clients are.
+const OVERLOAD: &str = "overload";
+
+/// What the scenario says about the run, and what has disturbed it.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
-    /// Whether the network loses packets even without a fault.
-    pub(crate) lossy: bool,
-    /// Whether a clock may jump or drift.
-    pub(crate) unsteady_clocks: bool,
-    /// Whether clients may exhaust a broker's memory pools.
-    pub(crate) crowded: bool,
     /// Whether clients change or test ACLs and credentials, so that the checkers follow their records.
     pub tracks_security: bool,
     /// The nodes that can become voters; none if the quorum is static.
     pub dynamic_controllers: Vec<i32>,
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
-    /// Whether a fault has been injected whose effects may still last.
-    faulty: bool,
-    /// The time of the last leader change, or of the end of the faults' effects.
-    disturbed_at: u64,
+    pub faults: Faults,
+    /// The nodes that have served clients. A node that is only a controller does not report its start.
+    brokers: BTreeSet<i32>,
+    /// The time of the last leader change of any partition.
+    leader_changed_at: u64,
 }
 
 impl Conditions {
     /// The conditions at the start of a scenario.
     pub fn of(scenario: &Scenario) -> Conditions {
-        let crowds =
+        let overloads =
             |kind: &ClientKind| matches!(kind, ClientKind::Staller { .. } | ClientKind::Hostile { .. });
+        let mut faults = Faults::default();
+        if scenario.clients.iter().any(|client| overloads(&client.kind)) {
+            faults.begin(OVERLOAD, FaultKind::Overload, None, 0);
+        }
+        if scenario.scheduler.is_some_and(Scheduler::may_time_out) {
+            faults.begin(SCHEDULER, FaultKind::Delay, None, 0);
+        }
         Conditions {
-            lossy: scenario.net.link.loss_ppm > 0,
-            unsteady_clocks: !scenario.has_steady_clocks(),
-            crowded: scenario.clients.iter().any(|client| crowds(&client.kind)),
+            faults,
             tracks_security: scenario.audits_security(),
             dynamic_controllers: scenario.dynamic_controllers(),
             configs: scenario.knobs.configs.clone(),
@@ -54,24 +64,63 @@ impl Conditions {
         self.configs.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
     }
 
-    /// Records that a fault was injected or that a process ended.
-    pub fn fault(&mut self) {
-        self.faulty = true;
-    }
-
-    /// Records that a partition's leader changed at `now`.
-    pub(crate) fn leader_changed(&mut self, now: u64) {
-        self.disturbed_at = now;
+    /// Follows the processes, the leader changes and the phases.
+    pub(crate) fn observe(&mut self, now: u64, seen: &Seen<'_>) {
+        let down = |broker: &i32| format!("b{broker} is down");
+        match seen {
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
+                self.faults.begin(&down(broker), FaultKind::Process, Some(*broker), now);
+            }
+            Seen::Note(Note::Starting { broker }) if !self.brokers.contains(broker) => {
+                self.faults.heal(&down(broker), now)
+            }
+            Seen::Event { broker, event: Event::Started { .. } } => {
+                self.brokers.insert(*broker);
+                self.faults.heal(&down(broker), now);
+            }
+            Seen::Event {
+                event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
+                ..
+            } if epoch.0 > 0 => self.leader_changed_at = now,
+            // The fault phase and its clients have ended.
+            Seen::Note(Note::ReadAll { round: 1 }) => {
+                [OVERLOAD, SCHEDULER].into_iter().for_each(|name| self.faults.heal(name, now));
+            }
+            _ => {}
+        }
     }
 
     /// Records that the cluster has recovered from all faults at `now`.
     pub fn recovered(&mut self, now: u64) {
-        (self.faulty, self.disturbed_at) = (false, now);
+        self.faults.end_all(now);
     }
 
-    /// Whether the run has had no fault, packet loss or leader change since `time`.
+    /// Whether no fault has had an effect and no leader has changed since `time`. Upper time limits apply to
+    /// such a period, and no exemption does.
     pub(crate) fn undisturbed_since(&self, time: u64) -> bool {
-        !self.lossy && !self.faulty && self.disturbed_at <= time
+        self.leader_changed_at <= time && !self.faults.any_since(time)
+    }
+
+    /// Whether clients may have exhausted a memory pool since `time`.
+    pub(crate) fn overloaded_since(&self, time: u64) -> bool {
+        self.faults.kinds_since(&[FaultKind::Overload], time)
+    }
+
+    /// Whether retention and expiry may be late at `time`. A broker ignores a forward jump of its wall clock
+    /// for an hour, also the one that ends a backward jump.
+    pub(crate) fn expiry_may_lag(&self, time: u64) -> bool {
+        self.wall_clock_wrong_since(time.saturating_sub(3_600_000 * MS))
+    }
+
+    /// Whether a timer may have run fast since `time`.
+    pub(crate) fn drifted_since(&self, time: u64) -> bool {
+        self.faults.kinds_since(&[FaultKind::ClockDrift], time)
+    }
+
+    /// Whether a wall clock may have been wrong since `time`. A clock keeps the error that a drift has built
+    /// up.
+    pub(crate) fn wall_clock_wrong_since(&self, time: u64) -> bool {
+        self.faults.kinds_since(&[FaultKind::ClockJump], time) || self.drifted_since(0)
     }
 
     /// Whether something that was due at `due` has had `allowed_ms` without a disturbance before `now`.

@@ -3,6 +3,7 @@
 
 use crate::checkers::audits::Observation;
 use crate::checkers::support::conditions::Conditions;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checkers, Expected, Seen, Usage};
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
 use model::{
@@ -202,6 +203,20 @@ impl HistoryBuilder {
     pub(crate) fn under(mut self, change: impl FnOnce(&mut Conditions)) -> HistoryBuilder {
         change(self.checkers.conditions());
         self
+    }
+
+    /// Broker 1 gets a fault, which does not heal.
+    pub(crate) fn fault(self, kind: FaultKind) -> HistoryBuilder {
+        let now = self.time;
+        self.under(|run| run.faults.begin(&format!("{kind:?}"), kind, Some(1), now))
+    }
+
+    /// A broker becomes the leader of partition 0 of a topic, whose ID depends on the length of its name.
+    pub(crate) fn elected(self, topic: &str, broker: i32, epoch: i32) -> HistoryBuilder {
+        let id = if topic == "t" { TOPIC } else { TopicId(Uuid([topic.len() as u8 + 100; 16])) };
+        let event =
+            Event::BecameLeader { partition: PartitionKey { topic: id, ..T0 }, epoch: LeaderEpoch(epoch) };
+        self.named(id, topic).seen(&Seen::Event { broker, event: &event })
     }
 
     /// Broker 1 emits an event.

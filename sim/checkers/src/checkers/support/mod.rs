@@ -3,8 +3,10 @@
 pub(crate) mod allowed_starts;
 pub mod conditions;
 pub(crate) mod dense;
+pub mod faults;
 #[cfg(test)]
 pub(crate) mod history_builder;
+pub(crate) mod leaders;
 pub(crate) mod page_cache_loss;
 pub(crate) mod read_back;
 pub(crate) mod unclean_elections;

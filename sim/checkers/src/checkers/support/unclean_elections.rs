@@ -29,8 +29,8 @@ struct Partition {
 }
 
 impl UncleanElections {
-    /// Processes an event of `broker`.
-    pub(crate) fn observe(&mut self, broker: i32, event: &Event) {
+    /// Processes an event of `broker`. Returns its partition if that may have lost records.
+    pub(crate) fn observe(&mut self, broker: i32, event: &Event) -> Option<PartitionKey> {
         let (Event::IsrWritten { partition: key, .. }
         | Event::BecameLeader { partition: key, .. }
         | Event::BecameFollower { partition: key, .. }
@@ -38,7 +38,7 @@ impl UncleanElections {
         | Event::Acknowledged { partition: key, .. }
         | Event::Served { partition: key, .. }) = event
         else {
-            return;
+            return None;
         };
         let partition = self.partitions.entry(*key).or_default();
         let is_replaced = |leaders: &BTreeMap<i32, LeaderEpoch>, unclean: Option<LeaderEpoch>| {
@@ -68,6 +68,7 @@ impl UncleanElections {
         if may_lose {
             *self.losses.entry(key.topic).or_default() += 1;
         }
+        may_lose.then_some(*key)
     }
 
     /// The topics that may have lost records, each with the number of occasions.

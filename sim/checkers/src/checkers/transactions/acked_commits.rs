@@ -5,8 +5,18 @@
 //! The [`tracker`](super::tracker) describes the exception for the old protocol.
 
 use super::{Observed, ReadAs, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::COMPACTED;
+
+const COMMITTED: Rule =
+    Rule::new("committed", "All records of an acknowledged commit are committed (no lost write).");
+const RECORDS_KEPT: Rule = Rule::new(
+    "records_kept",
+    "An acknowledged record stays in its log. Only a committed record supersedes one in a compacted log.",
+);
+const PLAIN_RECORDS: Rule =
+    Rule::new("plain_records", "A consumer skips no record that is outside any transaction.");
+const OFFSETS_KEPT: Rule = Rule::new("offsets_kept", "An acknowledged commit keeps its offsets.");
 
 /// The state of the `acked_commits` checker.
 pub struct AckedCommits;
@@ -20,12 +30,19 @@ impl Checker for AckedCommits {
         "I62"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED, RECORDS_KEPT, PLAIN_RECORDS, OFFSETS_KEPT]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };
         let tracker = &context.transactions;
         let acknowledged = if let Observed::Committed(name) = observed { Some(name) } else { None };
         for name in tracker.changed.iter().chain(acknowledged) {
             let transaction = &tracker.transactions[name];
+            if transaction.must_commit() {
+                report.evaluated(COMMITTED);
+            }
             if let Some(evidence) = transaction.aborted.as_ref().filter(|_| transaction.must_commit()) {
                 report.violation(format!("the commit of {name} was acknowledged, but {}", evidence.what));
             }
@@ -33,6 +50,7 @@ impl Checker for AckedCommits {
         match observed {
             Observed::Log(log) => {
                 let (topic, partition) = &log.place;
+                report.evaluated(RECORDS_KEPT);
                 if let Some(first) = tracker.missing.first() {
                     report.violation(format!(
                         "{topic}-{partition}: {} acknowledged records lost, first {first} at offset {}",
@@ -43,6 +61,7 @@ impl Checker for AckedCommits {
             }
             Observed::Read(read) if read.from < read.next && !read.place.0.starts_with(COMPACTED) => {
                 let (topic, partition) = &read.place;
+                report.evaluated(PLAIN_RECORDS);
                 let is_plain = |value| tracker.records.get(value).is_some_and(|it| it.transaction.is_none());
                 let is_returned = |offset: i64| {
                     let at = read.records.binary_search_by_key(&offset, |(offset, ..)| *offset);
@@ -60,6 +79,7 @@ impl Checker for AckedCommits {
                 }
             }
             Observed::OffsetFetched { group, offset, is_current: true, .. } => {
+                report.evaluated(OFFSETS_KEPT);
                 let lost = tracker.of_group(group).find(|(_, transaction, input)| {
                     input.next > *offset
                         && transaction.is_unaffected()

@@ -5,7 +5,13 @@
 //! exception for the old protocol.
 
 use super::{Observed, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
+
+const PARTITIONS: Rule = Rule::new(
+    "partitions",
+    "A transaction ends the same way on all its partitions, for every consumer and replica.",
+);
+const OFFSETS: Rule = Rule::new("offsets", "Its offsets are committed with its records.");
 
 /// The state of the `atomicity` checker.
 pub struct Atomicity;
@@ -19,11 +25,18 @@ impl Checker for Atomicity {
         "I61"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[PARTITIONS, OFFSETS]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, began, observed)) = observed(seen) else { return };
         let tracker = &context.transactions;
         for name in &tracker.changed {
             let transaction = &tracker.transactions[name];
+            if transaction.is_atomic() {
+                report.evaluated(PARTITIONS);
+            }
             if let (Some(committed), Some(aborted)) = (&transaction.committed, &transaction.aborted)
                 && transaction.is_atomic()
             {
@@ -31,6 +44,7 @@ impl Checker for Atomicity {
             }
         }
         let Observed::OffsetFetched { group, offset, is_current: true, .. } = observed else { return };
+        report.evaluated(OFFSETS);
         let mut later = tracker.of_group(group).filter(|(.., input)| input.next > *offset);
         let torn = later.find_map(|(name, transaction, input)| {
             let evidence = transaction.committed.as_ref().filter(|evidence| evidence.time < began)?;

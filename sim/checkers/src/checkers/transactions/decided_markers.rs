@@ -5,11 +5,16 @@
 //! first decision of its producer epoch, unless compaction may have removed an earlier one.
 
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{LeaderEpoch, PartitionKey};
 use runtime::Event;
 use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
+
+const AFTER_DECISION: Rule = Rule::new(
+    "after_decision",
+    "A leader appends a marker only after the decision is committed in `__transaction_state`.",
+);
 
 /// The state of the `decided_markers` checker.
 #[derive(Default)]
@@ -31,6 +36,10 @@ impl Checker for DecidedMarkers {
 
     fn invariant(&self) -> &'static str {
         "I69"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[AFTER_DECISION]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -100,10 +109,13 @@ impl DecidedMarkers {
     fn check(&self, Log { place: (topic, index), batches }: &Log, context: &Context, report: &mut Report) {
         let Some(key) = self.key(topic, *index, context) else { return };
         for marker in batches.iter().filter(|batch| matches!(batch.kind, BatchKind::Marker { .. })) {
-            if let (Some(appended), Some(decided)) =
+            let (Some(appended), Some(decided)) =
                 (self.appended.get(&(key, marker.base)), self.decided.get(&marker.producer))
-                && appended < decided
-            {
+            else {
+                continue;
+            };
+            report.evaluated(AFTER_DECISION);
+            if appended < decided {
                 return report.violation(format!(
                     "{topic}-{index}: the marker of {} at offset {} was appended {} us before its decision was \
                      committed",

@@ -5,9 +5,15 @@
 //! [affected](super::tracker) are exempt.
 
 use super::{Name, Observed, observed};
-use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use crate::history::Value;
 use std::collections::BTreeMap;
+
+const ONCE: Rule = Rule::new(
+    "once",
+    "Each input below a group's offset was processed by one committed transaction, and no later input by \
+     any.",
+);
 
 /// The state of the `exactly_once` checker.
 #[derive(Default)]
@@ -36,6 +42,10 @@ impl Checker for ExactlyOnce {
         "I65"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ONCE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, observed)) = observed(seen) else { return };
         match observed {
@@ -45,7 +55,9 @@ impl Checker for ExactlyOnce {
             }
             Observed::ReadBackEnded => {
                 for (group, offset) in &self.offsets {
-                    self.check(group, *offset, context).into_iter().for_each(|what| report.violation(what));
+                    self.check(group, *offset, context, report)
+                        .into_iter()
+                        .for_each(|what| report.violation(what));
                 }
             }
             _ => {}
@@ -55,7 +67,7 @@ impl Checker for ExactlyOnce {
 
 impl ExactlyOnce {
     /// Describes the first input that a group has processed too often or not at all.
-    fn check(&self, group: &str, end: i64, context: &Context) -> Option<String> {
+    fn check(&self, group: &str, end: i64, context: &Context, report: &mut Report) -> Option<String> {
         let (mut attempts, mut place) = (BTreeMap::<Value, Attempts>::new(), None);
         for (name, transaction, input) in context.transactions.of_group(group) {
             place = Some(&input.place);
@@ -72,6 +84,9 @@ impl ExactlyOnce {
         let (topic, partition) = place?;
         self.inputs.get(place?)?.iter().find_map(|(offset, value)| {
             let Attempts { committed, unknown, is_exempt } = attempts.remove(value).unwrap_or_default();
+            if !is_exempt {
+                report.evaluated(ONCE);
+            }
             let expected = usize::from(*offset < end);
             let is_right = (committed.len()..=committed.len() + unknown).contains(&expected);
             (!is_right && !is_exempt).then(|| {

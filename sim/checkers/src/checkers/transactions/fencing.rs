@@ -5,8 +5,15 @@
 //! requests that were first sent after that count, because a broker may acknowledge a retry as a duplicate.
 
 use super::{Log, Observed, ProducerEpoch, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const UNIQUE_EPOCH: Rule = Rule::new(
+    "unique_epoch",
+    "Each epoch is given out once and can be fenced. A producer id belongs to one transactional ID.",
+);
+const FENCED: Rule = Rule::new("fenced", "A fenced producer writes and commits nothing.");
+const LOG_EPOCHS: Rule = Rule::new("log_epochs", "A producer's epochs never decrease in a log.");
 
 /// The state of the `fencing` checker.
 #[derive(Default)]
@@ -34,10 +41,15 @@ impl Checker for Fencing {
         "I64"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[UNIQUE_EPOCH, FENCED, LOG_EPOCHS]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };
         match observed {
             Observed::Granted { id, producer, fences } => {
+                report.evaluated(UNIQUE_EPOCH);
                 if let Some((other, _)) = self.granted.insert(*producer, (client.to_string(), context.now)) {
                     report.violation(format!("{client} got {producer}, which {other} got before"));
                 }
@@ -57,6 +69,7 @@ impl Checker for Fencing {
                 let transaction = &context.transactions.transactions[name];
                 let producer = transaction.producer;
                 let Some((_, granted)) = self.granted.get(&producer) else { return };
+                report.evaluated(FENCED);
                 let is_later = |init: &Init| match init.producer.id == producer.id {
                     true => init.producer.epoch > producer.epoch,
                     false => init.began > *granted,
@@ -77,6 +90,7 @@ impl Checker for Fencing {
 }
 
 fn check_epochs(Log { place: (topic, partition), batches }: &Log, report: &mut Report) {
+    report.evaluated(LOG_EPOCHS);
     let mut epochs = BTreeMap::new();
     for batch in batches {
         let ProducerEpoch { id, epoch } = batch.producer;

@@ -4,16 +4,24 @@
 //! * A batch with the next sequence number is not out of order. A replica that has copied a log after a
 //!   deletion may know a producer only by a marker, as in Kafka.
 //! * A producer loses its epoch only to another InitProducerId request, a timeout, or the expiry of its ID.
-//!   A replaced coordinator may respond from an old state, and another clock may end a timeout early. So this
-//!   rule ends when a coordinator moves, and does not apply under clock faults.
+//!   A replaced coordinator may respond from an old state, and another clock may end a timeout early. At
+//!   `transaction.version` 0, a coordinator that has loaded its state fences a retried InitProducerId.
 
 use super::{Name, Observed, ProducerEpoch, STATE_TOPIC, observed};
 use crate::checkers::support::conditions::MS;
-use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use model::PartitionKey;
-use protocol::ErrorCode;
+use protocol::{ApiKey, ErrorCode};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const FAILED_COMMIT: Rule = Rule::new("failed_commit", "A commit that definitely failed is not committed.");
+const NEXT_SEQUENCE: Rule = Rule::new("next_sequence", "The next sequence number is not out of order.");
+const FENCING_CAUSE: Rule = Rule::new(
+    "fencing_cause",
+    "A producer is fenced only after another InitProducerId, a timeout or an expiry, or by a replaced \
+     coordinator.",
+);
 
 /// The default `transactional.id.expiration.ms`.
 const EXPIRATION_MS: u64 = 7 * 24 * 3_600_000;
@@ -26,6 +34,8 @@ pub struct ProducerErrors {
     /// The error of each commit that has definitely failed.
     failed: BTreeMap<Name, String>,
     epochs: BTreeMap<ProducerEpoch, Epoch>,
+    /// The latest epoch of each client.
+    latest: BTreeMap<String, ProducerEpoch>,
     /// The InitProducerId attempts, by transactional ID and client.
     inits: BTreeMap<String, BTreeMap<String, Inits>>,
     /// The brokers that have led each partition.
@@ -38,6 +48,9 @@ struct Epoch {
     id: String,
     /// When the producer requested it.
     requested: u64,
+    /// The earliest time at which the coordinator may have created it, which starts the expiry of the ID. If
+    /// the previous transaction has timed out, an abort only returns the epoch that the timeout has created.
+    created: u64,
     /// When its last two transactions began. A late request of the earlier one can start the later one's
     /// timeout.
     began: [u64; 2],
@@ -65,6 +78,10 @@ impl Checker for ProducerErrors {
         "I68"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[FAILED_COMMIT, NEXT_SEQUENCE, FENCING_CAUSE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Event { broker, event } = seen {
             return self.event(*broker, event);
@@ -73,8 +90,15 @@ impl Checker for ProducerErrors {
         let mut failed = None;
         match observed {
             Observed::Granted { id, producer, .. } => {
-                self.epochs.insert(*producer, Epoch { id: id.clone(), requested: began, began: [began; 2] });
+                let timeout = self.inits(id, client).timeout_ms * MS;
+                let previous = self.latest.insert(client.to_owned(), *producer);
+                let created = previous.map_or(began, |it| began.min(self.epochs[&it].began[0] + timeout));
+                self.epochs.insert(
+                    *producer,
+                    Epoch { id: id.clone(), requested: began, created, began: [began; 2] },
+                );
             }
+            Observed::Written { .. } => report.evaluated(NEXT_SEQUENCE),
             Observed::Began { producer, .. } => {
                 self.epochs.entry(*producer).and_modify(|epoch| epoch.began = [epoch.began[1], context.now]);
             }
@@ -99,8 +123,11 @@ impl Checker for ProducerErrors {
                     (ErrorCode::OutOfOrderSequenceNumber, Some(place)) => (!self
                         .may_lack_sequences(place, context))
                     .then(|| format!("the batch has the next sequence number of {}-{}", place.0, place.1)),
-                    _ => (!self.may_have_lost(client, *producer, context))
-                        .then(|| "no successor, timeout or expiry has ended the epoch".to_string()),
+                    _ => {
+                        report.evaluated(FENCING_CAUSE);
+                        (!self.may_have_lost(client, *producer, *api, context))
+                            .then(|| "no successor, timeout or expiry has ended the epoch".to_string())
+                    }
                 };
                 if let Some(why) = why {
                     report.violation(format!(
@@ -110,6 +137,7 @@ impl Checker for ProducerErrors {
             }
             Observed::NotCommitted(name, why) => {
                 self.failed.insert(*name, why.clone());
+                report.evaluated(FAILED_COMMIT);
                 failed = Some(name);
             }
             _ => {}
@@ -155,8 +183,8 @@ impl ProducerErrors {
     }
 
     /// Whether a correct broker may consider the epoch, or its transaction, ended.
-    fn may_have_lost(&self, client: &str, producer: ProducerEpoch, context: &Context) -> bool {
-        let Epoch { id, requested, began } = &self.epochs[&producer];
+    fn may_have_lost(&self, client: &str, producer: ProducerEpoch, api: ApiKey, context: &Context) -> bool {
+        let Epoch { id, requested, created, began } = &self.epochs[&producer];
         let has_passed = |since: u64, ms: u64| context.now + ROUNDING_MS * MS >= since + ms * MS;
         let may_end = |(sender, inits): (&String, &Inits)| match sender == client {
             true => {
@@ -164,10 +192,11 @@ impl ProducerErrors {
             }
             false => inits.unanswered > 0 || inits.responded >= *requested,
         };
-        context.conditions.unsteady_clocks
-            || self.moved().any(|key| context.topic(*key).is_none_or(|topic| topic == STATE_TOPIC))
+        context.conditions.wall_clock_wrong_since(*created)
+            || context.had_replaced_leader(STATE_TOPIC, began[0])
+            || api == ApiKey::InitProducerId && context.leader_changed(STATE_TOPIC, None, began[0])
             || has_passed(
-                *requested,
+                *created,
                 context.conditions.config("transactional.id.expiration.ms", EXPIRATION_MS),
             )
             || self.inits[id].iter().any(may_end)

@@ -1,13 +1,11 @@
 //! Tests of the `producer_errors` checker.
 
 use super::super::Unsequenced;
-use super::super::builder::{epoch, key, name, place, run};
+use super::super::builder::{epoch, name, place, run};
 use super::*;
 use crate::checkers::Audited;
 use crate::checkers::audits::Observation;
 use crate::checkers::support::history_builder::HistoryBuilder;
-use model::LeaderEpoch;
-use protocol::ApiKey;
 
 fn requested(timeout_ms: u64) -> Observed {
     Observed::InitRequested { id: "id".into(), timeout_ms, names_epoch: false }
@@ -56,7 +54,33 @@ fn fencing_needs_a_successor_a_timeout_or_an_expiry() {
 
 #[test]
 fn replaced_coordinator_may_fence() {
-    let leads = |epoch| Event::BecameLeader { partition: key(STATE_TOPIC), epoch: LeaderEpoch(epoch) };
-    let moved = initialized(run(), 60_000).event(leads(1)).seen(&Seen::Event { broker: 2, event: &leads(2) });
-    moved.saw(rejected(ErrorCode::ProducerFenced)).assert_violations(&[]);
+    let moved = |to| initialized(run(), 60_000).elected(STATE_TOPIC, 1, 1).elected(STATE_TOPIC, to, 2);
+    moved(2).saw(rejected(ErrorCode::ProducerFenced)).assert_violations(&[]);
+    moved(1).saw(rejected(ErrorCode::ProducerFenced)).assert_violations(&["producer_errors"]);
+}
+
+#[test]
+fn restarted_coordinator_may_fence_a_retried_init_producer_id() {
+    let fenced = || Observed::Rejected {
+        producer: epoch(0),
+        api: ApiKey::InitProducerId,
+        code: ErrorCode::ProducerFenced,
+        place: None,
+    };
+    let healthy = || initialized(run().elected(STATE_TOPIC, 1, 1), 60_000);
+    healthy().saw(fenced()).assert_violations(&["producer_errors"]);
+    healthy().power_lost().elected(STATE_TOPIC, 1, 2).saw(fenced()).assert_violations(&[]);
+}
+
+#[test]
+fn expiry_starts_at_the_timeout_that_created_the_epoch() {
+    for (idle_s, expected) in [(1, &["producer_errors"][..]), (20, &[])] {
+        let code = ErrorCode::InvalidProducerIdMapping;
+        initialized(run(), 10_000)
+            .under(|it| _ = it.configs.insert("transactional.id.expiration.ms".into(), "9000".into()))
+            .later(idle_s)
+            .saw(Observed::Granted { id: "id".into(), producer: epoch(1), fences: false })
+            .saw(Observed::Rejected { producer: epoch(1), api: ApiKey::Produce, code, place: None })
+            .assert_violations(expected);
+    }
 }

@@ -6,8 +6,10 @@
 
 use super::tracker::Tracker;
 use super::{Name, Observed, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeSet;
+
+const ACYCLIC: Rule = Rule::new("acyclic", "No transactions read each other's records in a cycle (G1c).");
 
 /// The state of the `read_cycles` checker.
 #[derive(Default)]
@@ -25,10 +27,15 @@ impl Checker for ReadCycles {
         "I67"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ACYCLIC]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, Observed::Processed(reader, _))) = observed(seen) else { return };
         let tracker = &context.transactions;
         self.read.extend(writers(tracker, *reader));
+        report.evaluated(ACYCLIC);
         if !self.read.contains(reader) {
             return;
         }

@@ -8,9 +8,21 @@
 
 use super::tracker::Span;
 use super::{BatchKind, Log, Name, Observed, Read, Unsequenced, observed};
-use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use crate::history::COMPACTED;
 use std::collections::BTreeMap;
+
+const BELOW_HIGH_WATERMARK: Rule =
+    Rule::new("below_high_watermark", "The last stable offset is at most the high watermark.");
+const BELOW_OPEN: Rule = Rule::new("below_open", "It passes no record of an open transaction.");
+const AT_OPEN: Rule =
+    Rule::new("at_open", "Below the high watermark, it is the start of an open transaction.");
+const ALL_END: Rule = Rule::new(
+    "all_end",
+    "After faults heal, every transaction ends, and the last stable offset reaches the high watermark on \
+     every replica (no unseen record).",
+);
+const OWN_MARKER: Rule = Rule::new("own_marker", "A batch keeps its own marker.");
 
 /// The state of the `stable_offsets` checker.
 #[derive(Default)]
@@ -34,6 +46,10 @@ impl Checker for StableOffsets {
         "I63"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[BELOW_HIGH_WATERMARK, BELOW_OPEN, AT_OPEN, ALL_END, OWN_MARKER]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };
         let tracker = &context.transactions;
@@ -47,6 +63,7 @@ impl Checker for StableOffsets {
             Observed::StableOffset(place, stable) => self.raise(place, *stable),
             Observed::Read(Read { place, ends: Some((stable, high_watermark)), .. }) => {
                 self.raise(place, *stable);
+                report.evaluated(BELOW_HIGH_WATERMARK);
                 if stable > high_watermark {
                     report.violation(format!(
                         "{}-{}: {client} got last stable offset {stable} at high watermark {high_watermark}",
@@ -71,6 +88,7 @@ impl Checker for StableOffsets {
                 }
             }
             Observed::Committed(name) if tracker.transactions[name].is_atomic() => {
+                report.evaluated(BELOW_OPEN);
                 self.passed.remove(name).into_iter().for_each(|what| report.violation(what));
             }
             Observed::Log(log) => self.check_log(log, context, report),
@@ -91,12 +109,14 @@ impl StableOffsets {
 
     fn check_log(&mut self, log: &Log, context: &Context, report: &mut Report) {
         let ((topic, partition), spans) = (&log.place, log.spans());
+        report.evaluated(ALL_END);
         if let Some(Span { first, .. }) = spans.iter().find(|span| span.marker.is_none()) {
             report.violation(format!(
                 "{topic}-{partition}: the transaction at offset {first} has no marker, but is below the last \
                  stable offset"
             ));
         }
+        report.evaluated(OWN_MARKER);
         if let Some((batch, marker)) = foreign_marker(log) {
             report.violation(format!(
                 "{topic}-{partition}: the batch at offset {batch} has lost its marker; the next one, at offset \
@@ -111,6 +131,9 @@ impl StableOffsets {
             .iter()
             .map(|span| (span.first, span.marker.map_or(i64::MAX, |(offset, _)| offset)))
             .collect();
+        if !held.is_empty() {
+            report.evaluated(AT_OPEN);
+        }
         let is_wrong = |(stable, high_watermark): &(i64, i64)| ends.get(stable) < Some(high_watermark);
         if let Some((stable, high_watermark)) = held.into_iter().find(is_wrong) {
             report.violation(format!(

@@ -5,8 +5,13 @@
 //! retry of a deleted record may be appended again.
 
 use super::{Observed, observed};
-use crate::checkers::{Checker, Context, Report, Seen, TopicPartition};
+use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use crate::history::Value;
+
+const ONE_OFFSET: Rule = Rule::new(
+    "one_offset",
+    "A record has one offset (no duplicate), and an offset has one record (no inconsistent offsets).",
+);
 
 /// The state of the `unique_records` checker.
 pub struct UniqueRecords;
@@ -20,9 +25,14 @@ impl Checker for UniqueRecords {
         "I66"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_OFFSET]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, _, observed)) = observed(seen) else { return };
         let mut check = |place: &TopicPartition, offset: i64, value: Value| {
+            report.evaluated(ONE_OFFSET);
             if let Some(why) = inconsistency(place, offset, value, context) {
                 let (topic, partition) = place;
                 report.violation(format!(

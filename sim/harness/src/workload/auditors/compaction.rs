@@ -5,6 +5,7 @@ use super::Client;
 use super::rounds::{OwnLog, Round, Timeout};
 use records::batch::BatchBuilder;
 use runtime::Runtime;
+use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::Value;
 
 /// Time limit for two cleanings with `delete.retention.ms` between them.
@@ -30,7 +31,8 @@ pub(super) async fn run(mut client: Client, number: u32) {
 }
 
 async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -> Option<()> {
-    let round = Round::begin(client);
+    let round =
+        Round::assuming(client, Assumptions { same_leader: true, wall_clocks: true, ..Default::default() });
     let mut log = OwnLog::open(client).await?;
     let mut other = |remainder| {
         periods.others += 1;
@@ -55,7 +57,7 @@ async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -
         };
         left.retain(|value| pair.contains(value));
         if !timeout.waits(client, left.is_empty()).await {
-            return round.expect(
+            return round.timed().expect(
                 client,
                 "the records of a deleted key after 12 s of cleaning",
                 left,

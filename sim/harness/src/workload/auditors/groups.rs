@@ -17,6 +17,7 @@ use protocol::messages::offset_delete::{
 };
 use records::consumer_protocol::{self, ConsumerProtocolSubscription};
 use runtime::Runtime;
+use sim_checkers::checkers::audits::responses::Assumptions;
 
 /// Marks the groups whose offsets may expire during a run.
 pub(super) const EXPIRING: &str = "expiring";
@@ -41,7 +42,9 @@ pub(super) async fn run(mut client: Client, number: u32) {
         groups += 1;
         let expires = client.stream.chance(200_000);
         let group = format!("{}-{number}-{groups}-{}", client.name, if expires { EXPIRING } else { "kept" });
-        let round = Round::begin(&client);
+        let assumptions =
+            Assumptions { same_coordinators: true, timeout_ms: Some(SESSION_MS), ..Default::default() };
+        let round = Round::assuming(&client, assumptions);
         let Some(member) = consumer(&mut client, &group).await else { continue };
         let _ = Audit { client: &mut client, round, group, member }.run(expires).await;
     }

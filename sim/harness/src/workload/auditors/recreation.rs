@@ -8,28 +8,37 @@ use super::rounds::{OwnLog, Round, verdict};
 use super::{Client, REQUEST_MS, Session, batch_of, call};
 use crate::workload::topic_admin::{self, Created};
 use client::single;
-use model::PartitionIndex;
+use model::{PartitionIndex, TopicId};
 use records::batch::BatchBuilder;
 use runtime::Runtime;
+use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::Value;
 use sim_scenario::scenario::TopicSpec;
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let replicas = client.brokers().min(3) as i16;
     let spec = TopicSpec { replicas, ..TopicSpec::plain(&client.name, 1, true) };
+    let (mut written, mut abandoned_at) = (Vec::new(), None);
     while let Some(mut session) = Session::open(&mut client).await {
-        let round = Round::begin(&client);
+        let round =
+            Round::assuming(&client, Assumptions { wall_clocks: true, abandoned_at, ..Default::default() });
         if topic_admin::create(&client, &mut session, &spec).await == Created::Yes {
             client.next_operation().await;
-            let _ = write(&mut client, round, number).await;
+            if write(&mut client, round, number, &mut written).await.is_none() {
+                abandoned_at = Some(client.true_now());
+            }
         }
         client.next_operation().await;
         topic_admin::delete(&client, &mut session, &spec.name).await;
     }
 }
 
-async fn write(client: &mut Client, round: Round, number: u32) -> Option<()> {
+/// `written` has the IDs of the topics of earlier rounds.
+async fn write(client: &mut Client, round: Round, number: u32, written: &mut Vec<TopicId>) -> Option<()> {
     let mut log = OwnLog::open(client).await?;
+    // A broker whose metadata lags still has an earlier topic.
+    let round = if written.contains(&log.topic.id) { round.timed() } else { round };
+    written.push(log.topic.id);
     for offset in 0..4 {
         let value = Value { client: number, counter: offset };
         let batch = batch_of(BatchBuilder::produced(), &log.topic, value, 0, client.runtime.wall_ms());

@@ -2,6 +2,7 @@
 //!
 //! Such an auditor works in *rounds*. Each round starts from a known state, and knows from Kafka's rules what
 //! every response must be. A missing response or a retriable error ends the round without a verdict.
+//! Each prediction also holds during faults, as far as the [`Assumptions`] of its round do.
 
 use super::{Client, REQUEST_MS, Session, call, leader_session};
 use crate::workload::code;
@@ -12,6 +13,7 @@ use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::{COMPACTED, Call, Reply, Value};
 use std::fmt::Debug;
 
@@ -19,7 +21,8 @@ use std::fmt::Debug;
 const RETRY_MS: u64 = 250;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
 
-/// The error code of a response, unless it only says that the client must try again or elsewhere.
+/// The error code of a response, unless it only says that the client must try again or elsewhere. The
+/// `error_causes` checker requires a cause for those errors.
 pub(super) fn verdict(code: i16) -> Option<ErrorCode> {
     use ErrorCode::*;
     let code = ErrorCode::from_code(code);
@@ -33,6 +36,7 @@ pub(super) fn verdict(code: i16) -> Option<ErrorCode> {
             | CoordinatorLoadInProgress
             | CoordinatorNotAvailable
             | NotController
+            | KafkaStorageError
     );
     (!is_transient).then_some(code)
 }
@@ -41,6 +45,7 @@ pub(super) fn verdict(code: i16) -> Option<ErrorCode> {
 #[derive(Clone, Copy)]
 pub(super) struct Round {
     began: u64,
+    assumptions: Assumptions,
 }
 
 impl Round {
@@ -52,10 +57,33 @@ impl Round {
     }
 
     pub(super) fn begin(client: &Client) -> Round {
-        Round { began: client.true_now() }
+        Round::assuming(client, Assumptions::default())
     }
 
-    /// Reports a result that differs from the model's, and then returns `None`.
+    pub(super) fn assuming(client: &Client, assumptions: Assumptions) -> Round {
+        Round { began: client.true_now(), assumptions }
+    }
+
+    /// The same round, for a prediction that depends on a time limit.
+    pub(super) fn timed(mut self) -> Round {
+        self.assumptions.time_limit = true;
+        self
+    }
+
+    /// The same round, for predictions that hold after its timeout.
+    pub(super) fn without_timeout(mut self) -> Round {
+        self.assumptions.timeout_ms = None;
+        self
+    }
+
+    /// The same round, for predictions that a request of an earlier round can make wrong. `abandoned_at` is
+    /// when a round last ended early.
+    pub(super) fn after(mut self, abandoned_at: Option<u64>) -> Round {
+        self.assumptions.abandoned_at = abandoned_at;
+        self
+    }
+
+    /// Reports a comparison with the model. Returns `None` if the result differs.
     pub(super) fn expect<T: PartialEq + Debug>(
         self,
         client: &Client,
@@ -63,14 +91,9 @@ impl Round {
         found: T,
         expected: T,
     ) -> Option<()> {
-        if found == expected {
-            return Some(());
-        }
-        client.observed(
-            self.began,
-            Observation::Unexpected(format!("{what}: {found:?} instead of {expected:?}")),
-        );
-        None
+        let difference = (found != expected).then(|| format!("{what}: {found:?} instead of {expected:?}"));
+        client.observed(self.began, Observation::Compared(self.assumptions, difference));
+        (found == expected).then_some(())
     }
 }
 

@@ -19,6 +19,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 use records::batch::BatchBuilder;
 use runtime::Runtime;
+use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::{Call, Reply, Value};
 
 /// `ConfigResource.Type`.
@@ -62,21 +63,28 @@ struct Audit<'a> {
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let mut value = Value { client: number, counter: 0 };
+    let mut abandoned_at = None;
     while !client.over() {
         client.next_operation().await;
-        let round = Round::begin(&client);
+        let round = Round::assuming(
+            &client,
+            Assumptions { same_leader: true, wall_clocks: true, ..Default::default() },
+        );
         let Some(log) = OwnLog::open(&mut client).await else { continue };
         let (kind, is_audit_phase) = (client.stream.below(9), number % 2 == 1);
         let mut audit = Audit { client: &mut client, round, log, value: &mut value };
-        match kind {
+        let completed = match kind {
             0 => audit.config_levels().await,
             1 | 2 => audit.size_limit().await,
-            3 | 4 => audit.delete_records().await,
+            3 | 4 => audit.delete_records(abandoned_at).await,
             5 => audit.idempotence().await,
             // A fault could leave the throttle in place, and keep a replica from catching up.
             6 if is_audit_phase => audit.throttled_reassignment().await,
             _ => audit.any_reassignment().await,
         };
+        if completed.is_none() {
+            abandoned_at = Some(client.true_now());
+        }
     }
 }
 
@@ -108,7 +116,7 @@ impl Audit<'_> {
             );
             let (found, _) = self.log.produce(self.client, batch).await?;
             if !timeout.waits(self.client, found == expected).await {
-                return self.round.expect(self.client, what, found, expected);
+                return self.round.timed().expect(self.client, what, found, expected);
             }
         }
     }
@@ -188,7 +196,8 @@ impl Audit<'_> {
     }
 
     /// DeleteRecords accepts every offset up to the high watermark, and never moves the log start back.
-    async fn delete_records(&mut self) -> Option<()> {
+    async fn delete_records(&mut self, abandoned_at: Option<u64>) -> Option<()> {
+        self.round = self.round.after(abandoned_at);
         let values = self.values(3);
         let batch =
             self.log.batch(BatchBuilder::produced(), values.clone(), 0, self.client.runtime.wall_ms());
@@ -330,7 +339,7 @@ impl Audit<'_> {
             partition.isr_nodes.sort_unstable();
             let found = (partition.replica_nodes, partition.isr_nodes);
             if !timeout.waits(self.client, found == expected).await {
-                return self.round.expect(
+                return self.round.timed().expect(
                     self.client,
                     "the replicas and the ISR after a reassignment",
                     found,

@@ -13,6 +13,7 @@ use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfi
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use sim_checkers::checkers::TopicPartition;
+use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::checkers::support::conditions::{MS, SLACK_MS};
 use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
 use sim_checkers::history::Value;
@@ -46,9 +47,18 @@ struct Audit<'a> {
 
 pub(super) async fn run(mut client: Client, number: u32) {
     client.context.topics = Arc::new(vec![TopicSpec::plain(&client.name, 1, true)]);
+    let mut abandoned_at = None;
     for n in 1.. {
         client.next_operation().await;
-        let round = Round::begin(&client);
+        let assumptions = Assumptions {
+            same_leader: true,
+            same_coordinators: true,
+            wall_clocks: true,
+            timeout_ms: Some(SHORT_MS),
+            abandoned_at,
+            time_limit: false,
+        };
+        let round = Round::assuming(&client, assumptions);
         let Some(router) = Router::open(&mut client, 0).await else { return };
         let (name, producer) = (client.name.clone(), ProducerEpoch { id: -1, epoch: -1 });
         let mut audit = Audit {
@@ -62,7 +72,9 @@ pub(super) async fn run(mut client: Client, number: u32) {
             next: Value { client: number, counter: 100 * n },
             client: &mut client,
         };
-        let _ = audit.run().await;
+        if audit.run().await.is_none() {
+            abandoned_at = Some(client.true_now());
+        }
     }
 }
 
@@ -114,7 +126,7 @@ impl Audit<'_> {
         let expected = Failure::Rejected(ErrorCode::InvalidTxnState);
         self.expect_failure("a commit after the abort", aborted.end(true), &[expected]).await?;
         let is_stable = self.wait_until_stable(SLACK_MS).await?;
-        self.round.expect(self.client, "the log is stable after the abort", is_stable, true)?;
+        self.round.timed().expect(self.client, "the log is stable after the abort", is_stable, true)?;
         let read = self.read_committed(base, 0).await?;
         self.round.expect(self.client, "the committed records", read, committed)?;
         let (timeout, mut fetched) = (Timeout::of_ms(self.client, SLACK_MS), self.fetch_offset(true).await?);
@@ -132,6 +144,8 @@ impl Audit<'_> {
         let written = self.client.true_now();
         let read = self.read_committed(base, wait_ms).await?;
         let now = self.client.true_now();
+        // The timeout is meant to expire from here on.
+        self.round = self.round.without_timeout();
         self.round.expect(self.client, "the committed records after the timeout", read, Vec::new())?;
         // Timestamps have whole milliseconds.
         self.round.expect(
@@ -140,7 +154,12 @@ impl Audit<'_> {
             now - began >= (SHORT_MS - 1) * MS,
             true,
         )?;
-        self.round.expect(self.client, "the timeout ended the fetch", now - written < wait_ms * MS, true)?;
+        self.round.timed().expect(
+            self.client,
+            "the timeout ended the fetch",
+            now - written < wait_ms * MS,
+            true,
+        )?;
         let expected = [
             Failure::Fenced,
             Failure::Rejected(ErrorCode::InvalidTxnState),
@@ -152,13 +171,16 @@ impl Audit<'_> {
 
     /// Waits until the transactional ID expires, if the brokers' expiration is short.
     async fn expire(&mut self, last_used: u64) -> Option<()> {
-        let expiration_ms = self.expiration_ms().await.filter(|ms| *ms <= EXPIRATION_MS_MAX)?;
+        let expiration_ms = self.expiration_ms().await?;
+        if expiration_ms > EXPIRATION_MS_MAX {
+            return Some(());
+        }
         let timeout = Timeout::of_ms(self.client, expiration_ms + INTERVAL_MS_MAX + SLACK_MS);
         let mut state = self.described_state().await?;
         while timeout.waits(self.client, state.is_none()).await {
             state = self.described_state().await?;
         }
-        self.round.expect(self.client, "the state of an expired transactional ID", state, None)?;
+        self.round.timed().expect(self.client, "the state of an expired transactional ID", state, None)?;
         let is_due = self.client.true_now() + MS >= last_used + expiration_ms * MS;
         self.round.expect(self.client, "the transactional ID was idle for its expiration", is_due, true)
     }

@@ -1,0 +1,284 @@
+//! Invariant I100: every error that reports a failure of the cluster has a cause in the history.
+//!
+//! Clients retry such errors, so they would otherwise hide a broker that fails without a reason. The recorder
+//! reads them from the sockets. Errors that depend on the contents of a request belong to the checker of its
+//! feature.
+
+use super::{Audited, Observation};
+use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::faults::FaultKind;
+use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
+use crate::checkers::transactions::STATE_TOPIC;
+use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen};
+use model::TopicId;
+use protocol::{ApiKey, ErrorCode};
+use std::collections::{BTreeMap, VecDeque};
+
+const NO_UNKNOWN_ERROR: Rule = Rule::new("no_unknown_error", "No client gets UNKNOWN_SERVER_ERROR.");
+const STORAGE: Rule = Rule::new(
+    "storage",
+    "A broker reports a storage error or a corrupt log only after a fault of that disk, or while it \
+     stops or starts.",
+);
+const LEADER: Rule = Rule::new(
+    "leader",
+    "A leader reports that it does not lead or know its partition only around a leader change or a fault. \
+     The same holds for a missing leader or controller.",
+);
+const COORDINATOR: Rule =
+    Rule::new("coordinator", "A coordinator is unavailable only around its election or a fault.");
+const REPLICAS: Rule =
+    Rule::new("replicas", "Too few replicas are in sync only after a fault or a reassignment.");
+const TIMEOUT: Rule = Rule::new(
+    "timeout",
+    "A request with a timeout of 3 s or more times out only with a fault or a leader change.",
+);
+
+/// An error is checked this much later, because a broker may respond before it reports the cause.
+const CHECKED_AFTER: u64 = 1_500 * MS;
+/// Time for which a leader repeats a retriable error for the batches that follow a missing one.
+const SEQUENCE_GATE_MS: u64 = 60_000;
+/// The history's text for a request that got no response before the client's deadline.
+const NO_RESPONSE: &str = "request timed out";
+
+/// One error code of a response.
+#[derive(Clone, Debug)]
+pub struct ErrorResponse {
+    pub broker: i32,
+    pub request: RequestFields,
+    pub code: ErrorCode,
+    pub partition: Option<(Topic, i32)>,
+}
+
+/// A topic, as a response identifies it.
+#[derive(Clone, Debug)]
+pub enum Topic {
+    Name(String),
+    Id(TopicId),
+}
+
+/// The fields of a request that can explain an error.
+#[derive(Clone, Debug)]
+pub struct RequestFields {
+    pub api: ApiKey,
+    pub groups: Vec<String>,
+    pub transactional_ids: Vec<String>,
+    /// The kind of coordinator in FindCoordinator.
+    pub key_type: i64,
+    pub timeout_ms: Option<i64>,
+}
+
+impl RequestFields {
+    /// A request that has none of the fields.
+    pub fn of(api: ApiKey) -> RequestFields {
+        RequestFields {
+            api,
+            groups: Vec::new(),
+            transactional_ids: Vec::new(),
+            key_type: 0,
+            timeout_ms: None,
+        }
+    }
+}
+
+/// The state of the `error_causes` checker.
+#[derive(Default)]
+pub(crate) struct ErrorCauses {
+    unchecked: VecDeque<ClientError>,
+    /// The start of each open operation.
+    invoked: BTreeMap<u64, u64>,
+}
+
+struct ClientError {
+    client: String,
+    sent: u64,
+    responded: u64,
+    response: ErrorResponse,
+}
+
+impl Checker for ErrorCauses {
+    fn name(&self) -> &'static str {
+        "error_causes"
+    }
+
+    fn invariant(&self) -> &'static str {
+        "I100"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[NO_UNKNOWN_ERROR, STORAGE, LEADER, COORDINATOR, REPLICAS, TIMEOUT]
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        while let Some(error) =
+            self.unchecked.front().filter(|it| it.responded + CHECKED_AFTER <= context.now)
+        {
+            error.check(context, report);
+            self.unchecked.pop_front();
+        }
+        match seen {
+            Seen::Audited(Audited { client, began, what: Observation::Error(response) }) => {
+                let (client, response) = (client.to_string(), response.clone());
+                self.unchecked.push_back(ClientError {
+                    client,
+                    sent: *began,
+                    responded: context.now,
+                    response,
+                });
+            }
+            Seen::Invoked(operation) => _ = self.invoked.insert(operation.id, context.now),
+            Seen::Done(operation, outcome) => {
+                if let (Some(sent), Outcome::Info(NO_RESPONSE)) =
+                    (self.invoked.remove(&operation.id), outcome)
+                {
+                    report.evaluated(TIMEOUT);
+                    let ms = (context.now - sent) / MS;
+                    if ms >= SLACK_MS && !may_be_slow(sent, context) {
+                        report.violation(format!(
+                            "{} got no response to #{} in {ms} ms without a fault",
+                            operation.client, operation.id
+                        ));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Whether a fault, a leader change or the scenario's settings may have delayed a request since `time`.
+fn may_be_slow(time: u64, context: &Context) -> bool {
+    let conditions = &context.conditions;
+    !conditions.undisturbed_since(time)
+        || conditions.overloaded_since(time)
+        || conditions.config("replica.fetch.min.bytes", 1) > 1
+}
+
+impl ClientError {
+    fn check(&self, context: &Context, report: &mut Report) {
+        report.evaluated(NO_UNKNOWN_ERROR);
+        let Some((rule, has_cause)) = self.cause(context) else { return };
+        report.evaluated(rule);
+        if !has_cause {
+            let ErrorResponse { broker, request: RequestFields { api, .. }, code, .. } = &self.response;
+            let subject =
+                self.partition(context).map_or(String::new(), |(topic, index)| format!("{topic}-{index}: "));
+            report.violation(format!(
+                "{subject}{api:?} of {} got {code:?} from broker {broker} at {} ms without a cause",
+                self.client,
+                self.responded / MS
+            ));
+        }
+    }
+
+    /// The rule for the error, if there is one, and whether the history has a cause.
+    fn cause(&self, context: &Context) -> Option<(Rule, bool)> {
+        let ErrorResponse { broker, request, code, .. } = &self.response;
+        let (conditions, is_produce) = (&context.conditions, request.api == ApiKey::Produce);
+        let is_gated =
+            is_produce && !matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
+        let since = self.sent.saturating_sub(if is_gated { SEQUENCE_GATE_MS } else { SLACK_MS } * MS);
+        let has_fault = conditions.faults.any_since(since);
+        // Any other request may also need the disk of a controller or a coordinator.
+        let is_local = matches!(
+            request.api,
+            ApiKey::Produce | ApiKey::Fetch | ApiKey::ListOffsets | ApiKey::DeleteRecords
+        );
+        let on_broker = |kinds| match is_local {
+            true => conditions.faults.on_broker_since(*broker, kinds, since),
+            false => conditions.faults.kinds_since(kinds, since),
+        };
+        let leads = || self.partition(context).map(|(topic, index)| self.leads(topic, index, since, context));
+        Some(match code {
+            ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
+            ErrorCode::KafkaStorageError => {
+                (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process]))
+            }
+            ErrorCode::CorruptMessage if !is_produce => {
+                (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss]))
+            }
+            ErrorCode::NotLeaderOrFollower
+            | ErrorCode::OffsetNotAvailable
+            | ErrorCode::UnknownTopicOrPartition
+            | ErrorCode::UnknownTopicId => (LEADER, !leads()? || has_fault),
+            ErrorCode::LeaderNotAvailable => {
+                (LEADER, !conditions.undisturbed_since(since) || leads() == Some(false))
+            }
+            ErrorCode::NotController => {
+                (LEADER, has_fault || !self.leads("__cluster_metadata", 0, since, context))
+            }
+            ErrorCode::NotCoordinator
+            | ErrorCode::CoordinatorNotAvailable
+            | ErrorCode::CoordinatorLoadInProgress => {
+                (COORDINATOR, has_fault || !self.has_coordinator(since, context))
+            }
+            ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => {
+                // Produce also reports the retriable errors of a transaction's verification this way.
+                let is_verified = !request.transactional_ids.is_empty();
+                (REPLICAS, has_fault || is_verified || context.moved(self.partition(context)?.0))
+            }
+            ErrorCode::RequestTimedOut | ErrorCode::NetworkException => {
+                let took_ms = (self.responded - self.sent) / MS;
+                let is_short =
+                    request.timeout_ms.is_some_and(|ms| ms < SLACK_MS as i64 && ms <= took_ms as i64 + 1);
+                (TIMEOUT, is_short || may_be_slow(since, context))
+            }
+            _ => return None,
+        })
+    }
+
+    fn partition<'a>(&'a self, context: &'a Context) -> Option<(&'a str, i32)> {
+        match self.response.partition.as_ref()? {
+            (Topic::Name(name), index) => Some((name, *index)),
+            (Topic::Id(id), index) => Some((context.names.get(id)?, *index)),
+        }
+    }
+
+    /// Whether the responding broker has been the partition's only leader since `time`.
+    fn leads(&self, topic: &str, index: i32, time: u64, context: &Context) -> bool {
+        context
+            .leaderships(topic, Some(index))
+            .map(|it| it.stable_leader(time))
+            .eq([Some(self.response.broker)])
+    }
+
+    /// Whether the request went to its coordinator, and the coordinators that it needs are stable since
+    /// `time`.
+    fn has_coordinator(&self, time: u64, context: &Context) -> bool {
+        let RequestFields { api, groups, transactional_ids, key_type, .. } = &self.response.request;
+        let partitions = |topic| context.leaderships(topic, None).count() as i32;
+        let is_stable = |topic| partitions(topic) > 0 && !context.leader_changed(topic, None, time);
+        let coordinates = |topic, keys: &[String]| {
+            is_stable(topic)
+                && keys.iter().all(|key| self.leads(topic, hash(key) % partitions(topic), time, context))
+        };
+        match api {
+            ApiKey::FindCoordinator => [OFFSETS_TOPIC, STATE_TOPIC, SHARE_STATE_TOPIC]
+                .get(*key_type as usize)
+                .is_some_and(|topic| is_stable(topic)),
+            ApiKey::ShareFetch | ApiKey::ShareAcknowledge => is_stable(SHARE_STATE_TOPIC),
+            ApiKey::DescribeShareGroupOffsets
+            | ApiKey::AlterShareGroupOffsets
+            | ApiKey::DeleteShareGroupOffsets => {
+                is_stable(SHARE_STATE_TOPIC) && coordinates(OFFSETS_TOPIC, groups)
+            }
+            // The group coordinator also reports a concurrent transaction this way.
+            ApiKey::TxnOffsetCommit => {
+                self.response.code == ErrorCode::NotCoordinator && coordinates(OFFSETS_TOPIC, groups)
+            }
+            ApiKey::ListTransactions | ApiKey::Produce => is_stable(STATE_TOPIC),
+            _ if !transactional_ids.is_empty() => coordinates(STATE_TOPIC, transactional_ids),
+            _ => coordinates(OFFSETS_TOPIC, groups),
+        }
+    }
+}
+
+/// Kafka's hash of a group ID or a transactional ID.
+fn hash(key: &str) -> i32 {
+    let java = key.encode_utf16().fold(0i32, |sum, unit| sum.wrapping_mul(31).wrapping_add(unit.into()));
+    java.checked_abs().unwrap_or(0)
+}
+
+#[cfg(test)]
+#[path = "error_causes_test.rs"]
+mod tests;

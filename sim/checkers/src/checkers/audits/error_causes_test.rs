@@ -1,0 +1,61 @@
+//! Errors with and without a cause.
+
+use super::*;
+use crate::checkers::support::history_builder::{HistoryBuilder, fetch};
+use crate::history::Step;
+
+/// Broker 1 has led `t-0` and coordinated all groups for a minute.
+fn stable() -> HistoryBuilder {
+    HistoryBuilder::topic(true).elected("t", 1, 0).elected(OFFSETS_TOPIC, 1, 0).later(60)
+}
+
+#[track_caller]
+fn check(history: HistoryBuilder, broker: i32, code: ErrorCode, has_cause: bool) {
+    let api = if code == ErrorCode::NotCoordinator { ApiKey::OffsetCommit } else { ApiKey::Fetch };
+    let request = RequestFields { groups: vec!["g".into()], ..RequestFields::of(api) };
+    let error = ErrorResponse { broker, request, code, partition: Some((Topic::Name("t".into()), 0)) };
+    history
+        .audited(1, Observation::Error(error))
+        .audited(2_000, Observation::WorkDone)
+        .assert_violations(if has_cause { &[] } else { &["error_causes"] });
+}
+
+#[test]
+fn no_fault_explains_an_unknown_server_error() {
+    check(stable().fault(FaultKind::DiskError), 1, ErrorCode::UnknownServerError, false);
+}
+
+#[test]
+fn storage_error_needs_a_disk_fault_of_the_same_broker() {
+    check(stable().fault(FaultKind::DiskError), 1, ErrorCode::KafkaStorageError, true);
+    check(stable().fault(FaultKind::DiskError), 2, ErrorCode::KafkaStorageError, false);
+    check(stable().fault(FaultKind::Network), 1, ErrorCode::KafkaStorageError, false);
+}
+
+#[test]
+fn stable_leader_or_coordinator_serves_its_clients() {
+    for (topic, code) in [("t", ErrorCode::NotLeaderOrFollower), (OFFSETS_TOPIC, ErrorCode::NotCoordinator)] {
+        check(stable(), 1, code, false);
+        check(stable(), 2, code, true);
+        check(stable().elected(topic, 1, 1), 1, code, true);
+        check(stable().elected(topic, 1, 1).later(4), 1, code, false);
+        check(stable().elected("other", 1, 1), 1, code, false);
+    }
+}
+
+#[test]
+fn timeout_or_short_isr_needs_a_fault() {
+    for code in [ErrorCode::RequestTimedOut, ErrorCode::NotEnoughReplicas] {
+        check(stable(), 1, code, false);
+        check(stable().fault(FaultKind::Delay), 1, code, true);
+    }
+    for (mut history, expected) in
+        [(stable(), &["error_causes"][..]), (stable().fault(FaultKind::Delay), &[])]
+    {
+        let op = history.begin("c1", fetch(0));
+        history
+            .later(4)
+            .finish("c1", op, Step::Info { error: NO_RESPONSE.into() })
+            .assert_violations(expected);
+    }
+}

@@ -1,0 +1,168 @@
+//! The faults of a run, each with its kind, its target, its start and the end of its effect.
+//!
+//! An effect outlasts its fault: TCP retransmits after a backoff, requests between brokers reach their
+//! timeouts, and followers catch up.
+
+use super::conditions::{MS, SLACK_MS};
+use sim_scenario::scenario::{Action, ClockFault, DiskFault, LinkFault};
+
+/// Time in which a cluster recovers from a fault that has healed.
+pub(crate) const RECOVERY_MS: u64 = 10_000;
+/// The longest operation of a healthy disk.
+const DISK_OPERATION_MS_MAX: u64 = 80;
+
+/// What a fault can cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FaultKind {
+    /// A process is shutting down, is down, or is starting.
+    Process,
+    /// A process, its tasks or its disk are paused or slow.
+    Delay,
+    /// Packets are lost or delayed, or connections break.
+    Network,
+    /// Disk operations fail, or the disk is full.
+    DiskError,
+    /// A disk loses or corrupts fsynced data.
+    DataLoss,
+    /// A wall clock jumps.
+    ClockJump,
+    /// The wall clock and the monotonic clock run at a wrong rate.
+    ClockDrift,
+    /// Stalled or hostile clients may exhaust the memory pools.
+    Overload,
+}
+
+/// The faults so far, in the order of their starts.
+#[derive(Clone, Debug, Default)]
+pub struct Faults(Vec<Effect>);
+
+#[derive(Clone, Debug)]
+struct Effect {
+    name: String,
+    kind: FaultKind,
+    /// `None` if the fault affects all brokers.
+    broker: Option<i32>,
+    start: u64,
+    /// How long the effect lasts after the fault has healed.
+    recovery_ms: u64,
+    /// `None` until the fault has healed.
+    end: Option<u64>,
+}
+
+impl Effect {
+    fn end(&self) -> u64 {
+        self.end.unwrap_or(u64::MAX)
+    }
+
+    fn heal(&mut self, now: u64) {
+        // The retransmission timeout doubles, so it grows to about the length of the outage.
+        let backoff = if self.kind == FaultKind::Network { now - self.start } else { 0 };
+        self.end.get_or_insert((now + backoff).saturating_add(self.recovery_ms.saturating_mul(MS)));
+    }
+}
+
+impl Faults {
+    /// Records the start of a fault, unless one of this name has not healed yet.
+    pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<i32>, now: u64) {
+        if !self.0.iter().any(|it| it.end.is_none() && it.name == name) {
+            let name = name.to_owned();
+            self.0.push(Effect { name, kind, broker, start: now, recovery_ms: RECOVERY_MS, end: None });
+        }
+    }
+
+    /// Records the start of one of the scenario's faults.
+    pub fn inject(&mut self, name: &str, action: &Action, broker: i32, now: u64) {
+        let (kind, further_ms) = classify(action);
+        let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
+        let recovery_ms = RECOVERY_MS.saturating_add(further_ms);
+        self.0.push(Effect { name: name.to_owned(), kind, broker, start: now, recovery_ms, end: None });
+    }
+
+    /// Records that a fault has healed.
+    pub fn heal(&mut self, name: &str, now: u64) {
+        self.0.iter_mut().filter(|it| it.name == name).for_each(|it| it.heal(now));
+    }
+
+    /// Records the time at which the network has last lost a packet by chance.
+    pub fn packet_lost(&mut self, at: u64) {
+        const NAME: &str = "packet loss";
+        let end = Some(at + RECOVERY_MS * MS);
+        match self.0.iter_mut().rfind(|it| it.name == NAME).filter(|last| last.end() >= at) {
+            Some(last) => last.end = end,
+            None => {
+                let (name, kind, index) =
+                    (NAME.to_owned(), FaultKind::Network, self.0.partition_point(|it| it.start <= at));
+                self.0.insert(
+                    index,
+                    Effect { name, kind, broker: None, start: at, recovery_ms: RECOVERY_MS, end },
+                );
+            }
+        }
+    }
+
+    /// Ends all effects, because the harness has seen the cluster recover.
+    pub(super) fn end_all(&mut self, now: u64) {
+        self.0.iter_mut().for_each(|it| it.end = Some(it.end().min(now)));
+    }
+
+    /// Whether any fault has had an effect since `time`. An overload does not count, because it must delay
+    /// only the requests that need the exhausted pool.
+    pub(crate) fn any_since(&self, time: u64) -> bool {
+        self.since(time).any(|it| it.kind != FaultKind::Overload)
+    }
+
+    /// Whether a fault of one of these kinds has had an effect since `time`.
+    pub(crate) fn kinds_since(&self, kinds: &[FaultKind], time: u64) -> bool {
+        self.since(time).any(|it| kinds.contains(&it.kind))
+    }
+
+    /// Like [`Faults::kinds_since`], for the faults of one broker.
+    pub(crate) fn on_broker_since(&self, broker: i32, kinds: &[FaultKind], time: u64) -> bool {
+        self.since(time).any(|it| kinds.contains(&it.kind) && it.broker.is_none_or(|id| id == broker))
+    }
+
+    /// Whether consecutive faults may have delayed a request from the time `from` to the time `until`.
+    pub(crate) fn may_delay(&self, from: u64, until: u64) -> bool {
+        let reaches = |end: u64, it: &Effect| {
+            if it.start <= end.saturating_add(SLACK_MS * MS) { end.max(it.end()) } else { end }
+        };
+        self.since(from).fold(from, reaches) > until
+    }
+
+    fn since(&self, time: u64) -> impl Iterator<Item = &Effect> {
+        self.0.iter().filter(move |it| it.end() > time)
+    }
+}
+
+/// The kind of a fault, and the milliseconds by which its effect exceeds the usual recovery.
+fn classify(action: &Action) -> (FaultKind, u64) {
+    /// A broker notices such a fault only when it next uses the data or the connection.
+    const UNTIL_RECOVERED: u64 = u64::MAX;
+    match action {
+        Action::Kill { .. } | Action::PowerLoss { .. } | Action::Stop { .. } => (FaultKind::Process, 0),
+        Action::Wipe { .. } => (FaultKind::DataLoss, UNTIL_RECOVERED),
+        Action::Pause { .. } => (FaultKind::Delay, 0),
+        Action::Clock { fault: ClockFault::Jump(_), .. } => (FaultKind::ClockJump, 0),
+        Action::Clock { fault: ClockFault::Drift(_), .. } => (FaultKind::ClockDrift, 0),
+        Action::Fail { .. } => (FaultKind::DiskError, 0),
+        Action::Disk { fault, .. } => match fault {
+            DiskFault::Lies | DiskFault::Rots => (FaultKind::DataLoss, UNTIL_RECOVERED),
+            DiskFault::Slow(times) => (FaultKind::Delay, u64::from(*times) * DISK_OPERATION_MS_MAX),
+            DiskFault::HungSync | DiskFault::HungWrite => (FaultKind::Delay, 0),
+            DiskFault::SyncErrors(_)
+            | DiskFault::WriteErrors(_)
+            | DiskFault::ReadErrors(_)
+            | DiskFault::Full(_) => (FaultKind::DiskError, 0),
+        },
+        Action::Link { fault, .. } | Action::Peers { fault, .. } => match fault {
+            LinkFault::Forget => (FaultKind::Network, UNTIL_RECOVERED),
+            LinkFault::Delay(ms) | LinkFault::DelayResponses { ms, .. } => (FaultKind::Network, *ms),
+            _ => (FaultKind::Network, 0),
+        },
+        Action::Partition { .. } => (FaultKind::Network, 0),
+    }
+}
+
+#[cfg(test)]
+#[path = "faults_test.rs"]
+mod tests;

@@ -1,0 +1,120 @@
+//! Finds the error codes in all responses to clients, whatever a client then does with them.
+
+use super::{Inner, Recorder};
+use crate::wire::fields::{self, Scalar};
+use crate::wire::frames::{Frame, Frames};
+use bytes::Bytes;
+use model::TopicId;
+use protocol::{ApiKey, ErrorCode, RequestHeader};
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::audits::error_causes::{ErrorResponse, RequestFields, Topic};
+use sim_checkers::checkers::{Audited, Seen};
+use sim_runtime::net::{SocketCall, Transfer};
+use sim_runtime::runtime::{NodeHandle, NodeId};
+use sim_scenario::scenario::{ClientKind, ClientSpec};
+use std::collections::BTreeMap;
+
+/// Follows the connections of the clients.
+#[derive(Default)]
+pub(super) struct ClientErrors {
+    names: BTreeMap<NodeId, String>,
+    frames: Frames,
+    next_frame: u64,
+    /// The requests without a response, by connection and frame number, each with its time.
+    pending: BTreeMap<(u64, u64), (u64, RequestFields)>,
+}
+
+impl Recorder {
+    /// Reports the errors of the harness and of the clients that follow the protocol.
+    pub(crate) fn watch_errors(&self, specs: &[ClientSpec], clients: &[NodeHandle], harness: &NodeHandle) {
+        let is_regular =
+            |spec: &ClientSpec| !matches!(spec.kind, ClientKind::Hostile { .. } | ClientKind::Staller { .. });
+        let regular = specs.iter().zip(clients).filter_map(|(spec, node)| is_regular(spec).then_some(node));
+        let names = regular.chain([harness]).map(|node| (node.id(), node.name())).collect();
+        self.lock().client_errors.names = names;
+    }
+}
+
+impl Inner {
+    pub(super) fn find_errors(
+        &mut self,
+        &SocketCall { at_nanos, connection, side, ref transfer }: &SocketCall<'_>,
+    ) {
+        let ClientErrors { names, frames, next_frame, pending } = &mut self.client_errors;
+        let (client, server, data) = match *transfer {
+            Transfer::Written { from, to, data } if side == 0 => (from, to, data),
+            Transfer::Written { from, to, data } => (to, from, data),
+            Transfer::Read(bytes) => return drop(frames.read(connection, side, bytes)),
+            Transfer::Dropped => {
+                pending.extract_if((connection, 0)..(connection + 1, 0), |_, _| side == 0).for_each(drop);
+                return frames.dropped(connection);
+            }
+        };
+        let (Some(client), Some(&broker)) = (names.get(&client), self.brokers.get(&server)) else { return };
+        for frame in frames.written(connection, side, data, *next_frame) {
+            match frame {
+                Frame::Request(frame) => pending
+                    .extend(request_fields(frame).map(|it| ((connection, *next_frame), (at_nanos, it)))),
+                Frame::Response(frame, sent) => {
+                    if let Some(sent) = sent
+                        && let Some((began, request)) = pending.remove(&(connection, sent.number))
+                    {
+                        for error in errors(broker, &request, sent.version, frame) {
+                            let what = Observation::Error(error);
+                            self.checkers.observe(at_nanos, &Seen::Audited(&Audited { client, began, what }));
+                        }
+                    }
+                }
+            }
+            *next_frame += 1;
+        }
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+/// Returns `None` for a request that is invalid or gets no response.
+fn request_fields(frame: Bytes) -> Option<RequestFields> {
+    let (header, body) = RequestHeader::decode(frame).ok()?;
+    let (mut request, mut has_response) = (RequestFields::of(ApiKey::from_key(header.api_key)?), true);
+    let visited =
+        fields::request(request.api, header.api_version, body, &mut |name, value| match (name, value) {
+            ("group_id" | "group_ids" | "groups" | "groups_names", Scalar::String(id)) => {
+                request.groups.push(text(id))
+            }
+            (_, Scalar::String(id)) if name.contains("transactional_id") => {
+                request.transactional_ids.push(text(id))
+            }
+            ("key_type", Scalar::Integer(key_type)) => request.key_type = key_type,
+            ("timeout_ms", Scalar::Integer(ms)) => request.timeout_ms = Some(ms),
+            ("acks", Scalar::Integer(0)) => has_response = false,
+            _ => {}
+        });
+    (visited.is_ok() && has_response).then_some(request)
+}
+
+/// An error belongs to the partition whose index precedes it.
+fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> Vec<ErrorResponse> {
+    let (mut errors, mut topic, mut index) = (Vec::new(), None, None);
+    // In these responses, the index follows the error code.
+    let has_index = !matches!(
+        request.api,
+        ApiKey::Metadata | ApiKey::DescribeTopicPartitions | ApiKey::OffsetForLeaderEpoch
+    );
+    // The client fails on a response that cannot be decoded.
+    let _ = fields::response(request.api, version, frame, &mut |name, value| match (name, value) {
+        ("name" | "topic" | "topic_name", Scalar::String(name)) if has_index => {
+            (topic, index) = (Some(Topic::Name(text(name))), None)
+        }
+        ("topic_id", Scalar::Uuid(id)) if has_index => (topic, index) = (Some(Topic::Id(TopicId(id))), None),
+        ("index" | "partition_index", Scalar::Integer(found)) => index = Some(found as i32),
+        (_, Scalar::ErrorCode(code)) if code != 0 => {
+            let (code, partition) = (ErrorCode::from_code(code), topic.clone().zip(index));
+            errors.push(ErrorResponse { broker, request: request.clone(), code, partition });
+        }
+        _ => {}
+    });
+    errors
+}
