@@ -5,6 +5,8 @@
 //! each record.
 
 mod broker_observer;
+mod client_errors;
+mod faults;
 mod leader_appends;
 mod quorum_leaders;
 mod security;
@@ -49,6 +51,7 @@ struct Inner {
     quorum_leaders: QuorumLeaders,
     leader_appends: LeaderAppends,
     hasher: TraceHasher,
+    client_errors: client_errors::ClientErrors,
     timeline: Option<Timeline>,
     brokers: BTreeMap<NodeId, i32>,
     inspectors: BTreeMap<NodeId, MachineInspector>,
@@ -116,6 +119,7 @@ impl Recorder {
             quorum_leaders: QuorumLeaders::default(),
             leader_appends: LeaderAppends::default(),
             hasher: TraceHasher::default(),
+            client_errors: Default::default(),
             timeline,
             brokers: BTreeMap::new(),
             inspectors: BTreeMap::new(),
@@ -145,6 +149,7 @@ impl Recorder {
             let Some(recorder) = listener.upgrade() else { return };
             let mut inner = recorder.lock();
             inner.counter.socket_call(call);
+            inner.find_errors(call);
             if let Some(timeline) = &mut inner.timeline {
                 timeline.socket_call(call);
             }
@@ -189,7 +194,6 @@ impl Recorder {
         let mut inner = self.lock();
         inner.counter.injected(fault);
         inner.triggers.injected(fault, broker);
-        inner.checkers.conditions().fault();
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -200,6 +204,7 @@ impl Recorder {
         if let Some(timeline) = &mut inner.timeline {
             timeline.healed(now, fault);
         }
+        inner.checkers.conditions().faults.heal(fault, now);
     }
 
     /// Records the start of a client operation and returns its ID.
@@ -383,6 +388,7 @@ impl Recorder {
     }
 
     fn observe(&self, seen: &Seen<'_>) {
+        self.report_packet_loss();
         let now = self.world.now_nanos();
         let mut inner = self.lock();
         inner.checkers.observe(now, seen);
