@@ -147,7 +147,6 @@ impl Audits {
 
 /// Shortens the broker's intervals that an audit depends on, unless the scenario sets them.
 fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
-    let has_members = scenario.clients.iter().any(|client| matches!(client.kind, ClientKind::Member { .. }));
     let configs: &[(&str, Range)] = match audit {
         Audit::Rebalances => &[("group.min.session.timeout.ms", Range(100, 100))],
         // A clock that jumps ahead would expire the idle producers of other clients, whose retries are then
@@ -155,11 +154,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         Audit::ProducerExpiry if scenario.has_steady_clocks() => {
             &[("producer.id.expiration.check.interval.ms", Range(50, 2_000))]
         }
-        // The check also deletes an empty group without offsets. Its generations then start again, and the
-        // checkers of group members order operations by generation.
-        Audit::OffsetExpiry | Audit::Groups if !has_members => {
-            &[("offsets.retention.check.interval.ms", Range(50, 2_000))]
-        }
+        Audit::OffsetExpiry | Audit::Groups => &[("offsets.retention.check.interval.ms", Range(50, 2_000))],
         Audit::Compaction => &[("log.cleaner.backoff.ms", Range(100, 1_000))],
         Audit::Transactions => &[
             ("transaction.state.log.num.partitions", Range(1, 3)),
@@ -189,7 +184,7 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
         scenario.knobs.configs.entry(key).or_insert(value);
     }
     // Otherwise two brokers wait for a third for longer than most scenarios last.
-    if audit == Audit::Registry && scenario.topology.brokers.len() == 2 {
+    if audit == Audit::Registry && scenario.broker_ids().len() == 2 {
         scenario.knobs.configs.entry("offsets.topic.replication.factor".into()).or_insert("2".into());
     }
     if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups | Audit::Transactions) {
@@ -216,7 +211,7 @@ impl Scenario {
     /// them.
     #[doc(hidden)]
     pub fn auditor_topics(&self) -> Vec<TopicSpec> {
-        let replicas = self.topology.brokers.len().min(3) as i16;
+        let replicas = self.broker_ids().len().min(3) as i16;
         let topic = |client: &ClientSpec| {
             let ClientKind::Auditor { audit, .. } = client.kind else { return None };
             let own: &[(&str, &str)] = match audit {
@@ -245,7 +240,7 @@ impl Scenario {
                 configs.iter().chain(own).map(|(key, value)| (key.to_string(), value.to_string())).collect();
             Some(TopicSpec { replicas, configs, ..TopicSpec::plain(&client.name, 1, true) })
         };
-        let shared = self.heartbeat_groups().flat_map(|group| group.topic_specs(self.topology.brokers.len()));
+        let shared = self.heartbeat_groups().flat_map(|group| group.topic_specs(self.broker_ids().len()));
         self.clients.iter().filter_map(topic).chain(shared).collect()
     }
 }

@@ -10,8 +10,10 @@ use super::environment::Rough;
 use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::liveness::LivenessDistribution;
+use super::quiet_period::QuietPeriod;
 use super::schedulers::Schedulers;
 use super::security::SecurityDistribution;
+use super::settings::{self, RunSettings};
 use super::stalls::Stalls;
 use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
@@ -55,6 +57,7 @@ pub struct Distribution {
     #[serde(default)]
     load: Load,
     stalls: Option<Stalls>,
+    quiet: Option<QuietPeriod>,
     transactions: Option<TransactionsDistribution>,
     security: Option<SecurityDistribution>,
     #[serde(default)]
@@ -154,9 +157,9 @@ impl Default for Topics {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Brokers {
-    /// Number of brokers.
+    /// Number of brokers. Dedicated controllers are further nodes.
     count: Range,
-    /// Number of voters in the metadata quorum; by default, all brokers.
+    /// Number of voters in the metadata quorum; by default, the dedicated controllers or else all brokers.
     voters: Option<usize>,
     shards: Range,
     configs: BTreeMap<String, String>,
@@ -199,12 +202,15 @@ impl Distribution {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
         distribution.scheduler.iter().try_for_each(Schedulers::validate)?;
+        RunSettings::parse(&distribution.brokers.configs)?;
         Ok(distribution)
     }
 
     /// The broker configs that no broker knows. They have no effect, so they are probably misspelled.
     pub fn unknown_configs(&self) -> impl Iterator<Item = &str> {
-        let is_unknown = |name: &&str| matches!(lookup(Scope::Broker, name), Lookup::Unknown);
+        let is_unknown = |name: &&str| {
+            !name.starts_with(settings::PREFIX) && matches!(lookup(Scope::Broker, name), Lookup::Unknown)
+        };
         self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
     }
 
@@ -220,11 +226,13 @@ impl Distribution {
         let key = self.former_name.as_ref().unwrap_or(&self.name);
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{key}/{part}"));
         let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
-        let brokers: Vec<i32> = (1..=count as i32).collect();
+        let controllers = RunSettings::parse(&self.brokers.configs)?.dedicated_controllers;
+        let voters = self.brokers.voters.or((controllers > 0).then_some(controllers));
+        let brokers: Vec<i32> = (1..=count as i32 + controllers as i32).collect();
         let duration_ms = 1000 * self.duration_s.sample(&mut stream("duration"));
         let mut faults = Vec::new();
         for (n, fault) in self.faults.iter().enumerate() {
-            let voters = self.brokers.voters.unwrap_or(brokers.len()).clamp(1, brokers.len());
+            let voters = voters.unwrap_or(brokers.len()).clamp(1, brokers.len());
             let targets = TargetSampler::new(&brokers, voters, stream(&format!("fault/{n}/brokers")));
             fault.sample(
                 &mut stream(&format!("fault/{n}")),
@@ -236,16 +244,12 @@ impl Distribution {
         }
         let mut stream_of_shards = stream("shards");
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);
-        let unreachable = self.brokers.unreachable(&brokers, &mut stream("unreachable"));
+        let unreachable = self.brokers.unreachable(&brokers[controllers..], &mut stream("unreachable"));
         let stalls = self.stalls.iter().flat_map(|stalls| stalls.sample(&stream));
         let mut scenario = Scenario {
             name: self.name.clone(),
             seed,
-            topology: Topology {
-                brokers,
-                voters: self.brokers.voters,
-                topics: self.topics.sample(&mut stream("topics")),
-            },
+            topology: Topology { brokers, voters, topics: self.topics.sample(&mut stream("topics")) },
             knobs: BrokerParams {
                 shards: self.brokers.shards.sample(&mut stream_of_shards) as u32,
                 configs: self.brokers.configs(&stream),
@@ -266,6 +270,8 @@ impl Distribution {
             transactions: None,
             expected: Vec::new(),
         };
+        self.quiet.iter().for_each(|quiet| quiet.add_to(&mut scenario, &mut stream("quiet")));
+        scenario.validate_settings()?;
         self.transactions.iter().for_each(|transactions| transactions.add_to(&mut scenario, &stream));
         self.security.iter().for_each(|security| security.add_to(&mut scenario, &mut stream("security")));
         self.audits.add_to(&mut scenario, &stream);

@@ -145,6 +145,11 @@ impl LivenessPhase {
         }
         Ok(())
     }
+
+    /// Whether a healthy node serves clients. The healthy majority may consist of dedicated controllers.
+    pub(super) fn leaves_a_broker(&self, scenario: &Scenario) -> bool {
+        !self.healthy(scenario.broker_ids()).is_empty()
+    }
 }
 
 /// The `[liveness]` table of a distribution.
@@ -206,7 +211,7 @@ impl LivenessDistribution {
         let after_ms = if at_once { 0 } else { self.after_ms.sample(stream) };
         let phase = LivenessPhase { after_ms, faulty, controller, outage };
         // Links that the table lists may not fit this seed's faulty brokers.
-        phase.validate(&scenario.topology).is_ok().then_some(phase)
+        (phase.validate(&scenario.topology).is_ok() && phase.leaves_a_broker(scenario)).then_some(phase)
     }
 
     fn outage(&self, stream: &mut Stream) -> Outage {

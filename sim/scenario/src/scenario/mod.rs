@@ -21,9 +21,12 @@ pub mod liveness;
 pub(crate) mod load;
 pub mod partition;
 mod partition_shapes;
+mod quiet_period;
 mod schedulers;
 #[doc(hidden)]
 pub mod security;
+#[doc(hidden)]
+pub mod settings;
 mod stalls;
 pub mod swarm;
 mod swarm_faults;
@@ -160,7 +163,7 @@ impl Scenario {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topology {
-    /// The nodes' ids. All of them are brokers.
+    /// The nodes' ids. All of them are brokers, unless `simulator.dedicated.controllers` is set.
     pub brokers: Vec<i32>,
     /// Number of leading nodes that are also controllers and vote in the metadata quorum; by default, all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -222,7 +225,7 @@ fn is_one(replicas: &i16) -> bool {
 pub struct BrokerParams {
     /// Shards of each broker: how many tasks own its partitions.
     pub shards: u32,
-    /// Broker configs, with Kafka's keys.
+    /// Broker configs, with Kafka's keys. Keys that begin with `simulator.` are settings of the run.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub configs: BTreeMap<String, String>,
     /// Whether data directories are formatted before the first start, as by `tidemark format`. If not, each
@@ -284,6 +287,7 @@ impl Scenario {
         if self.topology.brokers.is_empty() {
             return Err("the scenario has no brokers".into());
         }
+        self.validate_settings()?;
         let mut names: Vec<&str> = self.clients.iter().map(|c| c.name.as_str()).collect();
         names.extend(self.faults.iter().map(|f| f.name.as_str()));
         names.extend(self.topology.topics.iter().map(|t| t.name.as_str()));
@@ -295,14 +299,14 @@ impl Scenario {
                 "two clients, faults or topics have the same name, and would share a random stream".into()
             );
         }
-        let brokers = self.topology.brokers.len();
+        let brokers = self.broker_ids().len();
         if let Some(topic) = self.topology.topics.iter().find(|topic| topic.replicas as usize > brokers) {
             return Err(format!(
                 "{}: replication factor {} exceeds the {brokers} brokers",
                 topic.name, topic.replicas
             ));
         }
-        if let Some(topic) = self.topology.topics.iter().find(|topic| !topic.fits(&self.topology.brokers)) {
+        if let Some(topic) = self.topology.topics.iter().find(|topic| !topic.fits(self.broker_ids())) {
             return Err(format!(
                 "{}: `placed` does not match the partition count, replication factor or brokers",
                 topic.name
@@ -310,6 +314,9 @@ impl Scenario {
         }
         if let Some(phase) = &self.liveness {
             phase.validate(&self.topology).map_err(|why| format!("liveness: {why}"))?;
+            if !phase.leaves_a_broker(self) {
+                return Err("liveness: all brokers are faulty".into());
+            }
         }
         if let Some(scheduler) = self.scheduler {
             scheduler.validate().map_err(|why| format!("scheduler: {why}"))?;

@@ -149,7 +149,7 @@ impl Scenario {
     /// The topics of the restricted users.
     #[doc(hidden)]
     pub fn secured_topics(&self) -> Vec<TopicSpec> {
-        let replicas = self.topology.brokers.len().min(3) as i16;
+        let replicas = self.broker_ids().len().min(3) as i16;
         let configs = [
             ("min.insync.replicas", replicas.min(2).to_string()),
             ("unclean.leader.election.enable", "false".into()),

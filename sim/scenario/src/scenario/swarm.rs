@@ -5,12 +5,14 @@
 //! and samples that. Leaving most features out of each run finds more bugs than enabling all of them, because
 //! one feature often hides the state that another needs.
 
+mod selection;
+
 use super::Scenario;
-use super::distribution::{Distribution, PERCENT, Range};
+use super::distribution::{Distribution, Range};
 use super::swarm_faults;
 use serde::Deserialize;
 use sim_runtime::random::Stream;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use toml::{Table, Value};
 
 /// The name by which commands select the swarm.
@@ -22,6 +24,22 @@ pub const SWARM: &str = "swarm";
 pub struct Swarm {
     #[serde(rename = "feature")]
     features: BTreeMap<String, Feature>,
+    /// Features that exclude so many others that they would hardly ever be selected if they could lose.
+    #[serde(default)]
+    wins_conflicts: BTreeSet<String>,
+}
+
+/// What a feature contributes to a small seed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Role {
+    /// The shape of the cluster, which a small seed draws as a large one does.
+    Topology,
+    Workload,
+    /// Changes the topics and groups of the workloads.
+    Administrator,
+    Fault,
+    Config,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -29,6 +47,8 @@ pub struct Swarm {
 struct Feature {
     /// The percentage of seeds that select it, before `needs` and `excludes` apply.
     percent: u32,
+    /// By default `Fault` if the fragment has faults, and otherwise `Config`.
+    role: Option<Role>,
     /// Features without which this one is dropped. Its fragment overrides theirs.
     #[serde(default)]
     needs: Vec<String>,
@@ -46,6 +66,7 @@ impl Swarm {
         let mut swarm = Swarm::default();
         for (file, text) in files {
             let part: Swarm = toml::from_str(text).map_err(|error| format!("{file}: {error}"))?;
+            swarm.wins_conflicts.extend(part.wins_conflicts);
             for (name, feature) in part.features {
                 if swarm.features.insert(name.clone(), feature).is_some() {
                     return Err(format!("{file}: feature {name} is defined twice"));
@@ -60,6 +81,9 @@ impl Swarm {
             if let Some(unknown) = others.find(|other| !swarm.features.contains_key(*other)) {
                 return Err(format!("feature {name} refers to the unknown feature {unknown}"));
             }
+        }
+        if let Some(unknown) = swarm.wins_conflicts.iter().find(|name| !swarm.features.contains_key(*name)) {
+            return Err(format!("wins_conflicts has the unknown feature {unknown}"));
         }
         for name in swarm.features.keys() {
             swarm.depth(name, 0).ok_or_else(|| format!("the needs of feature {name} form a cycle"))?;
@@ -91,39 +115,6 @@ impl Swarm {
             self.features.get_mut(name).ok_or_else(|| format!("the swarm has no feature {name}"))?;
         feature.percent = percent;
         Ok(())
-    }
-
-    /// The features of a seed, each after those that it needs.
-    pub fn features<'a>(&'a self, seed: u64) -> Vec<&'a str> {
-        // One stream per feature, so that a new feature leaves the others of a seed unchanged.
-        let draw = |(name, feature): (&'a String, &Feature)| {
-            let mut stream = Stream::new(seed, &format!("swarm/{name}"));
-            stream.chance(feature.percent * PERCENT).then(|| (name.as_str(), stream.next_u64()))
-        };
-        let drawn: BTreeMap<&str, u64> = self.features.iter().filter_map(draw).collect();
-        let mut by_priority: Vec<&str> = drawn.keys().copied().collect();
-        by_priority.sort_by_key(|name| drawn[name]);
-        let excludes = |a: &str, b: &str| self.features[a].excludes.iter().any(|other| other == b);
-        let mut selected: Vec<&str> = Vec::new();
-        for name in by_priority {
-            let with_needs = self.with_needs(name);
-            let is_possible = |name: &&str| {
-                let mut others = selected.iter().chain(&with_needs);
-                drawn.contains_key(name)
-                    && !others.any(|other| excludes(name, other) || excludes(other, name))
-            };
-            if with_needs.iter().all(is_possible) {
-                selected.extend(with_needs);
-            }
-        }
-        selected.sort_by_cached_key(|name| (self.depth(name, 0), drawn[name], *name));
-        selected.dedup();
-        selected
-    }
-
-    /// A feature and all that it needs, directly or not. It may list one twice.
-    fn with_needs<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
-        self.features[name].needs.iter().flat_map(|need| self.with_needs(need)).chain([name]).collect()
     }
 
     /// The scenario of a seed. It depends only on the features and the seed.

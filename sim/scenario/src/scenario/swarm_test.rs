@@ -84,3 +84,25 @@ fn an_impossible_scenario_is_an_error() {
     let error = parse("[feature.f]\npercent = 100\nset.topics.replicas = 3").unwrap().sample(7).unwrap_err();
     assert!(error.contains("seed 7 (f)") && error.contains("replication factor 3"), "{error}");
 }
+
+#[test]
+fn half_of_the_seeds_have_a_workload_and_few_other_features() {
+    let configs = Vec::from_iter((0..30).map(|n| format!("c{n}.percent = 90"))).join("\n");
+    let swarm = parse(&format!(
+        "[feature]\nwork = {{ percent = 1, role = 'workload' }}\n{configs}\n\
+         crash = {{ percent = 1, set.faults = [{{ action.reset = {{}} }}] }}"
+    ));
+    let swarm = swarm.unwrap();
+    let small = Vec::from_iter((0..400).map(|seed| swarm.features(seed)).filter(|names| names.len() < 15));
+    assert!((160..240).contains(&small.len()), "{}", small.len());
+    assert!(small.iter().all(|names| (3..=5).contains(&names.len()) && names.contains(&"work")));
+    assert!(small.iter().filter(|names| names.contains(&"crash")).count() > small.len() * 4 / 5);
+}
+
+#[test]
+fn feature_that_wins_conflicts_keeps_its_rate() {
+    let swarm = parse(&format!("wins_conflicts = ['five']\n{FEATURES}")).unwrap();
+    let five = (0..4000).filter(|seed| swarm.features(*seed).contains(&"five")).count();
+    assert!((900..1100).contains(&five), "{five}");
+    assert!(parse(&format!("wins_conflicts = ['typo']\n{FEATURES}")).unwrap_err().contains("typo"));
+}

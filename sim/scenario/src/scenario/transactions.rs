@@ -158,7 +158,7 @@ impl TransactionsDistribution {
     /// Adds the topics, the clients, and the broker configs that the scenario does not set.
     pub(super) fn add_to(&self, scenario: &mut Scenario, stream: &dyn Fn(&str) -> Stream) {
         let own = &mut stream("transactions/cluster");
-        let topics = topics(scenario.topology.brokers.len(), &mut stream("transactions/topics"));
+        let topics = topics(scenario.broker_ids().len(), &mut stream("transactions/topics"));
         let version = self.version.sample(own).min(LATEST_VERSION as u64) as i16;
         let is_large = own.chance(self.large_epochs_percent * PERCENT);
         let first_epoch = if is_large { own.between(32_750, 32_765) as i16 } else { 0 };
@@ -173,7 +173,7 @@ impl TransactionsDistribution {
             ("log.cleaner.backoff.ms", Range(200, 1_000)),
         ];
         // Otherwise two brokers wait for a third for longer than most scenarios last.
-        if scenario.topology.brokers.len() == 2 {
+        if scenario.broker_ids().len() == 2 {
             configs.push(("transaction.state.log.replication.factor", Range(2, 2)));
             configs.push(("offsets.topic.replication.factor", Range(2, 2)));
         }
@@ -193,7 +193,7 @@ impl TransactionsDistribution {
         let mut clients = self.producers(topics[0].partitions, ids_expire, stream);
         let own = &mut stream("transactions/clients");
         let plain = TransactionalClient::PlainProducer { number: NUMBERS_FROM };
-        let movable = u64::from(scenario.topology.brokers.len() > 1);
+        let movable = u64::from(scenario.broker_ids().len() > 1);
         let upgrade_ms = scenario.duration_ms / 4;
         for (prefix, count, gap_ms, client) in [
             ("tc", self.consumers.sample(own), Range(30, 300), TransactionalClient::Consumer),
@@ -302,7 +302,7 @@ impl Scenario {
     /// sampled.
     #[doc(hidden)]
     pub fn transactional_topics(&self) -> Vec<TopicSpec> {
-        let brokers = self.topology.brokers.len() as i16;
+        let brokers = self.broker_ids().len() as i16;
         let topics = self.transactions.iter().flat_map(|transactions| &transactions.topics);
         topics.map(|topic| TopicSpec { replicas: topic.replicas.min(brokers), ..topic.clone() }).collect()
     }
