@@ -8,10 +8,13 @@
 //! `docs/simulator/invariants.md` lists the invariants by number.
 
 #[doc(hidden)]
+pub mod admin;
+#[doc(hidden)]
 pub mod audits;
 pub(crate) mod context;
 pub(crate) mod durability;
-pub(crate) mod groups;
+#[doc(hidden)]
+pub mod groups;
 pub(crate) mod liveness;
 pub(crate) mod log;
 #[doc(hidden)]
@@ -379,6 +382,9 @@ impl Checkers {
             without_events(security::authentication::Authentication),
             without_events(security::security_changes::SecurityChanges::default()),
             without_events(security::security_progress::SecurityProgress),
+            without_events(admin::admin_responses::AdminResponses),
+            without_events(admin::group_descriptions::GroupDescriptions),
+            without_events(admin::racks::Racks),
             without_events(registry::schema_ids::SchemaIds::default()),
             without_events(registry::subject_versions::SubjectVersions::default()),
             without_events(membership::one_owner::OneOwner::default()),

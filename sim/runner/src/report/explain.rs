@@ -11,6 +11,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("acked_durable", "The cluster lost a record or a topic change that it had acknowledged."),
     ("acked_offset", "A record is stored twice, or not at the offset that was acknowledged."),
     ("acked_synced", "A leader committed or acknowledged records before it had fsynced them."),
+    ("admin_responses", "The response to an admin request contradicts the request or the cluster's setup."),
     ("atomicity", "A transaction was committed in one place and aborted in another."),
     (
         "authentication",
@@ -31,6 +32,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("fencing", "A fenced producer changed something, or two producers got the same epoch."),
     ("fetch_sessions", "An incremental fetch response left out a change."),
     ("fetch_waits", "A fetch did not wait for as long as its request and the log require, or waited longer."),
+    ("group_descriptions", "A coordinator described a group in a state that it must never have."),
     (
         "group_timeouts",
         "A group removed a member too early or too late, or gave a healthy one no assignment.",
@@ -62,6 +64,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("quiet", "The cluster did not recover in time after all faults had healed."),
     ("quorum_epochs", "An epoch or the high watermark of the metadata quorum went back."),
     ("quotas", "A quota throttled a client too little or for too long."),
+    ("racks", "A replica was placed, or a consumer redirected, without regard to the brokers' racks."),
     ("read_cycles", "Transactions read each other's records."),
     ("recovered", "What a broker recovered or derived from its disk does not match the log segments."),
     ("responses", "A healthy cluster gave another response than Kafka's rules require."),

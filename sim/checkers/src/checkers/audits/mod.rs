@@ -68,6 +68,10 @@ pub enum Observation {
     Transactional(super::transactions::Observed),
     /// A security client has sent or received something, or a security record was committed.
     Security(super::security::observed::Observed),
+    /// An administrator has got a response.
+    Admin(super::admin::Observed),
+    /// A member of a classic group has reset its position, or an administrator deletes the group's offsets.
+    ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.
     Registry(super::registry::Observed),
     /// The harness or an operator has observed the voters of a dynamic quorum.

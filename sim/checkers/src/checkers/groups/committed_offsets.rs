@@ -8,22 +8,37 @@
 //! in scenarios where every live broker is reachable.
 //!
 //! Auto-commit commits the consumer's position. In a compacted topic, that may be beyond the last record that
-//! the history knows of, after batches without records.
+//! the history knows of, after batches without records. After a reset it may be the log start offset.
 //!
 //! An offset acknowledged for a deleted topic must not be returned for a new topic with the same name. The
 //! workload does not commit offsets for a topic while deleting it.
 
+use super::incarnations::{Generation, Incarnations};
+use super::{CommitResult, Observed, observed};
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
+use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
 
+const LATEST: Rule = Rule::new(
+    "latest",
+    "A group resumes at its latest acknowledged commit, or at a later one with an unknown outcome.",
+);
+const NEVER_COMMITTED: Rule = Rule::new(
+    "never_committed",
+    "A group gets no offset that was rejected or never sent, and no offset of a deleted topic.",
+);
+const DELETED: Rule =
+    Rule::new("deleted", "An offset does not return after DeleteGroups or OffsetDelete has removed it.");
+
+const NO_OFFSET: i64 = -1;
+
 /// A commit of one partition's offset.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Commit {
     operation: u64,
     client: String,
-    generation: i32,
+    generation: Option<Generation>,
     offset: i64,
     started: u64,
     /// When it was acknowledged, if it was.
@@ -33,12 +48,14 @@ struct Commit {
 /// An offset fetch.
 struct OffsetFetch<'a> {
     group: &'a str,
-    /// The caller's generation; -1 if it is not a member.
-    generation: i32,
+    client: &'a str,
+    is_member: bool,
+    generation: Option<Generation>,
     started: u64,
 }
 
 /// The state of the `committed_offsets` checker.
+#[derive(Default)]
 pub struct CommittedOffsets {
     /// Whether non-members must also receive the latest offset.
     calm: bool,
@@ -46,15 +63,16 @@ pub struct CommittedOffsets {
     commits: BTreeMap<(String, TopicPartition), Vec<Commit>>,
     /// Start times of in-flight offset fetches, by operation ID.
     fetch_starts: BTreeMap<u64, u64>,
-    /// A logical clock that counts observations, so that simultaneous ones are ordered.
-    clock: u64,
+    /// By group: the deletions of one offset or of all. Rejected deletions are removed.
+    deletions: BTreeMap<String, Vec<(Option<TopicPartition>, Commit)>>,
+    incarnations: Incarnations,
 }
 
 impl CommittedOffsets {
     /// Creates a checker. `calm` is whether the scenario is
     /// [calm](sim_scenario::scenario::Scenario::is_calm).
     pub fn new(calm: bool) -> CommittedOffsets {
-        CommittedOffsets { calm, commits: BTreeMap::new(), fetch_starts: BTreeMap::new(), clock: 0 }
+        CommittedOffsets { calm, ..CommittedOffsets::default() }
     }
 }
 
@@ -67,12 +85,18 @@ impl Checker for CommittedOffsets {
         "I17"
     }
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
-        self.clock += 1;
+    fn rules(&self) -> &'static [Rule] {
+        &[LATEST, NEVER_COMMITTED, DELETED]
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        self.incarnations.apply(seen, context);
         match seen {
             Seen::Invoked(operation) => match &operation.call {
                 Call::CommitOffsets { .. } => self.begin(operation),
-                Call::FetchOffsets { .. } => _ = self.fetch_starts.insert(operation.id, self.clock),
+                Call::FetchOffsets { .. } => {
+                    _ = self.fetch_starts.insert(operation.id, self.incarnations.clock)
+                }
                 _ => {}
             },
             Seen::Done(operation, outcome) => match (&operation.call, outcome) {
@@ -80,17 +104,19 @@ impl Checker for CommittedOffsets {
                 (Call::DeleteTopic { topic }, Outcome::Ok(_)) => self.remove_topic(topic),
                 (Call::FetchOffsets { group, generation }, outcome) => {
                     let started = self.fetch_starts.remove(&operation.id).unwrap_or_default();
-                    let fetch = OffsetFetch { group, generation: *generation, started };
+                    let (client, is_member) = (&operation.client, *generation >= 0);
+                    let generation = self.incarnations.of_next_assignment(group, client, *generation);
+                    let fetch = OffsetFetch { group, client, is_member, generation, started };
                     if let Outcome::Ok(Reply::Offsets { offsets }) = outcome {
                         for (topic, partition, offset) in offsets {
                             let place = (topic.clone(), *partition);
-                            self.check_fetch(&fetch, place, *offset, &operation.client, report);
+                            self.check_fetch(&fetch, place, *offset, context, report);
                         }
                     }
                 }
                 _ => {}
             },
-            _ => {}
+            _ => observed(seen).into_iter().for_each(|(client, it)| self.apply_deletion(client, it)),
         }
     }
 }
@@ -103,9 +129,9 @@ impl CommittedOffsets {
             commits.push(Commit {
                 operation: operation.id,
                 client: operation.client.clone(),
-                generation: *generation,
+                generation: self.incarnations.of_member(group, &operation.client, *generation),
                 offset: *offset,
-                started: self.clock,
+                started: self.incarnations.clock,
                 acknowledged: None,
             });
         }
@@ -120,7 +146,7 @@ impl CommittedOffsets {
                 continue;
             };
             match outcome {
-                Outcome::Ok(_) => commits[at].acknowledged = Some(self.clock),
+                Outcome::Ok(_) => commits[at].acknowledged = Some(self.incarnations.clock),
                 Outcome::Fail(_) => _ = commits.remove(at),
                 Outcome::Info(_) => {}
             }
@@ -135,45 +161,77 @@ impl CommittedOffsets {
         }
     }
 
+    /// A deletion acts as a commit of [`NO_OFFSET`] that no generation orders.
+    fn apply_deletion(&mut self, client: &str, observed: &Observed) {
+        let now = self.incarnations.clock;
+        match observed {
+            Observed::Deleting { group, partition } => {
+                let deletion =
+                    Commit { client: client.into(), offset: NO_OFFSET, started: now, ..Commit::default() };
+                self.deletions.entry(group.clone()).or_default().push((partition.clone(), deletion));
+            }
+            Observed::Deleted { group, result } => {
+                let deletions = self.deletions.entry(group.clone()).or_default();
+                match (result, deletions.last_mut()) {
+                    (CommitResult::Acknowledged, Some((_, deletion))) => deletion.acknowledged = Some(now),
+                    (CommitResult::Rejected, _) => _ = deletions.pop(),
+                    _ => {}
+                }
+            }
+            Observed::PositionReset { .. } => {}
+        }
+    }
+
     fn check_fetch(
         &self,
         fetch: &OffsetFetch<'_>,
         place: TopicPartition,
         offset: i64,
-        who: &str,
+        context: &Context,
         report: &mut Report,
     ) {
-        let none = Vec::new();
-        let commits = self.commits.get(&(fetch.group.to_string(), place.clone())).unwrap_or(&none);
+        let deletions = self.deletions.get(fetch.group).into_iter().flatten();
+        let deletions = deletions.filter(|(only, _)| only.as_ref().is_none_or(|only| *only == place));
+        let commits = self.commits.get(&(fetch.group.to_string(), place.clone())).into_iter().flatten();
+        let mut commits = commits.chain(deletions.map(|(_, deletion)| deletion));
         // The commits that the response must reflect.
-        let visible: Vec<&Commit> = commits.iter().filter(|commit| self.precedes(commit, fetch)).collect();
-        let explained = match offset {
-            ..0 => visible.is_empty(),
-            _ => commits.iter().any(|commit| {
-                let is_position = place.0.starts_with(COMPACTED) && commit.acknowledged.is_none();
-                (commit.offset == offset || is_position && commit.offset < offset)
-                    && !visible.iter().any(|later| comes_before(commit, later))
-            }),
+        let visible: Vec<&Commit> = commits.clone().filter(|commit| self.precedes(commit, fetch)).collect();
+        let log_start = context.may_begin_at(&place).0;
+        let may_have_written = |commit: &Commit| {
+            let is_position = commit.acknowledged.is_none() && commit.offset >= 0 && offset >= 0;
+            let may_have_moved = place.0.starts_with(COMPACTED) && commit.offset < offset
+                || commit.offset < log_start && offset <= log_start;
+            commit.offset == offset || is_position && may_have_moved
         };
+        let explained = offset < 0 && visible.is_empty()
+            || commits.any(|it| may_have_written(it) && !visible.iter().any(|later| comes_before(it, later)));
+        let latest = visible.iter().max_by_key(|commit| commit.started);
+        report.evaluated(match latest {
+            None => NEVER_COMMITTED,
+            Some(Commit { offset: NO_OFFSET, .. }) => DELETED,
+            Some(_) => LATEST,
+        });
         if !explained {
-            let latest = visible.last().map_or("nothing".to_string(), |latest| {
-                format!("{} by {} in generation {}", latest.offset, latest.client, latest.generation)
+            let latest = latest.map_or("nothing".to_string(), |latest| {
+                let generation = latest.generation.map(|it| format!(" in generation {}", it.number));
+                format!("{} by {}{}", latest.offset, latest.client, generation.unwrap_or_default())
             });
             let (topic, partition) = place;
             report.violation(format!(
-                "{}: {who} fetched committed offset {offset} for {topic}-{partition}, but the latest \
+                "{}: {} fetched committed offset {offset} for {topic}-{partition}, but the latest \
                  commit was {latest}",
-                fetch.group
+                fetch.group, fetch.client
             ));
         }
     }
 
     /// Whether the fetch must observe the commit.
     fn precedes(&self, commit: &Commit, fetch: &OffsetFetch<'_>) -> bool {
-        match (commit.acknowledged, fetch.generation) {
-            (None, _) => false,
-            (Some(at), ..0) => self.calm && at < fetch.started,
-            (Some(_), generation) => commit.generation < generation,
+        let Some(at) = commit.acknowledged else { return false };
+        match commit.generation.zip(fetch.generation) {
+            _ if !fetch.is_member => self.calm && at < fetch.started,
+            Some((committed_in, fetched_in)) => committed_in < fetched_in,
+            None => at < self.incarnations.read_back_at,
         }
     }
 }
@@ -181,7 +239,8 @@ impl CommittedOffsets {
 /// Whether `commit` cannot have taken effect after `other`, which did take effect.
 fn comes_before(commit: &Commit, other: &Commit) -> bool {
     let acked_earlier = commit.acknowledged.is_some_and(|at| at < other.started);
-    acked_earlier || (commit.client != other.client && commit.generation < other.generation)
+    let is_older = commit.generation.zip(other.generation).is_some_and(|(own, others)| own < others);
+    acked_earlier || (commit.client != other.client && is_older)
 }
 
 #[cfg(test)]

@@ -5,22 +5,29 @@
 //! partitions when it leaves. Its later commits must be rejected, because they would move the group's offset
 //! back, or past the new owner's position.
 
+use super::incarnations::{Generation, Incarnations};
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
-use crate::history::{Call, Note};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
+use crate::history::Call;
 use std::collections::{BTreeMap, BTreeSet};
+
+const ONE_OWNER: Rule =
+    Rule::new("one_owner", "A partition has at most one owner in a generation of a classic group.");
+const STALE_COMMIT: Rule = Rule::new(
+    "stale_commit",
+    "A member cannot commit after it has left, or after a later generation has given its partition to another.",
+);
 
 /// The state of the `owners` checker.
 #[derive(Default)]
 pub struct Owners {
     /// The owner, by group, generation and partition.
-    assignments: BTreeMap<(String, i32, TopicPartition), String>,
+    assignments: BTreeMap<(String, Generation, TopicPartition), String>,
     /// By group and partition: the latest generation in which it was assigned, and its owner.
-    latest: BTreeMap<(String, TopicPartition), (i32, String)>,
+    latest: BTreeMap<(String, TopicPartition), (Generation, String)>,
     /// Members that have left, as (group, member, generation).
     left: BTreeSet<(String, String, i32)>,
-    /// The groups in which a member's commit has been acknowledged.
-    with_offsets: BTreeSet<String>,
+    incarnations: Incarnations,
     /// In-flight commits that must be rejected, with the reason.
     stale_commits: BTreeMap<u64, String>,
 }
@@ -34,14 +41,13 @@ impl Checker for Owners {
         "I16"
     }
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_OWNER, STALE_COMMIT]
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        self.incarnations.apply(seen, context);
         match seen {
-            // All earlier members are gone. A group without offsets may have been deleted, and its
-            // generations then start again.
-            Seen::Note(Note::ReadAll { .. }) => {
-                self.assignments.retain(|(group, ..), _| self.with_offsets.contains(group));
-                self.latest.retain(|(group, _), _| self.with_offsets.contains(group));
-            }
             Seen::Invoked(operation) => {
                 if let Call::CommitOffsets { group, generation, offsets } = &operation.call
                     && let Some(why) = self.stale_reason(&operation.client, group, *generation, offsets)
@@ -51,18 +57,19 @@ impl Checker for Owners {
             }
             Seen::Done(operation, outcome) => match (&operation.call, outcome) {
                 (Call::JoinGroup { group, generation, partitions }, Outcome::Ok(_)) => {
+                    let generation = self.incarnations.of_member(group, &operation.client, *generation);
+                    let Some(generation) = generation else { return };
                     for place in partitions {
-                        self.assign(group, *generation, place, &operation.client, report);
+                        self.assign(group, generation, place, &operation.client, report);
                     }
                 }
                 (Call::LeaveGroup { group, generation }, Outcome::Ok(_)) => {
                     self.left.insert((group.clone(), operation.client.clone(), *generation));
                 }
                 (Call::CommitOffsets { group, generation, .. }, outcome) => {
-                    if *generation >= 0 && matches!(outcome, Outcome::Ok(_)) {
-                        self.with_offsets.insert(group.clone());
-                    }
-                    if let (Some(why), Outcome::Ok(_)) = (self.stale_commits.remove(&operation.id), outcome) {
+                    let Some(why) = self.stale_commits.remove(&operation.id) else { return };
+                    report.evaluated(STALE_COMMIT);
+                    if matches!(outcome, Outcome::Ok(_)) {
                         report.violation(format!(
                             "{group}: {} committed in generation {generation}, although {why}",
                             operation.client
@@ -80,7 +87,7 @@ impl Owners {
     fn assign(
         &mut self,
         group: &str,
-        generation: i32,
+        generation: Generation,
         place: &TopicPartition,
         to: &str,
         report: &mut Report,
@@ -88,13 +95,16 @@ impl Owners {
         let (topic, partition) = place;
         let key = (group.to_string(), generation, place.clone());
         let owner = self.assignments.entry(key).or_insert_with(|| to.to_string());
+        report.evaluated(ONE_OWNER);
         if owner != to {
             report.violation(format!(
-                "{group}: in generation {generation}, {topic}-{partition} is assigned to both {owner} \
-                 and {to}"
+                "{group}: in generation {}, {topic}-{partition} is assigned to both {owner} \
+                 and {to}",
+                generation.number
             ));
         }
-        let latest = self.latest.entry((group.to_string(), place.clone())).or_insert((-1, String::new()));
+        let latest =
+            self.latest.entry((group.to_string(), place.clone())).or_insert((generation, String::new()));
         if generation >= latest.0 {
             *latest = (generation, to.to_string());
         }
@@ -111,11 +121,13 @@ impl Owners {
         if self.left.contains(&(group.to_string(), member.to_string(), generation)) {
             return Some("it had left the group".to_string());
         }
+        let generation = self.incarnations.of_member(group, member, generation)?;
         offsets.iter().find_map(|(topic, partition, _)| {
             let (given, to) = self.latest.get(&(group.to_string(), (topic.clone(), *partition)))?;
             let reassigned = *given > generation && to != member;
-            reassigned
-                .then(|| format!("{topic}-{partition} has been assigned to {to} since generation {given}"))
+            reassigned.then(|| {
+                format!("{topic}-{partition} has been assigned to {to} since generation {}", given.number)
+            })
         })
     }
 }

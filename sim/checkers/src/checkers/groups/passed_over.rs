@@ -3,12 +3,23 @@
 //!
 //! Members commit only what they have processed, so the group must have read everything before a member's
 //! starting offset. Reading a record twice is allowed. Compacted topics are exempt, because a member's
-//! position there may have passed offsets without records.
+//! position there may have passed offsets without records. So are the offsets that retention or
+//! DeleteRecords may have removed.
 
+use super::{Observed, observed};
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
+
+const RESUME: Rule = Rule::new(
+    "resume",
+    "A group skips no record: it has read all that the log has before a member's first offset.",
+);
+const RESET: Rule = Rule::new(
+    "reset",
+    "A member's position jumps only from a deleted offset, and at most to the log start offset.",
+);
 
 /// The state of the `passed_over` checker.
 #[derive(Default)]
@@ -28,14 +39,29 @@ impl Checker for PassedOver {
         "I17"
     }
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+    fn rules(&self) -> &'static [Rule] {
+        &[RESUME, RESET]
+    }
+
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Some((member, Observed::PositionReset { partition, from, to })) = observed(seen) {
+            let start = context.may_begin_at(partition).0;
+            report.evaluated(RESET);
+            if *from >= start || *to > start {
+                report.violation(format!(
+                    "{member} went from offset {from} of {partition:?} to offset {to}, but the log start offset \
+                     is at most {start}"
+                ));
+            }
+        }
         let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };
         match (&operation.call, reply) {
             (Call::FetchOffsets { group, generation: 0.. }, Reply::Offsets { offsets }) => {
-                for (topic, partition, offset) in offsets {
+                for (topic, partition, offset) in offsets.iter().filter(|it| !it.0.starts_with(COMPACTED)) {
                     let place = (topic.clone(), *partition);
                     let read = self.read.entry((group.clone(), place.clone())).or_default();
-                    if *offset > *read && !topic.starts_with(COMPACTED) {
+                    report.evaluated(RESUME);
+                    if *offset > context.may_begin_at(&place).0.max(*read) {
                         report.violation(format!(
                             "{group}: {} resumed {topic}-{partition} at offset {offset}, but the group \
                              has read only up to {read}",

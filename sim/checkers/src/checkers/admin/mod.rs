@@ -1,0 +1,42 @@
+//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe. Their rules
+//! hold for any state that a node has ever had, so no fault suspends them.
+
+pub mod admin_responses;
+pub mod group_descriptions;
+pub(crate) mod racks;
+
+use super::audits::{Audited, Observation};
+use super::{Rule, Seen, TopicPartition};
+
+/// What an administrator has received.
+#[derive(Clone, Debug)]
+pub enum Observed {
+    /// A response was compared with a rule of [`admin_responses`]. The text describes a difference.
+    Compared(Rule, Option<String>),
+    Group(group_descriptions::Description),
+    /// A response lists a broker with this rack.
+    Rack(i32, Option<String>),
+    /// The controller chose the replicas of a partition while all of `brokers` were registered.
+    Placed {
+        partition: TopicPartition,
+        replicas: Vec<i32>,
+        brokers: Vec<i32>,
+    },
+    /// A leader returned a preferred read replica to a consumer in `rack`.
+    Redirected {
+        leader: i32,
+        rack: String,
+        to: i32,
+    },
+}
+
+fn observed<'a>(seen: &Seen<'a>) -> Option<&'a Observed> {
+    match seen {
+        Seen::Audited(Audited { what: Observation::Admin(observed), .. }) => Some(observed),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+#[path = "mod_test.rs"]
+mod tests;
