@@ -46,7 +46,12 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     if let Some(all) =
         pairs.get("controller.quorum.voters").or(pairs.get("controller.quorum.bootstrap.servers"))
     {
-        if all.split(',').any(|entry| entry == controller || entry.starts_with(&format!("{}@", spec.id))) {
+        if pairs.get("process.roles").is_some_and(|roles| roles == "controller") {
+            listeners = format!("CONTROLLER://{controller}");
+        } else if all
+            .split(',')
+            .any(|entry| entry == controller || entry.starts_with(&format!("{}@", spec.id)))
+        {
             listeners += &format!(",CONTROLLER://{controller}");
         } else {
             pairs.insert("process.roles".into(), "broker".into());

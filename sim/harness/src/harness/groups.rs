@@ -11,6 +11,7 @@ use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartitio
 use model::time::Duration;
 use runtime::Runtime;
 use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use sim_scenario::scenario::settings::AdminTask;
 use sim_scenario::scenario::{ClientKind, ClientSpec, Scenario};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,6 +19,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Number of members that join each group.
 const MEMBERS: usize = 2;
 const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+/// Interval between lookups of the log start offsets.
+const STARTS_EVERY_MS: u64 = 2_000;
 /// Timeout of one poll.
 const POLL_MS: u64 = 200;
 const LEAVE_MS: u64 = 2_000;
@@ -35,11 +39,22 @@ pub fn of(scenario: &Scenario) -> Vec<String> {
     groups
 }
 
+/// Whether the logs that groups read may start above offset 0.
+pub fn deletes_records(scenario: &Scenario) -> bool {
+    let mut configs = scenario.topology.topics.iter().flat_map(|topic| topic.configs.keys());
+    configs.any(|key| key.starts_with("retention."))
+        || scenario.extremes.first_offset > 0
+        || scenario.clients.iter().any(|client| client.kind == ClientKind::Deleter)
+        || scenario.settings().administrators.contains_key(&AdminTask::DeleteRecords)
+}
+
 /// Progress shared between the members of one group.
 #[derive(Default)]
 struct GroupProgress {
     /// Each member's position in each of its partitions.
     next: [BTreeMap<TopicPartition, i64>; MEMBERS],
+    /// The log start offsets. A member gets no record from a log that starts at its end.
+    starts: BTreeMap<TopicPartition, i64>,
     /// Whether the members have read everything. It stays set when the first member leaves and its partitions
     /// move.
     done: bool,
@@ -52,6 +67,7 @@ pub async fn settle(
     context: &ClientContext,
     groups: Vec<String>,
     round: u32,
+    deletes_records: bool,
 ) -> Result<(), String> {
     let result = Arc::new(Mutex::new(Ok(())));
     let (into, context) = (result.clone(), context.clone());
@@ -59,7 +75,7 @@ pub async fn settle(
         let settle = |group: String| {
             let (context, own) = (context.clone(), runtime.clone());
             runtime.spawn("settling", async move {
-                let settled = settle_one(&context, &own, &group, round).await;
+                let settled = settle_one(&context, &own, &group, round, deletes_records).await;
                 settled.map_err(|why| format!("{group}: {why}"))
             })
         };
@@ -79,12 +95,13 @@ async fn settle_one(
     runtime: &SimRuntime,
     group: &str,
     round: u32,
+    deletes_records: bool,
 ) -> Result<(), String> {
     let named = |n: usize| {
         let name = format!("settler-{round}-{group}-{n}");
         Client::of_harness(&name, context.clone(), runtime.clone())
     };
-    let ends = ends(&mut named(0)).await?;
+    let ends = list_offsets(&mut named(0), LATEST).await?;
     let progress = Arc::new(Mutex::new(GroupProgress::default()));
     let mut members = Vec::new();
     for n in 0..MEMBERS {
@@ -93,6 +110,13 @@ async fn settle_one(
         members
             .push(runtime.spawn("settler", async move { read(client, &group, n, &ends, &progress).await }));
     }
+    let mut lister = deletes_records.then(|| named(MEMBERS + 2));
+    while let Some(lister) = lister.as_mut().filter(|_| !is_done(&ends, &progress))
+        && let Ok(starts) = list_offsets(lister, EARLIEST).await
+    {
+        progress.lock().unwrap_or_else(PoisonError::into_inner).starts = starts;
+        lister.rest_ms(STARTS_EVERY_MS).await;
+    }
     for member in members {
         member.await.map_err(|_| "a member was stopped")??;
     }
@@ -100,8 +124,8 @@ async fn settle_one(
     if fetched { Ok(()) } else { Err("cannot fetch the group's committed offsets".to_string()) }
 }
 
-/// The current end offsets of the partitions that groups read.
-async fn ends(client: &mut Client) -> Result<BTreeMap<TopicPartition, i64>, String> {
+/// The current start or end offsets of the partitions that groups read.
+async fn list_offsets(client: &mut Client, timestamp: i64) -> Result<BTreeMap<TopicPartition, i64>, String> {
     let mut ends = BTreeMap::new();
     let mut session = Session::open(client).await.ok_or("cannot connect to any broker")?;
     for spec in durable(client) {
@@ -113,7 +137,7 @@ async fn ends(client: &mut Client) -> Result<BTreeMap<TopicPartition, i64>, Stri
                 let why = || format!("cannot get the end offset of {}-{partition}", spec.name);
                 session = session.with_leader(client, &spec.name, partition).await.ok_or_else(why)?;
                 if let Some(topic) = session.topic(&spec.name).cloned()
-                    && let Some(end) = session.offset(client, &topic, partition, LATEST).await
+                    && let Some(end) = session.offset(client, &topic, partition, timestamp).await
                 {
                     break Some(end);
                 }
@@ -183,13 +207,14 @@ async fn read(
 /// Whether every partition has been read to its end by exactly one member, and every member has a partition.
 fn is_done(ends: &BTreeMap<TopicPartition, i64>, progress: &Mutex<GroupProgress>) -> bool {
     let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
-    let GroupProgress { next, done } = &mut *progress;
+    let GroupProgress { next, starts, done } = &mut *progress;
     let shared = ends.len() < MEMBERS || next.iter().all(|positions| !positions.is_empty());
     let mut places = ends.iter();
     *done |= shared
         && places.all(|(place, end)| {
             let mut readers = next.iter().filter_map(|positions| positions.get(place));
-            readers.next().is_some_and(|next| next >= end) && readers.next().is_none()
+            readers.next().is_some_and(|next| next >= end || starts.get(place) >= Some(end))
+                && readers.next().is_none()
         });
     *done
 }

@@ -112,7 +112,7 @@ impl Run {
             (settings.groups.session_timeout_ms_min, settings.groups.session_timeout_ms_max);
         Demands {
             scope,
-            healthy: phase.healthy(&self.scenario.topology.brokers),
+            healthy: phase.healthy(self.scenario.broker_ids()),
             limit_ms: lag_ms.saturating_add(self.scenario.quiesce_ms + failover_ms + stop_ms),
             default_min_insync: configured.and_then(|min| min.parse().ok()).unwrap_or(1),
             session_timeout_ms: shortest.max(6_000).min(longest),

@@ -9,6 +9,7 @@
 //! In each read-back the harness reads every partition, and then each of the scenario's consumer groups does.
 //! The topics with transactions have a read-back of their own.
 
+mod administrators;
 mod audit;
 mod broker;
 mod chaos;
@@ -17,6 +18,7 @@ mod groups;
 mod heartbeat_groups;
 mod liveness;
 mod lost_link;
+mod node_configs;
 mod readback;
 mod registry;
 mod same_state;
@@ -47,6 +49,7 @@ use sim_checkers::oracle::data_dir;
 use sim_runtime::runtime::{Boxed, NodeHandle, Scheduler, World, WorldParams};
 use sim_runtime::trace::TraceHash;
 use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
+use sim_scenario::scenario::settings::AdminTask;
 use sim_scenario::scenario::transactions::TransactionalClient;
 use sim_scenario::scenario::{ClientKind, ClientSpec, Fault, Scenario};
 use std::collections::BTreeMap;
@@ -131,8 +134,10 @@ struct Run {
     world: World,
     recorder: Arc<Recorder>,
     scenario: Scenario,
+    /// All nodes, with the dedicated controllers.
     brokers: Vec<Broker>,
     addrs: Arc<Vec<SocketAddr>>,
+    /// The machines of the scenario's clients, and then that of the administrators.
     clients: Vec<NodeHandle>,
     harness: NodeHandle,
     batches: Arc<Batches>,
@@ -168,11 +173,14 @@ impl Run {
                     let advertised = format!("{name}://{}:{FORWARDED_PORT}", node.ip());
                     params.configs.insert("advertised.listeners".into(), advertised);
                 }
+                node_configs::apply_settings(&scenario, *id, &mut params.configs);
                 Broker::new(&world, &recorder, *id, node, &params, &scenario.budget, main)
             })
             .collect();
-        let addrs = Arc::new(brokers.iter().map(Broker::addr).collect());
-        let clients = scenario.clients.iter().map(|client| world.node(&client.name)).collect();
+        let addrs =
+            Arc::new(brokers[scenario.settings().dedicated_controllers..].iter().map(Broker::addr).collect());
+        let names = scenario.clients.iter().map(|client| client.name.as_str());
+        let clients = names.chain(administrators::machine(&scenario)).map(|name| world.node(name)).collect();
         let harness = world.node("harness");
         recorder.name_machines();
         let (batches, final_voters) = Default::default();
@@ -187,11 +195,13 @@ impl Run {
         self.move_logs().await?;
         self.prepare_security().await?;
         self.prepare_transactions().await?;
+        self.start_share_group().await?;
         self.chaos(timed).await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
         self.check_voters(1).await?;
         self.wait_for_reassignments().await?;
+        self.check_racks().await?;
         self.check_security(1).await;
         self.read_registry(1).await?;
         self.finish_rebalances(1, self.begin_rebalances(1).await).await?;
@@ -218,6 +228,7 @@ impl Run {
         self.start_brokers();
         self.read_all(3).await?;
         self.cut_one_voter().await;
+        self.unregister_broker().await?;
         // Scrub again: no later recovery has repaired what the last startup wrote.
         self.stop_and_scrub().await
     }
@@ -232,7 +243,7 @@ impl Run {
             world: self.world.clone(),
             hub: self.recorder.clone(),
             brokers: self.addrs.clone(),
-            ids: Arc::new(self.scenario.topology.brokers.clone()),
+            ids: Arc::new(self.scenario.broker_ids().to_vec()),
             topics: Arc::new(self.scenario.topology.topics.clone()),
             batches: self.batches.clone(),
             wiped: Arc::new(self.scenario.wiped()),
@@ -296,12 +307,14 @@ impl Run {
         let begin = self.world.now_nanos();
         let end = begin + self.scenario.duration_ms * 1_000_000;
         let context = self.client_context(end);
+        let quiet = self.quiet_period(begin);
+        self.start_administrators(&context, quiet);
         for (spec, node) in self.scenario.clients.iter().zip(&self.clients) {
             let (spec, context) = match spec.kind {
                 ClientKind::Transactional(_) => (spec.clone(), self.transactional(&context)),
                 _ => (spec.clone(), context.clone()),
             };
-            node.boot(move |runtime| workload::run(spec, context, runtime));
+            node.boot(move |runtime| workload::run_with_pause(spec, context, runtime, quiet));
         }
         let clients = self.clients.clone();
         let Scenario { disk, net, .. } = &self.scenario;
@@ -363,8 +376,9 @@ impl Run {
     }
 
     async fn read_in_groups(&self, round: u32) -> Result<(), PhaseFailed> {
-        let groups = groups::of(&self.scenario);
-        let read = groups::settle(&self.harness, &self.quiesce_context(), groups, round).await;
+        let (groups, deletes_records) = (groups::of(&self.scenario), groups::deletes_records(&self.scenario));
+        let read =
+            groups::settle(&self.harness, &self.quiesce_context(), groups, round, deletes_records).await;
         read.map_err(|why| self.read_back_failed(round, &why))
     }
 
@@ -382,7 +396,8 @@ impl Run {
                 ClientKind::Mover { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
             )
         };
-        if !self.scenario.clients.iter().any(moves) {
+        let has_administrator = self.scenario.settings().administrators.contains_key(&AdminTask::Reassign);
+        if !has_administrator && !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }
         let (context, recorder) = (self.quiesce_context(), self.recorder.clone());

@@ -2,7 +2,7 @@
 //! power loss on all machines.
 
 use super::{PhaseFailed, Run};
-use crate::workload::share::{configure, drain, leave_in_flight};
+use crate::workload::share::{configure, drain, leave_in_flight, start};
 use sim_scenario::scenario::Audit;
 
 impl Run {
@@ -14,6 +14,16 @@ impl Run {
         let read_committed = self.scenario.audits(Audit::ShareTransactions);
         let run = move |mut client| async move { configure(&mut client, read_committed).await };
         self.as_client("share-admin".into(), run).await.map_err(|why| self.share_group_failed(&why))
+    }
+
+    /// Lets a group with `share.auto.offset.reset=latest` start while its topics are empty. It must then get
+    /// every record, also those of added partitions.
+    pub(super) async fn start_share_group(&self) -> Result<(), PhaseFailed> {
+        if !self.scenario.audits(Audit::ShareMember) || !self.scenario.settings().share_starts_at_latest {
+            return Ok(());
+        }
+        let run = |mut client| async move { start(&mut client).await };
+        self.as_client("share-starter".into(), run).await.map_err(|why| self.share_group_failed(&why))
     }
 
     /// Only the first round resets start offsets.

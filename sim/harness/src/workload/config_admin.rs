@@ -1,8 +1,10 @@
 //! Clients that change topic configs during the fault phase, only in ways that preserve the topic's
 //! guarantees. The variant that changes one config once is for handwritten scenarios.
 
+use super::topic_admin::initial_configs;
 use super::{Client, Session, code};
 use client::CallError;
+use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
@@ -11,6 +13,7 @@ use runtime::Runtime;
 use sim_checkers::history::{Call, Reply};
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::TopicSpec;
+use std::collections::BTreeMap;
 
 /// `ConfigResource.Type`: a topic.
 const TOPIC: i8 = 2;
@@ -21,6 +24,15 @@ const SET: i8 = 0;
 const DELETE: i8 = 1;
 /// Request timeout, in milliseconds.
 const REQUEST_TIMEOUT_MS: u64 = 5_000;
+/// The configs that [`choice`] picks from.
+const CHANGED: [&str; 6] = [
+    "min.insync.replicas",
+    "internal.segment.bytes",
+    "segment.ms",
+    "index.interval.bytes",
+    "max.message.bytes",
+    "compression.type",
+];
 const COMPRESSION_TYPES: [&str; 6] = ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
 
 pub(super) async fn run(mut client: Client) {
@@ -67,11 +79,42 @@ fn choice(stream: &mut Stream, topic: &TopicSpec) -> (&'static str, String) {
 }
 
 /// Changes a random config. Returns whether the connection is still usable.
-async fn tune(client: &mut Client, session: &mut Session) -> bool {
+pub(super) async fn tune(client: &mut Client, session: &mut Session) -> bool {
     let Some(topic) = client.stream.pick(&client.context.topics).cloned() else { return true };
     let (name, value) = choice(&mut client.stream, &topic);
     let value = Some(value).filter(|_| client.stream.chance(800_000));
     set(client, session, &topic.name, name, value).await.is_ok()
+}
+
+/// Replaces a topic's configs with its initial ones and one random change, through AlterConfigs. Records an
+/// operation for each config that a client may have changed. Returns `None` without a response.
+pub(super) async fn replace(client: &mut Client, session: &mut Session, topic: &TopicSpec) -> Option<()> {
+    let mut configs = BTreeMap::from_iter(initial_configs(topic));
+    let (name, value) = choice(&mut client.stream, topic);
+    configs.insert(name.to_owned(), value);
+    let validate_only = client.stream.chance(200_000);
+    let ops = CHANGED.map(|name| {
+        let value = configs.get(name).cloned();
+        client.invoke(Call::SetConfig { topic: topic.name.clone(), name: name.into(), value })
+    });
+    let config = |(name, value)| alter_configs::AlterableConfig { name, value: Some(value) };
+    let resource = alter_configs::AlterConfigsResource {
+        resource_type: TOPIC,
+        resource_name: topic.name.clone(),
+        configs: configs.into_iter().map(config).collect(),
+    };
+    let request = AlterConfigsRequest { resources: vec![resource], validate_only };
+    let version = session.version::<AlterConfigsRequest>();
+    let response = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let error_code = response.ok().and_then(|it| Some(it.responses.first()?.error_code));
+    for op in ops {
+        match error_code {
+            _ if validate_only => client.fail(op, "the request only validates"),
+            Some(0) => client.ok(op, Reply::Done),
+            _ => client.info(op, error_code.map_or("no response".into(), code)),
+        }
+    }
+    error_code.map(drop)
 }
 
 /// Sets or removes a topic config and records the operation. Returns whether it succeeded, or an error if the

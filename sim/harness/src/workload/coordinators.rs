@@ -1,7 +1,7 @@
 //! Raw group coordinator requests at every supported version, for clients that are not members or that
 //! misbehave.
 
-use super::{Client, Session};
+use super::{Client, Session, optional_fields};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -72,7 +72,8 @@ pub(super) async fn fetch_offsets(
     topics: &[TopicSpec],
 ) -> Option<Vec<(String, i32, i64)>> {
     let version = session.version::<OffsetFetchRequest>();
-    let mut request = OffsetFetchRequest::default();
+    let require_stable = session.optional.requires_stable_offsets(version);
+    let mut request = OffsetFetchRequest { require_stable, ..Default::default() };
     if version >= GROUPS_FROM {
         let mut named = Vec::new();
         for topic in topics {
@@ -115,6 +116,7 @@ pub(super) async fn fetch_all(
         OffsetFetchRequest { groups: vec![request_group], require_stable: true, ..Default::default() };
     let response =
         session.connection.call(NAMES_TO, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    optional_fields::check_commit_fields(client, &response);
     offsets(response, |_| None)
 }
 
@@ -157,11 +159,12 @@ pub(super) async fn commit_offset(
 ) -> Option<i16> {
     let version = session.version::<OffsetCommitRequest>();
     let known = session.topic(topic)?;
+    let (committed_leader_epoch, committed_metadata) = optional_fields::commit_fields(client, group, offset);
     let partition = OffsetCommitRequestPartition {
         partition_index: partition,
         committed_offset: offset,
-        committed_metadata: Some(String::new()),
-        ..Default::default()
+        committed_leader_epoch,
+        committed_metadata,
     };
     let topic = OffsetCommitRequestTopic {
         name: if version < IDS_FROM { known.name.clone() } else { String::new() },

@@ -5,7 +5,7 @@
 //! leaving, is paused beyond its session timeout, or stops polling while its heartbeats continue. After the
 //! last two it first commits its old offsets, as a zombie would. Members read only durable topics.
 
-use super::Client;
+use super::{Client, optional_fields};
 use client::consumer::{ConsumeErrorKind, Consumed, ConsumerConfig, Progress, Reset};
 use client::group::{
     Assignment, Assignor, Change, CommitError, GroupConfig, Member, MemberError, Offsets, Polled,
@@ -14,7 +14,9 @@ use client::group::{
 use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
 use runtime::Runtime;
-use sim_checkers::history::{Call, Reply, Value, definite_of_commit};
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::groups::Observed;
+use sim_checkers::history::{COMPACTED, Call, Reply, Value, definite_of_commit};
 use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::BTreeMap;
 
@@ -108,8 +110,8 @@ pub(crate) fn durable(client: &Client) -> Vec<TopicSpec> {
 }
 
 async fn run_incarnation(client: &mut Client, settings: &MemberSettings) {
-    let (consumer, group) = (settings.consumer.clone(), settings.group.clone());
-    let (security, isolation) = (client.security().await, Default::default());
+    let (consumer, isolation) = optional_fields::member_config(client, settings.consumer.clone());
+    let (security, group) = (client.security().await, settings.group.clone());
     let member =
         Member::start_secured(&client.runtime, cluster(client), security, consumer, group, isolation);
     let mut member = member.expect("the config is valid");
@@ -188,6 +190,21 @@ async fn hang(client: &mut Client, poll_interval: Duration) {
     client.runtime.sleep_until(client.runtime.now() + duration).await;
 }
 
+/// Whether a consumer at `position` gets this record next without a reset.
+fn continues(record: &Consumed, position: i64) -> bool {
+    record.offset == position || record.offset > position && record.topic.starts_with(COMPACTED)
+}
+
+/// Records a jump of a member's position. The library does not report `auto.offset.reset`, so a checker
+/// decides whether deleted records explain the jump.
+fn record_reset(client: &Client, partition: &TopicPartition, from: i64, to: i64) {
+    let reset = Observed::PositionReset { partition: partition.clone(), from, to };
+    client.observed(client.true_now(), Observation::ClassicGroup(reset));
+    let (topic, partition) = partition.clone();
+    let op = client.invoke(Call::Assign { topic, partition, from: to, in_epochs: false });
+    client.ok(op, Reply::Done);
+}
+
 /// Tracks a member's assignment and positions, and records its operations in the history.
 pub(crate) struct MemberProgress {
     group: String,
@@ -248,9 +265,15 @@ impl MemberProgress {
         for record in polled {
             by_partition.entry((record.topic.clone(), record.partition)).or_default().push(record);
         }
-        for ((topic, partition), polled) in by_partition {
+        let runs = by_partition.values().flat_map(|all| all.chunk_by(|a, b| continues(b, a.offset + 1)));
+        for polled in runs {
+            let (topic, partition) = (polled[0].topic.clone(), polled[0].partition);
             let place = (topic.clone(), partition);
-            let from = self.next.get(&place).copied().expect("the partition is assigned to this member");
+            let mut from = self.next.get(&place).copied().expect("the partition is assigned to this member");
+            if !continues(&polled[0], from) {
+                record_reset(client, &place, from, polled[0].offset);
+                from = polled[0].offset;
+            }
             let op = client.invoke(Call::Fetch { topic, partition, from });
             let value = |record: &Consumed| {
                 let value = Value::from_record(record.key.as_deref(), record.value.as_deref());

@@ -17,6 +17,7 @@ mod lister;
 pub(crate) mod majority;
 mod odd_batches;
 mod offset_monitor;
+mod optional_fields;
 mod probe;
 mod raw_consumer;
 mod raw_producer;
@@ -32,8 +33,8 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use auditors::{
-    Facts, cluster_state, elect_preferred, group_with_members, membership, misplaced_leader, read_registry,
-    security, settle_voters, share,
+    Facts, administrators, cluster_state, elect_preferred, group_with_members, membership, misplaced_leader,
+    read_registry, security, settle_voters, share,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;
@@ -55,7 +56,9 @@ use runtime::Runtime;
 use sim_checkers::history::{Call, Reply, Step};
 use sim_runtime::random::Stream;
 use sim_runtime::runtime::{Boxed, SimRuntime, World};
+use sim_scenario::ports::CONTROLLER_PORT;
 use sim_scenario::scenario::security::{ADMIN, STATIC_PASSWORD, WORKLOAD, is_secured};
+use sim_scenario::scenario::settings::RunSettings;
 use sim_scenario::scenario::{ClientKind, ClientSpec, TopicSpec};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -97,26 +100,39 @@ pub struct Client {
     /// Operations left in the current burst.
     burst_left: u64,
     operations_left: u64,
+    quiet: QuietPeriod,
+}
+
+/// The true times between which a client begins no operation. The default is empty.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct QuietPeriod {
+    pub(crate) from: u64,
+    pub(crate) until: u64,
 }
 
 /// Runs a client until its deadline. This is the main function of a client's machine.
 pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) {
-    run_boxed(spec, context, runtime).await
+    run_with_pause(spec, context, runtime, QuietPeriod::default()).await
 }
 
-/// Boxed so that the clients are compiled only in this crate.
+/// Like [`run`], with a quiet period. Boxed so that the clients are compiled only in this crate.
 #[inline(never)]
-fn run_boxed(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) -> Boxed<()> {
-    Box::pin(run_client(spec, context, runtime))
+pub(crate) fn run_with_pause(
+    spec: ClientSpec,
+    context: ClientContext,
+    runtime: SimRuntime,
+    quiet: QuietPeriod,
+) -> Boxed<()> {
+    Box::pin(run_client(spec, context, runtime, quiet))
 }
 
-async fn run_client(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) {
+async fn run_client(spec: ClientSpec, context: ClientContext, runtime: SimRuntime, quiet: QuietPeriod) {
     let stream = context.world.stream(&format!("client/{}", spec.name));
     let operations_left = spec.operations_max.unwrap_or(u64::MAX);
     let (gap_us, burst) = (spec.gap_us, spec.burst);
     let (name, user) = (spec.name, WORKLOAD);
     let client =
-        Client { context, runtime, name, user, stream, gap_us, burst, burst_left: 0, operations_left };
+        Client { context, runtime, name, user, stream, gap_us, burst, burst_left: 0, operations_left, quiet };
     match spec.kind {
         ClientKind::Producer { .. } => raw_producer::run(client, &spec.kind).await,
         ClientKind::Consumer { start, max_bytes, max_wait_ms, polls, partitions, any_replica } => {
@@ -177,6 +193,7 @@ impl Client {
             burst: 1,
             burst_left: 0,
             operations_left,
+            quiet: QuietPeriod::default(),
         }
     }
 
@@ -233,6 +250,27 @@ impl Client {
         let gap_us = self.gap_us * (self.burst_left + 1);
         let gap = Duration::from_micros(self.stream.between(0, 2 * gap_us));
         self.runtime.sleep_until(self.runtime.now() + gap).await;
+        if (self.quiet.from..self.quiet.until).contains(&self.true_now()) {
+            self.sleep_until_true(self.quiet.until).await;
+        }
+    }
+
+    async fn sleep_until_true(&self, nanos: u64) {
+        let left = Duration::from_nanos(nanos.saturating_sub(self.true_now()));
+        self.runtime.sleep_until(self.runtime.now() + left).await;
+    }
+
+    fn settings(&self) -> RunSettings {
+        self.recorder().conditions(|run| RunSettings::of(&run.configs))
+    }
+
+    /// The ID of each node, with the address that its controller listener has if it is a controller.
+    fn nodes(&self) -> Vec<(i32, SocketAddr)> {
+        // The harness creates these machines first, and names them after their IDs.
+        let count = self.settings().dedicated_controllers + self.brokers();
+        let machines = self.context.world.nodes().into_iter();
+        let nodes = machines.filter_map(|it| Some((it.name().strip_prefix('b')?.parse().ok()?, it.ip())));
+        nodes.take(count).map(|(id, ip)| (id, SocketAddr::new(ip, CONTROLLER_PORT))).collect()
     }
 
     /// The number of brokers.

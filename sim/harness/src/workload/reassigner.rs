@@ -24,15 +24,26 @@ pub(super) async fn run(mut client: Client, cancels_percent: u32) {
 }
 
 /// Performs one operation. Returns whether the connection is still usable.
-async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u32) -> bool {
+pub(super) async fn operate(client: &mut Client, session: &mut Session, cancels_percent: u32) -> bool {
     let Some(topic) = client.stream.pick(&client.context.topics).cloned() else { return true };
     let partition = client.stream.below(topic.partitions.max(1) as u64) as i32;
     let cancels = client.stream.chance(10_000 * cancels_percent);
     let replicas = (!cancels).then(|| some_brokers(client, topic.replicas as usize));
-    let call = Call::MovePartition { topic: topic.name.clone(), partition, brokers: replicas.clone() };
+    reassign(client, session, &topic.name, partition, replicas).await
+}
+
+/// Starts a reassignment, or with `None` cancels it. Returns whether the connection is still usable.
+pub(super) async fn reassign(
+    client: &Client,
+    session: &mut Session,
+    topic: &str,
+    partition: i32,
+    replicas: Option<Vec<i32>>,
+) -> bool {
+    let call = Call::MovePartition { topic: topic.into(), partition, brokers: replicas.clone() };
     let op = client.invoke(call);
     let partitions = vec![ReassignablePartition { partition_index: partition, replicas }];
-    let topics = vec![ReassignableTopic { name: topic.name, partitions }];
+    let topics = vec![ReassignableTopic { name: topic.into(), partitions }];
     let version = session.version::<AlterPartitionReassignmentsRequest>();
     let request = AlterPartitionReassignmentsRequest {
         topics,

@@ -22,7 +22,7 @@ pub(super) async fn run(mut client: Client) {
 }
 
 /// Deletes some records and records the operation. Returns `None` if the session should be reopened.
-async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
+pub(super) async fn delete(client: &mut Client, session: &mut Session) -> Option<()> {
     let (name, partition) = client.any_partition_led(session)?;
     let topic = session.topic(&name)?.clone();
     let first = session.offset(client, &topic, partition, EARLIEST).await?;

@@ -3,6 +3,7 @@
 //! Each session samples the version of every API from those that the broker supports, so that every version
 //! is tested under every fault.
 
+use super::optional_fields::OptionalFields;
 use super::{Client, code};
 use client::several::{self, TopicPartition};
 use client::single::{self, FetchLimits, Topic};
@@ -37,6 +38,7 @@ pub struct Session {
     leaders: BTreeMap<String, BTreeMap<i32, SocketAddr>>,
     /// Leaderless partitions whose replicas are all on brokers whose disks may have been replaced.
     lost: BTreeMap<String, BTreeSet<i32>>,
+    pub(super) optional: OptionalFields,
 }
 
 /// The result of a poll.
@@ -137,6 +139,7 @@ impl Session {
             addr,
             leaders: BTreeMap::new(),
             lost: BTreeMap::new(),
+            optional: OptionalFields::sample(client),
         };
         session.refresh(client).await.ok()?;
         Some(session)
@@ -230,7 +233,8 @@ impl Session {
         let ops: Vec<u64> = wanted.iter().map(invoke).collect();
         let version = self.version::<FetchRequest>();
         let deadline = client.after_ms(OPEN_MS + limits.max_wait_ms.max(0) as u64);
-        let response = self.connection.call(version, &several::fetch(wanted, limits), deadline).await;
+        let request = self.optional.fetch(several::fetch(wanted, limits));
+        let response = self.connection.call(version, &request, deadline).await;
         let requested = ops.into_iter().zip(wanted);
         match response {
             Ok(response) if response.error_code == 0 => {
@@ -258,6 +262,7 @@ impl Session {
         let op = client.invoke(Call::ListOffsets { topic: topic.name.clone(), partition, timestamp });
         let version = self.version::<protocol::messages::list_offsets::ListOffsetsRequest>();
         let request = single::list_offsets(topic, PartitionIndex(partition), timestamp);
+        let request = self.optional.list_offsets(version, request);
         match self.connection.call(version, &request, client.after_ms(OPEN_MS)).await {
             Ok(response) => match single::listed(&response) {
                 Some(listed) if listed.error_code == 0 => {

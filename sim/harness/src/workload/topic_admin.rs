@@ -148,6 +148,12 @@ pub enum Created {
     Broken,
 }
 
+/// The configs with which a topic is created.
+pub(super) fn initial_configs(spec: &TopicSpec) -> Vec<(String, String)> {
+    let flush = if spec.durable { 1 } else { i64::MAX };
+    spec.configs.clone().into_iter().chain([("flush.messages".into(), flush.to_string())]).collect()
+}
+
 /// Creates a topic and records the operation.
 pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) -> Created {
     let TopicSpec { name, partitions, replicas, durable, configs, placed } = spec;
@@ -163,10 +169,7 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
         retention_ms: number("retention.ms"),
         delete_retention_ms: number("delete.retention.ms"),
     });
-    let mut configs: Vec<_> = configs.clone().into_iter().collect();
-    let flush = if durable { "1".to_string() } else { i64::MAX.to_string() };
-    configs.push(("flush.messages".to_string(), flush));
-    let mut request = single::create_topic(name, partitions, &configs, CREATE_MS as i32);
+    let mut request = single::create_topic(name, partitions, &initial_configs(spec), CREATE_MS as i32);
     let topic = &mut request.topics[0];
     topic.replication_factor = replicas;
     if !placed.is_empty() {
@@ -202,6 +205,17 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
         None => {
             client.info(op, "an answer about nothing");
             Created::No
+        }
+    }
+}
+
+/// Repeats [`create`] until the topic exists. Returns `None` at the client's deadline.
+pub(super) async fn ensure_created(client: &mut Client, spec: &TopicSpec) -> Option<()> {
+    loop {
+        let mut session = Session::open(client).await?;
+        match create(client, &mut session, spec).await {
+            Created::Yes | Created::Exists => return Some(()),
+            Created::No | Created::Broken => client.rest_ms(100).await,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The [auditors](Audit), and the requests that several of them send.
 
+pub(crate) mod administrators;
 mod cluster_state;
 mod compaction;
 mod elections;

@@ -95,7 +95,7 @@ fn controllers(client: &Client) -> Vec<i32> {
 /// The voters that the operator may remove. If a node may lose its disk, two others always stay, so that a
 /// majority survives.
 fn removable(client: &Client, quorum: &Quorum) -> Vec<Replica> {
-    let (ids, wiped) = (&client.context.ids, &client.context.wiped);
+    let (ids, wiped) = (controllers(client), &client.context.wiped);
     let kept = ids.iter().filter(|id| !wiped.contains(id)).take(if wiped.is_empty() { 0 } else { 2 });
     quorum.voters.iter().copied().filter(|(id, _)| kept.clone().all(|kept| kept != id)).collect()
 }
@@ -128,7 +128,7 @@ async fn change(
     let ((voter_id, voter_directory_id), began) = (replica, client.true_now());
     let waits = waits || !adds || session.version::<AddRaftVoterRequest>() < EARLY_RESPONSE_FROM;
     let error_code = if adds {
-        let node = client.context.brokers[client.context.ids.iter().position(|id| *id == voter_id)?];
+        let (_, node) = client.nodes().into_iter().find(|(id, _)| *id == voter_id)?;
         let listener =
             Listener { name: "CONTROLLER".into(), host: node.ip().to_string(), port: CONTROLLER_PORT };
         let request = AddRaftVoterRequest {

@@ -1,10 +1,14 @@
 //! Members that the harness runs in a healthy cluster, until their assignments cover their subscriptions.
 
 use super::super::Client;
+use super::super::administrators::describe_group;
+use super::heartbeats::rack_of;
 use super::{Group, Member, Subscription, change_topics, partitions, streams};
 use crate::workload::coordinators;
+use sim_checkers::checkers::admin::admin_responses::MEMBERS;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{Observed, Partitions};
+use sim_scenario::scenario::settings::AdminTask;
 
 /// Interval between the heartbeats of a member.
 const INTERVAL_MS: u64 = 200;
@@ -43,6 +47,9 @@ pub(crate) async fn converge(
         await_removals(client, &mut members).await?;
     }
     settle(client, group, &mut members).await?;
+    if client.settings().administrators.contains_key(&AdminTask::Describe) {
+        compare_description(client, group, &members).await;
+    }
     if makes_changes {
         change_topics(client, group).await;
         settle(client, group, &mut members).await?;
@@ -61,6 +68,19 @@ pub(crate) async fn converge(
         client.rest_ms(INTERVAL_MS).await;
     }
     Ok(())
+}
+
+/// Compares the members that are still in the epoch of their last heartbeat with their descriptions.
+async fn compare_description(client: &mut Client, group: Group, members: &[Member]) -> Option<()> {
+    let description = describe_group(client, group).await.filter(|it| it.state == "Stable")?;
+    for described in description.members {
+        let member = members.iter().find(|it| it.id() == described.id && it.epoch == described.epoch);
+        let Some(member) = member else { continue };
+        let active = member.assigned.iter().filter(|it| !streams::is_standby(it)).cloned().collect();
+        let (found, known) = ((described.assigned, described.rack), (active, rack_of(client, member.id())));
+        client.compare(MEMBERS, &format!("the description of {}", member.id()), found, known);
+    }
+    Some(())
 }
 
 /// Sends heartbeats until the coordinator has removed each member that has partitions to release.

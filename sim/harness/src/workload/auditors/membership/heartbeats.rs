@@ -44,6 +44,11 @@ impl Heartbeat<'_> {
         }
     }
 
+    /// Only a heartbeat with all fields has the rack.
+    pub(super) fn rack(&self, client: &Client) -> Option<String> {
+        self.subscription.and_then(|_| rack_of(client, self.member))
+    }
+
     async fn send_consumer(&self, group: Group, client: &Client, session: &mut Session) -> Option<Response> {
         let mut owned = Vec::new();
         for (name, partitions) in self.owned.into_iter().flat_map(by_topic) {
@@ -54,7 +59,7 @@ impl Heartbeat<'_> {
             member_id: self.member.into(),
             member_epoch: self.epoch,
             instance_id: self.instance.map(str::to_owned),
-            rack_id: None,
+            rack_id: self.rack(client),
             rebalance_timeout_ms: self.subscription.map_or(-1, |_| REBALANCE_TIMEOUT_MS as i32),
             subscribed_topic_names: self.subscription.map(|it| it.names.clone()),
             subscribed_topic_regex: self.subscription.map(Subscription::regex),
@@ -73,7 +78,7 @@ impl Heartbeat<'_> {
             group_id: Group::Share.id().into(),
             member_id: self.member.into(),
             member_epoch: self.epoch,
-            rack_id: None,
+            rack_id: self.rack(client),
             subscribed_topic_names: self.subscription.map(Subscription::topics),
         };
         let response = call(client, session, 0, &request).await?;
@@ -82,6 +87,11 @@ impl Heartbeat<'_> {
             .map(|it| it.topic_partitions.into_iter().map(|it| (it.topic_id, it.partitions)).collect());
         with_names(client, session, response.error_code, response.member_epoch, topics).await
     }
+}
+
+/// A member's `client.rack`, if the run has racks.
+pub(super) fn rack_of(client: &Client, member: &str) -> Option<String> {
+    client.settings().rack(member.bytes().map(i32::from).sum())
 }
 
 /// The response for an assignment by topic ID.

@@ -121,6 +121,7 @@ impl Heartbeat<'_> {
             active_tasks: tasks(false),
             standby_tasks: tasks(true),
             warmup_tasks: self.owned.map(|_| Vec::new()),
+            rack_id: self.rack(client),
             process_id: self.subscription.map(|it| it.process.clone()),
             ..Default::default()
         };

@@ -12,7 +12,6 @@ use runtime::Runtime;
 use sasl::{ClientCredentials, ClientStep, SaslClient};
 use sim_checkers::checkers::security::observed::{Credential, Login, Observed};
 use sim_runtime::runtime::SimRuntime;
-use sim_scenario::ports::CONTROLLER_PORT;
 use std::net::SocketAddr;
 
 /// Timeout for connecting.
@@ -29,13 +28,13 @@ pub(super) struct Listener {
 }
 
 impl Listener {
-    /// A listener of the node at `index` in the scenario.
+    /// The controller listener of the node at `index`, or the listener of the broker at `index`.
     pub(super) fn of(client: &Client, index: usize, is_controller: bool) -> Listener {
-        let mut addr = client.context.brokers[index];
-        if is_controller {
-            addr.set_port(CONTROLLER_PORT);
-        }
-        Listener { node: client.context.ids[index], addr, is_controller }
+        let (node, addr) = match is_controller {
+            true => client.nodes()[index],
+            false => (client.context.ids[index], client.context.brokers[index]),
+        };
+        Listener { node, addr, is_controller }
     }
 }
 

@@ -20,12 +20,14 @@ const GROUP_RESOURCE: i8 = 32;
 /// The first DescribeShareGroupOffsets version with the lag.
 const LAG_FROM: i16 = 1;
 
-/// Makes the group start at the earliest offsets, and sets its isolation level.
+/// Sets the group's `share.auto.offset.reset` and its isolation level.
 pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Result<(), String> {
     let isolation = if read_committed { "read_committed" } else { "read_uncommitted" };
-    let configs = [("share.auto.offset.reset", "earliest"), ("share.isolation.level", isolation)].map(
-        |(name, value)| AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) },
-    );
+    let reset = if client.settings().share_starts_at_latest { "latest" } else { "earliest" };
+    let configs =
+        [("share.auto.offset.reset", reset), ("share.isolation.level", isolation)].map(|(name, value)| {
+            AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }
+        });
     let resource = AlterConfigsResource {
         resource_type: GROUP_RESOURCE,
         resource_name: GROUP.id().into(),

@@ -5,8 +5,10 @@ use super::super::membership::{Member, Subscription, partitions};
 use super::consumer::Consumer;
 use super::topics::{self, Log};
 use super::{GROUP, admin, report};
+use crate::workload::topic_admin;
 use sim_checkers::checkers::membership::Partition;
 use sim_checkers::checkers::share::Observed;
+use sim_scenario::scenario::TopicSpec;
 use std::collections::BTreeMap;
 
 const BACKOFF_MS: u64 = 200;
@@ -16,6 +18,18 @@ const STEPS: u32 = 40;
 const RESET_OFFSETS_MAX: u64 = 20;
 
 type Logs = BTreeMap<Partition, Log>;
+
+/// Creates the group's last topic, and gives each partition a start offset before it has records.
+pub(crate) async fn start(client: &mut Client) -> Result<(), String> {
+    let mut topics = GROUP.topic_specs(client.brokers());
+    let [.., name] = GROUP.topics();
+    let late = TopicSpec { name, ..topics[0].clone() };
+    topic_admin::ensure_created(client, &late).await.ok_or("its last topic cannot be created")?;
+    topics.push(late);
+    let all = topics.iter().flat_map(|topic| (0..topic.partitions).map(|index| (topic.name.clone(), index)));
+    let logs = all.map(|partition| (partition, Log { values: BTreeMap::new(), end: 0 })).collect();
+    accept_all(client, "first", &logs).await
+}
 
 /// Produces and consumes at random, so that the stored state has accepted and released records.
 pub(crate) async fn leave_in_flight(client: &mut Client) {
@@ -96,8 +110,9 @@ async fn reset(client: &mut Client, logs: &Logs) -> Result<(), String> {
     while admin::delete(client, &deleted).await.is_none() {
         back_off(client, "its start offsets cannot be deleted").await?;
     }
-    for partition in logs.keys().filter(|(topic, _)| *topic == deleted) {
-        report(client, client.true_now(), Observed::Reset(partition.clone(), 0));
+    for (partition, log) in logs.iter().filter(|((topic, _), _)| *topic == deleted) {
+        let start = if client.settings().share_starts_at_latest { log.end } else { 0 };
+        report(client, client.true_now(), Observed::Reset(partition.clone(), start));
     }
     Ok(())
 }

@@ -12,8 +12,8 @@ mod session;
 mod topics;
 
 pub(crate) use admin::configure;
-pub(crate) use drain::{drain, leave_in_flight};
-pub(super) use topics::run_transactions;
+pub(crate) use drain::{drain, leave_in_flight, start};
+pub(super) use topics::{produce, run_transactions};
 
 use super::Client;
 use super::membership::{Member, Subscription, change_topics};

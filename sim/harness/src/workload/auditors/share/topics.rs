@@ -28,7 +28,7 @@ pub(super) struct Log {
 }
 
 /// Produces one batch, or sometimes enough to reach the limit on records in flight.
-pub(super) async fn produce(
+pub(in super::super) async fn produce(
     client: &mut Client,
     session: &mut Session,
     (topic, index): &Partition,

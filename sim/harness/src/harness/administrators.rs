@@ -1,0 +1,69 @@
+//! The harness's steps for the settings of a run: administrators and a quiet period in the fault phase, and
+//! the checks of racks and of UnregisterBroker after it.
+
+use super::{PhaseFailed, Run};
+use crate::workload::administrators::{self, Targets};
+use crate::workload::{ClientContext, QuietPeriod};
+use sim_checkers::checkers::support::conditions::MS;
+use sim_scenario::scenario::Scenario;
+
+/// The name of the machine on which all administrators run, if the scenario needs it.
+pub(super) fn machine(scenario: &Scenario) -> Option<&'static str> {
+    let settings = scenario.settings();
+    (!settings.administrators.is_empty() || settings.quiet_for_ms > 0).then_some("administrators")
+}
+
+impl Run {
+    /// The quiet period of a fault phase that begins at `begin`.
+    pub(super) fn quiet_period(&self, begin: u64) -> QuietPeriod {
+        let settings = self.scenario.settings();
+        let at = |ms: u64| begin + ms.min(self.scenario.duration_ms) * MS;
+        QuietPeriod {
+            from: at(settings.quiet_from_ms),
+            until: at(settings.quiet_from_ms + settings.quiet_for_ms),
+        }
+    }
+
+    pub(super) fn start_administrators(&self, context: &ClientContext, quiet: QuietPeriod) {
+        if let Some(machine) = self.clients.get(self.scenario.clients.len()) {
+            let (targets, context) = (Targets::of(&self.scenario), context.clone());
+            machine.boot(move |runtime| administrators::run(targets, context, runtime, quiet));
+        }
+    }
+
+    /// Call it when all brokers are registered.
+    pub(super) async fn check_racks(&self) -> Result<(), PhaseFailed> {
+        if self.scenario.settings().racks == 0 {
+            return Ok(());
+        }
+        self.as_client("rack-admin".into(), administrators::check_racks)
+            .await
+            .map_err(|why| self.step_failed(&why))
+    }
+
+    /// Stops and unregisters a broker that the quorum can do without. It must then be able to register again,
+    /// and no record may be lost.
+    pub(super) async fn unregister_broker(&self) -> Result<(), PhaseFailed> {
+        let (voters, ids) = (self.voters(), self.scenario.broker_ids());
+        let is_spare = |id: i32| ids.contains(&id) && (voters.len() >= 3 || !voters.contains(&id));
+        let spare = self.brokers.iter().rfind(|broker| is_spare(broker.id));
+        let Some(broker) = spare.filter(|_| self.scenario.settings().unregisters_broker) else {
+            return Ok(());
+        };
+        let id = broker.id;
+        self.world.note(format!("unregistering broker {id}"));
+        if !broker.stopped().await {
+            return Err(self.step_failed(&format!("broker {id} did not shut down")));
+        }
+        let unregistered =
+            self.as_client("broker-admin".into(), move |client| administrators::unregister(client, id));
+        unregistered.await.ok_or_else(|| self.step_failed(&format!("broker {id} stays registered")))?;
+        broker.start();
+        self.read_records(4).await
+    }
+
+    fn step_failed(&self, why: &str) -> PhaseFailed {
+        self.recorder.stuck(why);
+        PhaseFailed
+    }
+}

@@ -1,0 +1,140 @@
+//! The administrators. Unlike the auditors, they have no topics or groups of their own: they change and
+//! describe those of all other clients, and the coordinators' internal topics.
+
+mod appends;
+mod cluster;
+mod deletions;
+mod groups;
+mod racks;
+mod targets;
+mod topics;
+
+pub(crate) use cluster::unregister;
+pub(super) use groups::describe_group;
+pub(crate) use racks::check_racks;
+pub(crate) use targets::Targets;
+
+use super::{Client, Session};
+use crate::workload::{ClientContext, QuietPeriod, reassigner, record_deleter};
+use appends::Appender;
+use runtime::Runtime;
+use sim_checkers::checkers::Rule;
+use sim_checkers::checkers::admin::Observed;
+use sim_checkers::checkers::admin::admin_responses::OPERATIONS;
+use sim_checkers::checkers::audits::Observation;
+use sim_runtime::runtime::SimRuntime;
+use sim_scenario::scenario::settings::AdminTask;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+const MINUTE_US: u64 = 60_000_000;
+/// Percentage of reassignment requests that cancel one.
+const CANCELS_PERCENT: u32 = 15;
+/// The producer numbers of the records in added partitions, in a quiet period and in the check of racks.
+const ADDED_PRODUCER: u32 = 9_000;
+const QUIET_PRODUCER: u32 = 9_001;
+const RACKS_PRODUCER: u32 = 9_002;
+
+/// Runs each of the scenario's administrators in a task of its own.
+pub(crate) async fn run(targets: Targets, context: ClientContext, runtime: SimRuntime, quiet: QuietPeriod) {
+    let client = |name| Client::of_harness(name, context.clone(), runtime.clone());
+    let roller = client("admin.roll.segments");
+    let mut tasks = Vec::new();
+    for (task, per_minute) in roller.settings().administrators {
+        // A group can be deleted only while its members are away.
+        let quiet = if task == AdminTask::DeleteOffsets { QuietPeriod::default() } else { quiet };
+        let client = Client { gap_us: MINUTE_US / per_minute, quiet, ..client(task.name()) };
+        tasks.push(runtime.spawn("administrator", repeat(client, task, targets.clone())));
+    }
+    if quiet.from < quiet.until {
+        appends::roll_segments(roller, &targets, quiet).await;
+    }
+    for task in tasks {
+        // A task is aborted only when this machine is going down.
+        let _ = task.await;
+    }
+}
+
+async fn repeat(mut client: Client, task: AdminTask, targets: Targets) {
+    let mut appender = Appender::new(ADDED_PRODUCER);
+    while !client.over() {
+        client.next_operation().await;
+        operate(&mut client, task, &targets, &mut appender).await;
+    }
+}
+
+/// Performs one operation through a random broker.
+async fn operate(
+    client: &mut Client,
+    task: AdminTask,
+    targets: &Targets,
+    appender: &mut Appender,
+) -> Option<()> {
+    let session = &mut Session::open(client).await?;
+    client.context.topics = Arc::new(targets.topics_for(task, &session.refresh(client).await.ok()?));
+    match task {
+        AdminTask::AddPartitions => topics::add_partitions(client, session, appender).await,
+        AdminTask::DeleteRecords => record_deleter::delete(client, session).await,
+        AdminTask::Reassign => reassigner::operate(client, session, CANCELS_PERCENT).await.then_some(()),
+        AdminTask::AlterConfigs => topics::alter_configs(client, session).await,
+        AdminTask::ElectLeaders => topics::elect_leader(client, session).await,
+        AdminTask::DeleteOffsets => deletions::delete(client, targets).await,
+        AdminTask::Describe => {
+            if let Some(group) = client.stream.pick(&targets.heartbeat_groups) {
+                describe_group(client, *group).await;
+            }
+            describe(client, session).await
+        }
+    }
+}
+
+/// Sends one of the requests that change nothing.
+async fn describe(client: &mut Client, session: &mut Session) -> Option<()> {
+    match client.stream.below(10) {
+        0 => cluster::describe_brokers(client, session).await,
+        1 => cluster::query_controller(client).await,
+        2 => cluster::list_config_resources(client, session).await,
+        3 => cluster::name_unknown_resources(client, session).await,
+        4 => groups::list(client, session).await,
+        5 => topics::metadata(client, session).await,
+        6 | 7 => topics::describe_partitions(client, session).await,
+        _ => racks::fetch_from_any_rack(client, session).await,
+    }
+}
+
+impl Client {
+    fn report_admin(&self, observed: Observed) {
+        self.observed(self.true_now(), Observation::Admin(observed));
+    }
+
+    /// Reports whether a response follows a rule of I120.
+    fn verify(&self, rule: Rule, holds: bool, difference: impl FnOnce() -> String) {
+        self.report_admin(Observed::Compared(rule, (!holds).then(difference)));
+    }
+
+    pub(in crate::workload) fn compare<T: PartialEq + Debug>(
+        &self,
+        rule: Rule,
+        what: &str,
+        found: T,
+        expected: T,
+    ) {
+        self.verify(rule, found == expected, || format!("{what}: {found:?} instead of {expected:?}"));
+    }
+
+    /// An administrator may do everything, so its bit field is never empty.
+    fn verify_operations(&self, api: &str, were_requested: bool, operations: i32) {
+        let holds = if were_requested { operations > 0 } else { operations == i32::MIN };
+        self.verify(OPERATIONS, holds, || {
+            format!("{api} returned the authorized operations {operations}; requested: {were_requested}")
+        });
+    }
+
+    fn random_flag(&mut self) -> bool {
+        self.stream.chance(500_000)
+    }
+
+    fn random_subset<T>(&mut self, items: impl IntoIterator<Item = T>) -> Vec<T> {
+        items.into_iter().filter(|_| self.random_flag()).collect()
+    }
+}
