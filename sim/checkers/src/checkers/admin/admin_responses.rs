@@ -5,8 +5,8 @@ use crate::checkers::{Checker, Context, Report, Rule, Seen};
 
 pub const NODES: Rule = Rule::new(
     "nodes",
-    "DescribeCluster lists only nodes with the requested role, at their addresses, and fenced brokers only on \
-     request. It rejects an endpoint type that is not the listener's.",
+    "DescribeCluster lists only nodes with the requested role, at their addresses, and fenced brokers only \
+     on request. It rejects an endpoint type that is not the listener's.",
 );
 pub const ENTRIES: Rule =
     Rule::new("entries", "A response has the requested entries, and none that a filter or limit excludes.");

@@ -7,7 +7,8 @@ use sim_scenario::scenario::Group;
 
 const EPOCHS: Rule = Rule::new(
     "epochs",
-    "In a described group, no member epoch exceeds the assignment epoch, which does not exceed the group epoch.",
+    "In a described group, no member epoch exceeds the assignment epoch, which does not exceed the group \
+     epoch.",
 );
 const STATE: Rule = Rule::new("state", "A group is `Empty` if and only if it has no members.");
 const DISJOINT: Rule = Rule::new(

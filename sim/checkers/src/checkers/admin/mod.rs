@@ -1,5 +1,5 @@
-//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe. Their rules
-//! hold for any state that a node has ever had, so no fault suspends them.
+//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe. Their
+//! rules hold for any state that a node has ever had, so no fault suspends them.
 
 pub mod admin_responses;
 pub mod group_descriptions;

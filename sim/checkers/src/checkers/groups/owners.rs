@@ -15,7 +15,7 @@ const ONE_OWNER: Rule =
     Rule::new("one_owner", "A partition has at most one owner in a generation of a classic group.");
 const STALE_COMMIT: Rule = Rule::new(
     "stale_commit",
-    "A member cannot commit after it has left, or after a later generation has given its partition to another.",
+    "A member cannot commit after it has left, or after a later generation has moved its partition.",
 );
 
 /// The state of the `owners` checker.

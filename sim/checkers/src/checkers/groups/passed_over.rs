@@ -49,8 +49,8 @@ impl Checker for PassedOver {
             report.evaluated(RESET);
             if *from >= start || *to > start {
                 report.violation(format!(
-                    "{member} went from offset {from} of {partition:?} to offset {to}, but the log start offset \
-                     is at most {start}"
+                    "{member} went from offset {from} of {partition:?} to offset {to}, but the log start \
+                     offset is at most {start}"
                 ));
             }
         }

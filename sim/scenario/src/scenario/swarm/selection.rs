@@ -1,7 +1,7 @@
 //! Selects the features of a seed.
 //!
 //! A *large* seed draws each feature independently. A *small* seed has only a few, chosen so that they act on
-//! the same topics and groups: a workload, usually a fault and an administrator, and variants of the workload.
+//! the same topics and groups: a workload, usually a fault and an administrator, and its variants.
 
 use super::{Feature, Role, Swarm};
 use crate::scenario::distribution::{PERCENT, Range};

@@ -104,7 +104,7 @@ pub(super) async fn metadata(client: &mut Client, session: &mut Session) -> Opti
     Some(())
 }
 
-/// Reads all pages of DescribeTopicPartitions. They must have each partition that the broker has listed before.
+/// Reads all pages of DescribeTopicPartitions. They must have each partition that the broker has listed.
 pub(super) async fn describe_partitions(client: &mut Client, session: &mut Session) -> Option<()> {
     let names = Some(random_names(client)).filter(|names| !names.is_empty())?;
     let known = client.context.topics.iter().filter(|topic| names.contains(&topic.name));
