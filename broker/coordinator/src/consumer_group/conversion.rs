@@ -9,7 +9,7 @@ use super::member::{Current, Member, classic_protocols};
 use crate::classic::group::{Group, State, record_size};
 use crate::cluster::ClusterView;
 use crate::kind::{GroupKind, HeartbeatGroup};
-use crate::membership::FIRST_EPOCH;
+use crate::membership::{FIRST_EPOCH, MemberState};
 use crate::step_context::StepContext;
 use crate::{GroupError, Rejection};
 use records::consumer_protocol::{self, ConsumerProtocolAssignment, PROTOCOL_TYPE};
@@ -53,10 +53,11 @@ impl Group {
             return Err(reject("the group size exceeds the consumer group maximum size"));
         }
         let malformed = || reject("the embedded consumer protocol is malformed");
-        let epoch = self.generation;
+        let (epoch, mut reported) = (self.generation, Vec::new());
         for (id, member) in self.members.iter() {
-            let (metadata, _) = classic_metadata(member.instance.clone(), &member.client, &member.parameters)
-                .ok_or_else(malformed)?;
+            let (metadata, subscription) =
+                classic_metadata(member.instance.clone(), &member.client, &member.parameters)
+                    .ok_or_else(malformed)?;
             // During a rebalance, a member may still use its partitions of the last stable generation.
             let assignment: ConsumerProtocolAssignment =
                 match self.persisted.member(id).map(|it| &it.assignment) {
@@ -78,6 +79,17 @@ impl Group {
             let assigned = target.iter().map(|partition| (*partition, epoch)).collect();
             let current = Current { epoch, previous_epoch: epoch, assigned, ..Current::default() };
             group.members.insert(id, Member { metadata, target, current, ..Member::default() });
+            let owned = subscription.owned_partitions.iter().map(|it| (&it.topic, &it.partitions));
+            reported.push((id, partitions_by_name(owned, cluster)));
+        }
+        // A cooperative member uses the partitions that it has lost until it rejoins without them.
+        for (id, mut owned) in reported {
+            owned.retain(|partition| !group.members.is_owned(partition));
+            if !owned.is_empty() {
+                let revoking = owned.into_iter().map(|partition| (partition, epoch)).collect();
+                let current = group.members[id.as_str()].current.clone();
+                group.members.set_current(id, Current { state: MemberState::Unrevoked, revoking, ..current });
+            }
         }
         group.metadata_hash = group.check_topics(cluster);
         // A cooperative rebalance leaves partitions unassigned between its two generations.

@@ -67,6 +67,18 @@ fn cooperative_member_keeps_partitions_through_upgrade_and_downgrade() {
 }
 
 #[test]
+fn upgrade_waits_for_a_cooperative_member_to_revoke() {
+    let mut fixture = Fixture::new();
+    let id = classic_group(&mut fixture, classic_join("", &[0, 1, 2, 3]), classic_assignment(vec![0, 1]));
+    assert_eq!(fixture.step(join("first")), (3, Some(vec![])));
+    // The group is downgraded and upgraded again.
+    fixture.step(beat("first", LEAVE_EPOCH));
+    assert_eq!(fixture.step(join("new")), (3, Some(vec![])));
+    assert_eq!(rejoin(&mut fixture, classic_join(&id, &[0, 1])), (3, vec![0, 1]));
+    assert_eq!(fixture.step(beat("new", 3)), (3, Some(vec![2, 3])));
+}
+
+#[test]
 fn static_member_changes_its_protocol_without_a_rebalance() {
     let mut fixture = Fixture::new();
     let static_join = || Join { instance: Some("i".into()), ..classic_join("", &[]) };
