@@ -50,6 +50,11 @@ impl GroupTimer {
 }
 
 impl Timers {
+    /// Number of queued timers.
+    pub(crate) fn len(&self) -> usize {
+        self.queue.len()
+    }
+
     /// The time of the earliest queue entry. Its timer may have been postponed.
     pub(crate) fn next(&self) -> Option<Instant> {
         self.queue.first().map(|(at, _)| *at)
@@ -81,7 +86,8 @@ impl Timers {
         if *at > now {
             return None;
         }
-        if now - *at > LATE_MAX {
+        // A request can queue a postponed timer at its past deadline again, which is not another stall.
+        if now > (*at).max(self.grace_until) + LATE_MAX {
             self.grace_until = now + LATE_MAX;
         }
         self.queue.pop_first().map(|(_, key)| key)

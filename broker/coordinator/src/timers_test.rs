@@ -2,13 +2,6 @@
 
 use super::*;
 
-impl Timers {
-    /// Number of queued timers.
-    pub(crate) fn len(&self) -> usize {
-        self.queue.len()
-    }
-}
-
 /// Whether the next timer fires at this second, or `None` if no entry is due.
 fn fire(timers: &mut Timers, timer: &mut GroupTimer, second: u64) -> Option<bool> {
     let now = at(second);
@@ -68,4 +61,16 @@ fn grace_period_also_covers_timers_that_are_just_due() {
     assert_eq!(fire(&mut timers, &mut second, 15), Some(false), "the stall has only just ended");
     assert_eq!(fire(&mut timers, &mut first, 16), Some(true));
     assert_eq!(fire(&mut timers, &mut second, 16), Some(true));
+}
+
+#[test]
+fn setting_a_postponed_timer_again_does_not_extend_the_grace_period() {
+    let (mut timers, mut timer) = (Timers::default(), GroupTimer::default());
+    let fired = [10_000, 10_500, 11_000].map(|ms| {
+        let now = Instant(0) + Duration::from_millis(ms);
+        timers.set(&mut timer, "g", "m", Instant(0));
+        let key = timers.pop_due(now).unwrap();
+        timers.fires(&mut timer, key, now)
+    });
+    assert_eq!(fired, [false, false, true]);
 }
