@@ -496,7 +496,3 @@ fn replay_all(image: &mut ClusterImage, base: Offset, records: &[MetadataRecord]
 #[cfg(test)]
 #[path = "controller_test.rs"]
 mod tests;
-
-#[cfg(test)]
-#[path = "controller_prop.rs"]
-mod properties;

@@ -94,11 +94,6 @@ impl Fixture {
         self.responses.remove(&token)
     }
 
-    /// Whether a response may still arrive.
-    pub(crate) fn is_pending(&self, token: Token) -> bool {
-        self.waiting.contains(&token) || self.held.iter().any(|(_, outgoing)| outgoing.token == token)
-    }
-
     /// Takes a successful JoinGroup response.
     pub(crate) fn joined(&mut self, token: Token) -> Joined {
         let response = self.take_response(token);
@@ -284,31 +279,6 @@ impl Fixture {
     /// Checks that replaying the log gives the coordinator's persisted state.
     pub(crate) fn check_log(&self) {
         assert_eq!(durable(&self.replayed(self.log.len())), durable(&self.groups));
-    }
-
-    /// Checks OffsetFetch with `RequireStable` false. It must immediately return the state of the committed
-    /// log, or wait if an earlier coordinator may have exposed a change that this one does not know to be
-    /// committed.
-    pub(crate) fn check_unstable_fetch(&mut self, groups: &[&str]) {
-        let (known, nothing) = (self.replayed(self.committed), PersistedGroup::default());
-        let group_of = |record: &GroupRecord| match record {
-            GroupRecord::Offset(key, _) => Some(key.group.clone()),
-            _ => None,
-        };
-        let unsure = self.log[self.known..self.inherited.max(self.known)].iter();
-        let unsure: BTreeSet<String> = unsure.filter_map(group_of).collect();
-        let partitions: Vec<PartitionIndex> = (0..5).map(PartitionIndex).collect();
-        let some = vec![("t".to_owned(), TOPIC, partitions)];
-        for group in groups {
-            let found = known.persisted().find(|(id, _)| id == group);
-            let persisted = found.map_or(&nothing, |(_, persisted)| persisted);
-            for topics in [None, Some(some.clone())] {
-                let fetch = FetchOffsets { group: group.to_string(), member: None, topics, stable: false };
-                let expected = GroupResponse::Offsets(Ok(persisted.fetch(&fetch, &BTreeMap::new())));
-                let token = self.send(GroupRequest::Fetch(fetch));
-                assert_eq!(self.take_response(token), (!unsure.contains(*group)).then_some(expected));
-            }
-        }
     }
 
     pub(crate) fn wall(&self) -> Timestamp {

@@ -1,5 +1,8 @@
 //! All groups of one `__consumer_offsets` partition. Routes requests and timers to the right group.
 
+#[path = "groups_audit.rs"]
+mod audit;
+
 use crate::classic::group::Group;
 use crate::cluster::{ClusterView, EmptyCluster};
 use crate::consumer_group;
@@ -417,7 +420,3 @@ fn fetch_offsets(by_id: &GroupMap, token: Token, fetch: &FetchOffsets, context: 
 #[cfg(test)]
 #[path = "groups_test.rs"]
 mod tests;
-
-#[cfg(test)]
-#[path = "groups_prop.rs"]
-mod properties;

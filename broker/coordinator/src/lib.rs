@@ -55,9 +55,6 @@ pub use txn_offsets::TxnCommitDecision;
 
 #[doc(hidden)]
 pub use deprecated::*;
-#[cfg(test)]
-#[path = "consumer_fixture_test.rs"]
-mod consumer;
 
 #[cfg(test)]
 #[path = "cluster_fixture_test.rs"]
@@ -66,10 +63,6 @@ mod cluster_fixture;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
-
-#[cfg(test)]
-#[path = "arbitrary_requests_prop.rs"]
-mod arbitrary_requests;
 
 #[cfg(test)]
 #[path = "log_fixture_test.rs"]

@@ -168,7 +168,3 @@ fn pending_bytes(key: &OffsetCommitKey, value: &OffsetCommitValue) -> usize {
 #[cfg(test)]
 #[path = "txn_offsets_test.rs"]
 mod tests;
-
-#[cfg(test)]
-#[path = "txn_offsets_prop.rs"]
-mod properties;

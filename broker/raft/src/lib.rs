@@ -40,18 +40,3 @@ pub use voters::{ReplicaKey, Voters};
 
 #[doc(hidden)]
 pub use deprecated::*;
-#[cfg(test)]
-#[path = "cluster_fixture_test.rs"]
-mod cluster;
-#[cfg(test)]
-#[path = "dynamic_cluster_fixture_test.rs"]
-mod dynamic_cluster;
-#[cfg(test)]
-#[path = "failover_test.rs"]
-mod failover;
-#[cfg(test)]
-#[path = "replaced_disk_test.rs"]
-mod replaced_disk;
-#[cfg(test)]
-#[path = "replica_fixture_test.rs"]
-mod replica;

@@ -499,8 +499,5 @@ impl fmt::Display for ProposeError {
 }
 
 #[cfg(test)]
-#[path = "quorum_prop.rs"]
-mod properties;
-#[cfg(test)]
 #[path = "quorum_test.rs"]
 mod tests;

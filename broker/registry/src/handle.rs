@@ -252,7 +252,3 @@ fn require_references(subject: &str, input: &SchemaInput, authorize: Authorize) 
 #[cfg(test)]
 #[path = "handle_test.rs"]
 mod tests;
-
-#[cfg(test)]
-#[path = "handle_prop.rs"]
-mod props;

@@ -25,8 +25,5 @@ pub use leader::{
 pub use membership::{Proposal, ProposalResult};
 pub use remote::Fetched;
 
-#[cfg(test)]
-mod cluster_prop;
-
 #[doc(hidden)]
 pub use deprecated::*;

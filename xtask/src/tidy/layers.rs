@@ -136,7 +136,8 @@ const LAYERS: &[Layer] = &[
         &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
     Layer::adapter("tidemark", &["tidemark-cli", "tidemark-node"]),
-    Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
+    Layer::adapter("tidemark-sim-cores", &["tidemark-controller","tidemark-coordinator","tidemark-model","tidemark-raft","tidemark-records","tidemark-registry","tidemark-replica"]),
+Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
     Layer::adapter("tidemark-sim-scenario", &["tidemark-model", "tidemark-runtime", "tidemark-sim-runtime"]),
     Layer::adapter(
         "tidemark-sim-checkers",

@@ -1,5 +1,8 @@
 //! The members of a group, and the assignors that they support.
 
+#[path = "members_audit.rs"]
+mod audit;
+
 use crate::memory::MEMBER_BYTES;
 use crate::timers::GroupTimer;
 use crate::{Client, GroupError, Token};

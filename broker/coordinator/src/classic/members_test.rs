@@ -2,22 +2,6 @@
 
 use super::*;
 
-impl Members {
-    /// Checks the counters and indexes against the members.
-    pub(crate) fn audit(&self) {
-        let joining = self.by_id.values().filter(|member| member.joining.is_some()).count();
-        assert_eq!(joining, self.joining);
-        let instances =
-            self.by_id.iter().filter_map(|(id, member)| Some((member.instance.clone()?, id.clone())));
-        assert_eq!(instances.collect::<BTreeMap<_, _>>(), self.instances);
-        let mut known: BTreeMap<String, usize> = BTreeMap::new();
-        for (name, _) in self.by_id.values().flat_map(|member| &member.parameters.protocols) {
-            *known.entry(name.clone()).or_default() += 1;
-        }
-        assert_eq!(known, self.supporters);
-    }
-}
-
 fn members(entries: &[(&str, &[&str])]) -> Members {
     let mut members = Members::default();
     for (id, protocols) in entries {

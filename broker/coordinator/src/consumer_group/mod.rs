@@ -35,7 +35,3 @@ pub(crate) use requests::{handle, handle_classic};
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
-
-#[cfg(test)]
-#[path = "protocol_prop.rs"]
-mod properties;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::cluster_fixture::TestCluster;
-use crate::{ClusterView, GroupError, GroupRequest, GroupResponse, Groups, Settings, Token};
+use crate::{GroupError, GroupRequest, GroupResponse, Groups, Settings, Token};
 use model::time::Duration;
 use model::{Instant, PartitionIndex, PartitionKey, Timestamp, Uuid};
 use proptest::collection::{btree_set, vec};
@@ -10,8 +10,6 @@ use proptest::prelude::*;
 use records::group::GroupRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-const TOPICS: [&str; 2] = ["a", "b"];
 
 struct Fixture {
     groups: Groups,
@@ -113,73 +111,7 @@ impl Fixture {
     }
 }
 
-#[derive(Clone, Debug)]
-enum Step {
-    /// A heartbeat with a subscription. Its work is done or abandoned.
-    Subscribe(u8, std::ops::Range<usize>, bool),
-    Leave(u8),
-    AddPartitions(usize, i32),
-    DeleteTopic(usize),
-    Reload(bool),
-}
-
-fn step() -> impl Strategy<Value = Step> {
-    prop_oneof![
-        8 => (0..6u8, prop::sample::select(vec![0..1, 0..2, 1..2]), any::<bool>())
-            .prop_map(|(member, topics, works)| Step::Subscribe(member, topics, works)),
-        2 => (0..6u8).prop_map(Step::Leave),
-        2 => (0..2usize, 1..4).prop_map(|(topic, more)| Step::AddPartitions(topic, more)),
-        1 => (0..2usize).prop_map(Step::DeleteTopic),
-        2 => any::<bool>().prop_map(Step::Reload),
-    ]
-}
-
 proptest! {
-    #[test]
-    fn assignments_converge_and_survive_reloads(steps in vec(step(), 0..30)) {
-        let mut it = Fixture::new();
-        it.heartbeat(9, 0, Some(&TOPICS)).unwrap();
-        for step in steps {
-            match step {
-                Step::Subscribe(id, topics, works) => {
-                    let epoch = it.epochs.get(&id).copied().unwrap_or(0);
-                    let work = it.heartbeat(id, epoch, Some(&TOPICS[topics])).unwrap().work;
-                    work.filter(|_| works).map(|work| it.perform(work));
-                }
-                Step::Leave(id) => {
-                    let is_member = it.epochs.contains_key(&id);
-                    prop_assert_eq!(it.heartbeat(id, -1, None).is_ok(), is_member);
-                }
-                Step::AddPartitions(at, more) => {
-                    let before = it.cluster.topic(TOPICS[at]).map_or(0, |topic| topic.partitions);
-                    it.cluster.set_topic(TOPICS[at], before + more);
-                }
-                Step::DeleteTopic(at) => drop(it.cluster.set_topic(TOPICS[at], 0)),
-                Step::Reload(compact) => {
-                    let before = it.describe();
-                    it.reload(compact);
-                    prop_assert_eq!(it.describe(), before);
-                }
-            }
-        }
-        it.wait(11);
-        for _ in 0..2 {
-            for (id, epoch) in it.epochs.clone() {
-                it.heartbeat(id, epoch, None).unwrap().work.map(|work| it.perform(work));
-            }
-        }
-        let members = it.describe().members;
-        for topic in it.cluster.topics() {
-            let mut covered = BTreeSet::<i32>::new();
-            for member in &members {
-                let assigned = member.assignment.get(&topic.id);
-                prop_assert_eq!(assigned.is_some(), member.topics.iter().any(|name| **name == *topic.name));
-                covered.extend(assigned.into_iter().flatten());
-            }
-            prop_assert_eq!(covered, (0..topic.partitions).collect::<BTreeSet<_>>());
-        }
-    }
-
     #[test]
     fn the_assignor_is_balanced_and_keeps_its_result(
         count in 1..12i32,

@@ -347,5 +347,5 @@ fn throttled_count(deliveries: i16, batch_records: i64, limits: &Limits) -> Opti
 }
 
 #[cfg(test)]
-#[path = "partition_prop.rs"]
-mod properties;
+#[path = "partition_test.rs"]
+mod tests;

@@ -1,4 +1,4 @@
-//! Tests of the share coordinator: merging, fencing, late requests, reloads and pruning.
+//! Tests of the share coordinator: merging, fencing, late requests and deleted topics.
 
 use super::*;
 use proptest::collection::vec;
@@ -22,15 +22,6 @@ fn batch() -> impl Strategy<Value = StateBatch> {
 fn write(state_epoch: i32, leader_epoch: i32, start_offset: i64, batches: Vec<StateBatch>) -> StateOperation {
     let changes = StateChanges { start_offset, complete_count: 0, batches };
     StateOperation::Write { state_epoch, leader_epoch, changes }
-}
-
-fn operation() -> impl Strategy<Value = StateOperation> {
-    prop_oneof![
-        2 => (0..3, -1..9i64).prop_map(|(state_epoch, start_offset)| StateOperation::Initialize { state_epoch, start_offset }),
-        2 => (0..3).prop_map(|leader_epoch| StateOperation::Read { leader_epoch }),
-        9 => (-1..3, -1..3, -1..30i64, vec(batch(), 0..4)).prop_map(|(a, b, c, d)| write(a, b, c, d)),
-        1 => Just(StateOperation::Delete),
-    ]
 }
 
 /// A coordinator whose share-partition has state epoch 1 and leader epoch 1.
@@ -77,26 +68,6 @@ proptest! {
             backward.handle(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
         }
         prop_assert_eq!(state(&forward), state(&backward));
-    }
-
-    #[test]
-    fn a_pruned_log_loads_to_the_same_state(
-        steps in vec((operation(), proptest::option::weighted(0.1, any::<prop::sample::Index>())), 0..40),
-    ) {
-        let (mut states, mut log) = (ShareStates::new(3), Vec::new());
-        for (operation, prune) in steps {
-            log.extend(states.handle(&key(), operation, WALL).1);
-            if let Some(prune) = prune {
-                log.drain(..prune.index(log.len() + 1));
-                log.extend(states.snapshot_all(|_| true, WALL));
-            }
-            let mut loaded = ShareStates::new(3);
-            for record in &log {
-                let (key, value) = record.encode().unwrap();
-                loaded.replay(&ShareStateRecord::decode(key, value).unwrap().unwrap());
-            }
-            prop_assert_eq!(state(&loaded), state(&states));
-        }
     }
 }
 

@@ -31,7 +31,3 @@ pub use topology::ID_BYTES_MAX;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
-
-#[cfg(test)]
-#[path = "protocol_prop.rs"]
-mod properties;

@@ -337,7 +337,3 @@ fn metadata_bytes(id: &str, value: &TransactionValue) -> usize {
 #[cfg(test)]
 #[path = "state_test.rs"]
 mod tests;
-
-#[cfg(test)]
-#[path = "state_prop.rs"]
-mod properties;

@@ -220,7 +220,3 @@ impl Quorum {
         self.high_watermark.is_some_and(|end| offset < end)
     }
 }
-
-#[cfg(test)]
-#[path = "voter_changes_test.rs"]
-mod tests;

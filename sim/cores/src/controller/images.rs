@@ -1,0 +1,89 @@
+//! Checks of two successive images, and of snapshots.
+
+use super::node::cluster_id;
+use crate::check::{Checked, Required};
+use controller::*;
+use model::{BrokerId, Offset, PartitionKey};
+use std::collections::BTreeMap;
+
+/// All partitions of an image.
+fn partitions(image: &ClusterImage) -> BTreeMap<PartitionKey, Partition> {
+    let entries = |topic: &std::sync::Arc<Topic>| -> Vec<_> {
+        topic.partitions.iter().map(|(index, partition)| (topic.key(*index), (**partition).clone())).collect()
+    };
+    image.topics().flat_map(entries).collect()
+}
+
+/// Applying the changes to the partitions of the older image gives those of the newer one.
+pub(super) fn check_changes(older: &ClusterImage, newer: &ClusterImage) -> Checked {
+    let changes: Changes = newer.changes_since(older);
+    let mut built = partitions(older);
+    for PartitionChange { key, before, after, .. } in &changes.partitions {
+        ensure!(before != after, "only changed partitions are listed");
+        ensure_eq!(built.remove(key), before.as_deref().cloned());
+        built.extend(after.as_deref().map(|after| (*key, after.clone())));
+    }
+    ensure_eq!(built, partitions(newer));
+    for broker in (1..5).map(BrokerId) {
+        for (effect, change) in changes.of(broker) {
+            let held = older.partition(change.key).is_some_and(|partition| partition.is_replica(broker));
+            ensure_eq!(held, effect != ReplicaChange::Gained);
+        }
+    }
+    ensure_eq!(changes.features, older.finalized_features().ne(newer.finalized_features()));
+    Ok(())
+}
+
+pub(super) fn allows_unclean_election(image: &ClusterImage, topic: &str) -> bool {
+    let resources = [ConfigResource::topic(topic), ConfigResource::cluster()];
+    let value = resources.iter().find_map(|it| image.overrides(it).get("unclean.leader.election.enable"));
+    value.is_some_and(|value| &**value == "true")
+}
+
+/// Checks the epochs, the elections and the ELRs of one decision.
+pub(super) fn check_partition_changes(
+    older: &ClusterImage,
+    newer: &ClusterImage,
+    is_unclean: bool,
+) -> Checked {
+    for PartitionChange { topic, before, after, .. } in newer.changes_since(older).partitions {
+        let Some(after) = after else { continue };
+        after.assert_invariants();
+        for id in after.isr.iter().filter(|id| before.as_ref().is_none_or(|it| !it.isr.contains(id))) {
+            ensure!(
+                newer.broker(*id).is_some_and(|it| it.is_active()),
+                "the inactive broker {id} joins {after:?}"
+            );
+        }
+        let Some(before) = before else { continue };
+        ensure!(before.partition_epoch < after.partition_epoch);
+        ensure!(before.leader_epoch <= after.leader_epoch);
+        ensure!(before.leader == after.leader || before.leader_epoch < after.leader_epoch);
+        let was_complete = |id: &BrokerId| before.isr.contains(id) || before.elr.contains(id);
+        ensure!(
+            after.elr.iter().all(was_complete),
+            "an incomplete replica is eligible: {before:?}, {after:?}"
+        );
+        if let Some(leader) = after.leader.filter(|id| !was_complete(id)) {
+            let is_last_leader = before.elr.is_empty() && before.last_known_elr.contains(&leader);
+            // The request that adds a replica to the ISR can complete a reassignment to that replica.
+            let has_moved = before.leader.is_some() && before.is_moving() && !after.is_moving();
+            ensure!(
+                is_unclean || is_last_leader || has_moved || allows_unclean_election(newer, &topic),
+                "an election is unclean: {before:?}, {after:?}"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Loads a snapshot of the image, and checks that the result is equal.
+pub(super) fn restore(image: &ClusterImage) -> Checked<ClusterImage> {
+    let mut copy = ClusterImage::new(cluster_id());
+    for (at, record) in (0..).zip(image.records()) {
+        copy.replay(Offset(at), &record).required()?;
+    }
+    copy.skip_to(image.end());
+    ensure_eq!(&copy, image, "a snapshot does not restore the image");
+    Ok(copy)
+}

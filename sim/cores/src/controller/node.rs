@@ -1,0 +1,228 @@
+//! The active controller with its log, snapshot and clock, driven as the server drives it.
+
+use super::images::{check_changes, check_partition_changes, restore};
+use crate::check::{Checked, Required};
+use crate::log::{Header, Log, LogChange, LogEvent};
+use controller::*;
+use model::time::Duration;
+use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch, Offset, Uuid};
+use records::metadata::MetadataRecord;
+use std::collections::BTreeMap;
+
+pub(super) fn cluster_id() -> ClusterId {
+    ClusterId("cluster".into())
+}
+
+pub(crate) struct Node {
+    pub(super) controller: Controller,
+    pub(super) settings: Settings,
+    /// `None` is a control record.
+    pub(super) log: Log<Option<MetadataRecord>>,
+    pub(super) snapshot: ClusterImage,
+    pub(super) now: Instant,
+    /// The time of each broker's last contact, or of the controller's election if that is later.
+    pub(super) contacts: BTreeMap<i32, Instant>,
+    /// The committed image at the last audit.
+    published: ClusterImage,
+    /// The maximum size of a batch, for decisions that can be split.
+    batch_max: usize,
+    epoch: LeaderEpoch,
+    unique: u64,
+}
+
+impl Node {
+    pub(super) fn new(settings: Settings, batch_max: usize) -> Checked<Node> {
+        let empty = ClusterImage::new(cluster_id());
+        let mut node = Node {
+            controller: Controller::new(cluster_id(), settings.clone()),
+            settings,
+            log: Log::new(),
+            snapshot: empty.clone(),
+            now: Instant(0),
+            contacts: BTreeMap::new(),
+            published: empty,
+            batch_max,
+            epoch: LeaderEpoch(0),
+            unique: 0,
+        };
+        node.lead()?;
+        Ok(node)
+    }
+
+    pub(super) fn image(&self) -> &ClusterImage {
+        self.controller.speculative()
+    }
+
+    pub(super) fn end(&self) -> Offset {
+        Offset(self.log.end() as i64)
+    }
+
+    /// A number in place of a random one.
+    pub(super) fn unique(&mut self) -> u64 {
+        self.unique += 1;
+        self.unique
+    }
+
+    /// The epoch of a broker, or -1 if it is not registered.
+    pub(super) fn epoch_of(&self, id: i32) -> BrokerEpoch {
+        self.image().broker(BrokerId(id)).map_or(BrokerEpoch(-1), |broker| broker.epoch)
+    }
+
+    pub(super) fn append<T>(&mut self, decision: Decision<T>) -> Checked<T> {
+        self.append_batches(&mut decision.batches(self.batch_max), false)?;
+        Ok(decision.reply)
+    }
+
+    /// Appends a decision that may elect a replica outside the ISR and the ELR, whatever the topic's config.
+    pub(super) fn append_unclean<T>(&mut self, decision: Decision<T>) -> Checked<T> {
+        self.append_batches(&mut decision.batches(self.batch_max), true)?;
+        Ok(decision.reply)
+    }
+
+    fn append_batches(
+        &mut self,
+        batches: &mut dyn Iterator<Item = &[MetadataRecord]>,
+        is_unclean: bool,
+    ) -> Checked {
+        let mut before = None;
+        for batch in batches {
+            before.get_or_insert_with(|| self.image().clone());
+            let base_offset = self.log.end();
+            self.controller.appended(self.end(), batch).required()?;
+            for record in batch {
+                let decoded = MetadataRecord::decode(record.encode().required()?).required()?;
+                ensure_eq!(decoded, *record, "a record does not survive its encoding");
+                self.log.append_to_batch(base_offset, Header::Unkeyed, Some(decoded));
+            }
+        }
+        before.map_or(Ok(()), |before| check_partition_changes(&before, self.image(), is_unclean))
+    }
+
+    pub(super) fn change_log(&mut self, event: LogEvent) -> Checked {
+        match self.log.apply(event) {
+            LogChange::Committed(_) => {
+                self.controller.committed_to(Offset(self.log.committed as i64));
+                ensure_eq!(self.controller.committed().end().0, self.log.committed as i64);
+            }
+            LogChange::Compacted if self.controller.committed().transaction().is_some() => {}
+            LogChange::Compacted => self.snapshot = restore(self.controller.committed())?,
+            LogChange::NewLeader => {
+                if let LogEvent::Reload { .. } = event {
+                    let loaded = self.standby()?;
+                    ensure_eq!(
+                        loaded.committed(),
+                        self.image(),
+                        "the snapshot and the log give another image"
+                    );
+                    self.controller = loaded;
+                } else {
+                    let committed = self.controller.committed().clone();
+                    self.controller.resigned();
+                    ensure_eq!(self.image(), &committed, "resigning keeps uncommitted changes");
+                }
+                self.lead()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A controller that has loaded the snapshot and followed the whole log.
+    pub(super) fn standby(&self) -> Checked<Controller> {
+        let mut standby = Controller::new(cluster_id(), self.settings.clone());
+        standby.load(self.snapshot.clone());
+        follow(&mut standby, &self.log)?;
+        Ok(standby)
+    }
+
+    /// Wins an election. The controller becomes active when its control record is committed.
+    fn lead(&mut self) -> Checked {
+        self.log.append(Header::Unkeyed, None);
+        self.log.apply(LogEvent::COMMIT_ALL);
+        follow(&mut self.controller, &self.log)?;
+        self.epoch = self.epoch.next();
+        self.contacts = super::BROKERS.map(|id| (id, self.now)).collect();
+        let decision = self.controller.became_leader(self.now, self.epoch);
+        self.append(decision)
+    }
+
+    pub(super) fn check_published(&mut self) -> Checked {
+        let previous = std::mem::replace(&mut self.published, self.controller.committed().clone());
+        self.published.assert_invariants();
+        check_changes(&previous, &self.published)
+    }
+
+    /// Registers a new incarnation, which has lost no records if it `restarts`.
+    pub(super) fn register(&mut self, id: i32, restarts: bool, rack: Option<u8>) -> Checked<BrokerEpoch> {
+        let request = BrokerRegistration {
+            id: BrokerId(id),
+            cluster_id: cluster_id(),
+            incarnation: Uuid::from_random_bits(self.unique(), 0),
+            endpoints: vec![NodeEndpoint {
+                name: "PLAINTEXT".into(),
+                host: format!("b{id}"),
+                port: 9092,
+                security_protocol: 0,
+            }],
+            features: features::supported(),
+            rack: rack.map(|rack| rack.to_string()),
+            directories: vec![DirectoryId(Uuid::from_random_bits(id as u64, 7))],
+            previous_epoch: restarts.then(|| self.epoch_of(id)),
+        };
+        let previous = self.epoch_of(id);
+        let epoch = self.append(self.controller.register_broker(&request, self.end(), false).required()?)?;
+        ensure!(epoch > previous, "the broker epoch does not increase");
+        let stale = Heartbeat { epoch: previous, ..self.heartbeat_of(id) };
+        ensure!(
+            self.controller.heartbeat(self.now, &stale).is_err(),
+            "the previous incarnation is not fenced"
+        );
+        Ok(epoch)
+    }
+
+    /// The heartbeat of a broker that has applied all records.
+    pub(super) fn heartbeat_of(&self, id: i32) -> Heartbeat {
+        Heartbeat {
+            id: BrokerId(id),
+            epoch: self.epoch_of(id),
+            metadata_offset: Offset(self.end().0 - 1),
+            want_fence: false,
+            want_shutdown: false,
+        }
+    }
+
+    pub(super) fn heartbeat(&mut self, request: Heartbeat) -> Checked<HeartbeatReply> {
+        self.contacts.insert(request.id.0, self.now);
+        let decision = self.controller.heartbeat(self.now, &request).required()?;
+        self.append(decision)
+    }
+
+    /// Advances the clock, and checks that exactly the brokers whose sessions have expired are fenced.
+    pub(super) fn advance(&mut self, time: Duration) -> Checked {
+        self.now = self.now + time;
+        let timeout = self.settings.session_timeout;
+        while let Some(decision) = self.controller.expire(self.now) {
+            if let TimedAction::Fenced(id, _) = self.append(decision)? {
+                ensure!(
+                    self.now - self.contacts[&id.0] >= timeout,
+                    "broker {id} is fenced during its session"
+                );
+            }
+        }
+        for (id, contact) in &self.contacts {
+            let is_fenced = self.image().broker(BrokerId(*id)).is_none_or(|broker| broker.fenced);
+            ensure!(is_fenced || self.now - *contact <= timeout, "broker {id} outlives its session");
+        }
+        Ok(())
+    }
+}
+
+/// Replays the rest of the log, in other batches than those of the leader.
+fn follow(controller: &mut Controller, log: &Log<Option<MetadataRecord>>) -> Checked {
+    for run in log.history[controller.committed().end().0 as usize..].split(|entry| entry.record.is_none()) {
+        let Some(first) = run.first() else { continue };
+        let records: Vec<_> = run.iter().filter_map(|entry| entry.record.clone()).collect();
+        controller.follow(Offset(first.offset as i64), &records).required()?;
+    }
+    controller.follow_to(Offset(log.end() as i64));
+    Ok(())
+}

@@ -1,0 +1,176 @@
+//! The requests that create topics or change their partitions, each with the check of its effect.
+
+use super::images::allows_unclean_election;
+use super::{NAMES, Node};
+use crate::check::{Checked, Required};
+use controller::*;
+use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex};
+
+/// The epoch in an AlterPartition request that is out of date.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Stale {
+    Partition,
+    Leader,
+    Member,
+}
+
+impl Stale {
+    pub(super) const ALL: &[Stale] = &[Stale::Partition, Stale::Leader, Stale::Member];
+}
+
+/// The leader of a topic's first partition requests an ISR of itself and the replicas in `mask`.
+pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>) -> Checked {
+    let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
+    let key = topic.key(PartitionIndex(0));
+    let before = topic.partition(key.index).required()?.clone();
+    let Some(leader) = before.leader else { return Ok(()) };
+    let requested = before.replicas.iter().filter(|id| **id == leader || mask & (1 << id.0) != 0);
+    let lag = |epoch| i32::from(stale == Some(epoch));
+    let mut isr: Vec<_> =
+        requested.map(|id| (*id, node.image().broker(*id).map(|broker| broker.epoch))).collect();
+    if let Some((_, Some(epoch))) = isr.last_mut() {
+        epoch.0 -= i64::from(lag(Stale::Member));
+    }
+    let version = before.partition_epoch.0 - lag(Stale::Partition);
+    let partition = AlterPartition {
+        key,
+        leader_epoch: LeaderEpoch(before.leader_epoch.0 - lag(Stale::Leader)),
+        partition_epoch: PartitionEpoch(version),
+        isr,
+        recovery: LeaderRecovery::Recovered,
+    };
+    let active = |id: &BrokerId| node.image().broker(*id).is_some_and(|broker| broker.is_active());
+    let possible = stale.is_none() && partition.isr.iter().all(|(id, _)| active(id));
+    let epoch = node.epoch_of(leader.0);
+    let request = AlterPartitions { leader, epoch, partitions: vec![partition] };
+    let decision = node.controller.alter_partitions(&request).required()?;
+    let outcome = node.append(decision)?.remove(0).1;
+    let after = node.image().partition(key).required()?;
+    let move_completed = before.is_moving() && !after.is_moving();
+    let leader_replaced =
+        outcome.as_ref().is_err_and(|rejection| rejection.reason == Reason::NewLeaderElected);
+    ensure_eq!(outcome.is_ok() || leader_replaced, possible, "{outcome:?}");
+    ensure_eq!(leader_replaced, after.leader != before.leader);
+    ensure!(move_completed || (after.leader, after.leader_epoch) == (before.leader, before.leader_epoch));
+    if let Ok(altered) = outcome {
+        ensure_eq!(altered.leader_epoch, after.leader_epoch);
+        ensure_eq!((&altered.isr, altered.partition_epoch), (&after.isr, after.partition_epoch));
+        ensure_eq!(after.recovery, LeaderRecovery::Recovered);
+    }
+    Ok(())
+}
+
+/// Checks that a lost replica leaves the ISR and ELR, and that a complete replica leads in a newer epoch.
+pub(super) fn lose(node: &mut Node, name: &str, id: i32) -> Checked {
+    let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
+    let key = topic.key(PartitionIndex(0));
+    let before = node.image().clone();
+    let (broker, epoch) = (BrokerId(id), node.epoch_of(id));
+    let request = LoseReplicas { broker, epoch, partitions: [key].into() };
+    let decision = node.controller.lose_replicas(&request).required()?;
+    if node.append(decision)?.remove(0).1.is_err() {
+        ensure_eq!(node.image(), &before, "a rejected request changes nothing");
+        return Ok(());
+    }
+    let (before, after) = (before.partition(key).required()?, node.image().partition(key).required()?);
+    ensure!(!after.isr.contains(&broker) && !after.elr.contains(&broker), "{after:?}");
+    let was_complete = |id: BrokerId| id != broker && (before.isr.contains(&id) || before.elr.contains(&id));
+    ensure!(after.leader.is_some_and(was_complete), "{before:?}, {after:?}");
+    ensure!(after.leader_epoch > before.leader_epoch);
+    Ok(())
+}
+
+/// Checks that a reassignment adds its target replicas immediately, and that a rejected one changes nothing.
+pub(super) fn reassign(node: &mut Node, name: &str, brokers: &Option<Vec<i32>>) -> Checked {
+    let requested = ReassignedPartition { index: 0, replicas: brokers.clone() };
+    let topics = vec![(name.to_owned(), vec![requested])];
+    let request = ReassignPartitions { topics, allow_factor_change: true };
+    let before = node.image().clone();
+    let decision = node.controller.reassign_partitions(&request).required()?;
+    if node.append(decision)?.remove(0).1.remove(0).1.is_err() {
+        ensure_eq!(node.image(), &before, "a rejected request changes nothing");
+        return Ok(());
+    }
+    let partition = node.image().topic_named(name).required()?.partition(PartitionIndex(0)).required()?;
+    match brokers {
+        Some(brokers) => {
+            ensure!(partition.replicas.iter().map(|id| id.0).take(brokers.len()).eq(brokers.iter().copied()));
+        }
+        None => ensure!(!partition.is_moving()),
+    }
+    Ok(())
+}
+
+/// Checks that a config change adds no ELR members, and empties the ELR of partitions whose leader can
+/// commit.
+pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, unclean: bool) -> Checked {
+    let set = |name: &str, value: String| AlteredConfig {
+        name: name.to_owned(),
+        operation: AlteredConfig::SET,
+        value: Some(value),
+    };
+    let configs = vec![
+        set("min.insync.replicas", min_isr.to_string()),
+        set("unclean.leader.election.enable", unclean.to_string()),
+    ];
+    let kind = if name.is_some() { ResourceKind::Topic } else { ResourceKind::Broker }.code();
+    let named = name.map_or("", |name| NAMES[name]);
+    let resource = AlteredResource { kind, name: named.to_owned(), configs };
+    let before = node.image().clone();
+    let request = AlterConfigs { resources: vec![resource], replaces: false, validate_only: false };
+    let decision = node.controller.alter_configs(&request).required()?;
+    let outcome = node.append(decision)?.remove(0);
+    ensure_eq!(outcome.is_ok(), name.is_none() || before.topic_named(named).is_some(), "{outcome:?}");
+    if let Some(topic) = node.image().topic_named(named) {
+        let commits = |partition: &Partition| {
+            partition.leader.is_some()
+                && partition.isr.len() >= topic.replication_factor().min(min_isr.into())
+        };
+        ensure!(topic.partitions.values().all(|partition| !commits(partition) || partition.elr.is_empty()));
+    }
+    for PartitionChange { topic, before, after, .. } in node.image().changes_since(&before).partitions {
+        let (before, after) = (before.required()?, after.required()?);
+        ensure!(after.elr.iter().all(|id| before.elr.contains(id)), "{topic}: {after:?}");
+        // A config change runs the elections of all topics, each under its own config.
+        let unclean = allows_unclean_election(node.image(), &topic);
+        // A failover in the middle of a registration can leave the only replica available and without
+        // leadership.
+        let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
+        let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));
+        ensure!(
+            unclean || after.leader == before.leader || was_eligible || is_last_leader,
+            "{before:?}, {after:?}"
+        );
+    }
+    Ok(())
+}
+
+pub(super) fn create(node: &mut Node, topic: NewTopic) -> Checked {
+    let before = node.image().clone();
+    let request = CreateTopics { topics: vec![topic.clone()], validate_only: false };
+    let outcomes =
+        node.append(node.controller.create_topics(&request, &mut Permits::unlimited()).required()?)?;
+    match &outcomes[0].1 {
+        Ok(created) => {
+            let made = node.image().topic_named(&topic.name).required()?;
+            ensure_eq!((made.id, made.partitions.len() as i32), (created.id, created.partitions));
+            ensure_eq!(made.replication_factor() as i16, created.replication_factor);
+            ensure!(made.partitions.values().all(|partition| partition.leader.is_some()));
+        }
+        Err(_) => ensure_eq!(node.image(), &before, "a rejected request changes nothing"),
+    }
+    Ok(())
+}
+
+/// A topic with the default settings.
+pub(super) fn new_topic(node: &mut Node, name: &str) -> NewTopic {
+    let draws = TopicDraws { id: [node.unique(), 1], start: 0 };
+    NewTopic {
+        name: name.into(),
+        partitions: -1,
+        replication_factor: -1,
+        assignments: Vec::new(),
+        configs: Vec::new(),
+        draws,
+    }
+}

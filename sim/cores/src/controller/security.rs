@@ -1,0 +1,204 @@
+//! The controller's requests for ACLs, SCRAM credentials, delegation tokens and quotas. Each check computes
+//! the new contents of the image from the previous ones.
+
+use super::Node;
+use crate::check::{Checked, Required};
+use crate::driver::Kinds;
+use crate::log::wall;
+use controller::*;
+use model::security::*;
+use proptest::prelude::*;
+use proptest::sample::select;
+use std::collections::{BTreeMap, BTreeSet};
+
+const USERS: &[&str] = &["alice", "bob"];
+const NAMES: &[&str] = &["a", "ab", "b"];
+const QUOTAS: &[&str] = &["producer_byte_rate", "consumer_byte_rate"];
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Change {
+    CreateAcl {
+        name: &'static str,
+        is_prefix: bool,
+        allows: bool,
+    },
+    /// Deletes the user's ACLs that apply to this topic.
+    DeleteAcls(&'static str),
+    /// Too few iterations delete the credential.
+    Credential {
+        mechanism: ScramMechanism,
+        iterations: u32,
+    },
+    CreateToken {
+        id: &'static str,
+        renewer: &'static str,
+        lifetime_s: i64,
+        period_s: i64,
+    },
+    ExpireToken {
+        id: &'static str,
+        period_s: i64,
+    },
+    RemoveExpiredTokens,
+    /// A rate of 0 removes the quota.
+    Quota {
+        key: &'static str,
+        rate: u8,
+        validate_only: bool,
+    },
+}
+
+/// Each change with the user that it applies to.
+pub(super) fn changes() -> Kinds<super::Step> {
+    let (name, flag) = (|| select(NAMES), any::<bool>());
+    let kinds = kinds![
+        2 => (name(), flag, flag).prop_map(|(name, is_prefix, allows)| {
+            Change::CreateAcl { name, is_prefix, allows }
+        }),
+        1 => name().prop_map(Change::DeleteAcls),
+        1 => (select(&ScramMechanism::ALL[..]), 4094..4099u32)
+            .prop_map(|(mechanism, iterations)| Change::Credential { mechanism, iterations }),
+        1 => (name(), select(USERS), 1..60i64, 1..30i64).prop_map(|(id, renewer, lifetime_s, period_s)| {
+            Change::CreateToken { id, renewer, lifetime_s, period_s }
+        }),
+        1 => (name(), -5..30i64).prop_map(|(id, period_s)| Change::ExpireToken { id, period_s }),
+        1 => Just(Change::RemoveExpiredTokens),
+        1 => (select(QUOTAS), 0..3u8, prop::bool::weighted(0.2))
+            .prop_map(|(key, rate, validate_only)| Change::Quota { key, rate, validate_only }),
+    ];
+    let for_user = |it| (select(USERS), it).prop_map(|(user, change)| super::Step::Security(user, change));
+    kinds.into_iter().map(|(weight, it)| (weight, for_user(it).boxed())).collect()
+}
+
+#[derive(Debug, PartialEq)]
+struct Contents {
+    acls: BTreeSet<AclBinding>,
+    /// The iterations of each user and mechanism.
+    credentials: BTreeMap<(String, i8), u32>,
+    tokens: BTreeMap<String, DelegationToken>,
+    quotas: BTreeMap<(&'static str, &'static str), f64>,
+}
+
+impl Contents {
+    fn of(image: &ClusterImage) -> Contents {
+        let quotas = USERS.iter().flat_map(|user| QUOTAS.iter().map(|key| (*user, *key)));
+        Contents {
+            acls: image.acls().iter().map(|(_, acl)| acl.clone()).collect(),
+            credentials: image
+                .scram_credentials()
+                .map(|(user, mechanism, it)| ((user.into(), mechanism.id()), it.iterations))
+                .collect(),
+            tokens: image.delegation_tokens().map(|it| (it.id.clone(), it.clone())).collect(),
+            quotas: quotas
+                .filter_map(|it| Some((it, image.allowance(it.0, "client", it.1)?.per_second)))
+                .collect(),
+        }
+    }
+}
+
+pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Checked {
+    let (mut expected, principal, now) =
+        (Contents::of(node.image()), KafkaPrincipal::user(user), wall(node.now).0);
+    match change {
+        Change::CreateAcl { name, is_prefix, allows } => {
+            let acl = AclBinding {
+                resource_type: ResourceType::Topic,
+                resource_name: name.into(),
+                pattern_type: if is_prefix { PatternType::Prefixed } else { PatternType::Literal },
+                principal: principal.as_str().into(),
+                host: "*".into(),
+                operation: AclOperation::Read,
+                permission: if allows { Permission::Allow } else { Permission::Deny },
+            };
+            let random = node.unique();
+            expected.acls.insert(acl.clone());
+            node.append(node.controller.create_acls(&[acl], &mut || random).required()?)?;
+        }
+        Change::DeleteAcls(name) => {
+            let filter = AclFilter {
+                resource_name: Some(name.into()),
+                pattern: PatternFilter::Match,
+                principal: Some(principal.as_str().into()),
+                ..AclFilter::default()
+            };
+            node.append(node.controller.delete_acls(&[filter]).required()?)?;
+            expected.acls.retain(|acl| {
+                let is_prefix =
+                    acl.pattern_type == PatternType::Prefixed && name.starts_with(&acl.resource_name);
+                acl.principal != principal.as_str() || !(is_prefix || acl.resource_name == name)
+            });
+        }
+        Change::Credential { mechanism, iterations } => {
+            let key = || Secret::new(vec![1; 32 * mechanism.id() as usize]);
+            let credential = ScramMechanism::ITERATIONS.contains(&iterations).then(|| ScramCredential {
+                salt: vec![2],
+                stored_key: key(),
+                server_key: key(),
+                iterations,
+            });
+            match credential {
+                Some(_) => expected.credentials.insert((user.into(), mechanism.id()), iterations),
+                None => expected.credentials.remove(&(user.into(), mechanism.id())),
+            };
+            let change = AlteredCredential { user: user.into(), mechanism: Some(mechanism), credential };
+            node.append(node.controller.alter_scram_credentials(&[change]).required()?)?;
+        }
+        Change::CreateToken { id, renewer, lifetime_s, period_s } => {
+            let (lifetime_ms, period_ms) = (lifetime_s * 1000, period_s * 1000);
+            let token = DelegationToken {
+                id: id.into(),
+                owner: principal,
+                requester: KafkaPrincipal::user("admin"),
+                renewers: vec![KafkaPrincipal::user(renewer)],
+                issued_ms: now,
+                expires_ms: now + lifetime_ms.min(period_ms),
+                expires_ms_max: now + lifetime_ms,
+            };
+            expected.tokens.entry(id.into()).or_insert_with(|| token.clone());
+            let DelegationToken { id, owner, requester, renewers, .. } = token;
+            if let Ok(decision) = node
+                .controller
+                .create_token(NewToken { id, owner, requester, renewers, lifetime_ms, period_ms }, now)
+            {
+                node.append(decision)?;
+            }
+        }
+        Change::ExpireToken { id, period_s } => {
+            let period_ms = period_s * 1000;
+            match expected
+                .tokens
+                .get_mut(id)
+                .filter(|it| it.owner == principal || it.renewers.contains(&principal))
+            {
+                Some(_) if period_ms < 0 => _ = expected.tokens.remove(id),
+                Some(it) if now <= it.expires_ms => it.expires_ms = it.expires_ms_max.min(now + period_ms),
+                _ => {}
+            }
+            if let Ok(decision) = node
+                .controller
+                .expire_token(&TokenExpiry { id: id.into(), requester: principal, period_ms }, now)
+            {
+                node.append(decision)?;
+            }
+        }
+        Change::RemoveExpiredTokens => {
+            expected.tokens.retain(|_, token| now <= token.expires_ms);
+            node.append(node.controller.remove_expired_tokens(now).required()?)?;
+        }
+        Change::Quota { key, rate, validate_only } => {
+            let rate = (rate > 0).then_some(f64::from(rate));
+            if !validate_only {
+                expected.quotas.remove(&(user, key));
+                expected.quotas.extend(rate.map(|rate| ((user, key), rate)));
+            }
+            let entries = vec![AlteredQuotas {
+                entity: vec![("user".into(), Some(user.into()))],
+                quotas: vec![(key.into(), rate)],
+            }];
+            node.append(node.controller.alter_quotas(&AlterQuotas { entries, validate_only }).required()?)?;
+        }
+    }
+    ensure_eq!(Contents::of(node.image()), expected);
+    ensure_eq!(node.image().acls().len(), expected.acls.len(), "an ACL is stored twice");
+    Ok(())
+}

@@ -1,0 +1,258 @@
+//! A consumer group (KIP-848) with members of both protocols, so that it is upgraded and downgraded.
+//!
+//! * No two clients that are members own the same partition.
+//! * Once the faults stop, the members own all partitions that they subscribe to, and no others.
+
+use super::broker::{Broker, BrokerConfig, Described};
+use super::classic_consumer::{Consumer, Phase, Polled};
+use super::cluster::TOPICS;
+use super::events::Event;
+use super::membership::{Action, Membership, PAUSE, ROUNDS_MAX, apply_event, check_exclusive};
+use super::requests::{ClientConfig, GROUP, regex_matches};
+use crate::check::Checked;
+use crate::driver::{Kinds, Machine};
+use coordinator::consumer_group::{ConsumerRequest, ConsumerResponse, GroupDescription, Heartbeat};
+use coordinator::{GroupRequest, GroupResponse};
+use model::{PartitionIndex, PartitionKey};
+use proptest::prelude::*;
+use std::collections::BTreeSet;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    broker: BrokerConfig,
+    client: ClientConfig,
+    /// The number of clients that use the consumer protocol. The first is static if there are several.
+    clients: usize,
+    classic_clients: usize,
+    cooperative: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Step {
+    Client(usize, Action),
+    Broker(Event),
+}
+
+pub(crate) struct ConsumerGroup {
+    setup: Setup,
+    broker: Broker,
+    clients: Vec<Membership<PartitionKey>>,
+    classic: Vec<Consumer>,
+}
+
+fn request(heartbeat: Heartbeat) -> GroupRequest {
+    GroupRequest::Consumer(ConsumerRequest::Heartbeat(Box::new(heartbeat)))
+}
+
+impl ConsumerGroup {
+    fn act(&mut self, at: usize, action: Action) -> Checked {
+        let (client, broker) = (&mut self.clients[at], &mut self.broker);
+        match action {
+            Action::Poll { loses_response } => {
+                if client.is_ready(broker) {
+                    let heartbeat = client.config.consumer_heartbeat(
+                        client.identity.clone(),
+                        client.sends_all,
+                        &broker.cluster,
+                    );
+                    client.send(
+                        broker,
+                        request(Heartbeat { owned: Some(client.owned.clone()), ..heartbeat }),
+                    )?;
+                }
+                let Some(response) = client.receive(broker, loses_response) else { return Ok(()) };
+                let GroupResponse::Consumer(ConsumerResponse::Heartbeat(mut result)) = response else {
+                    fail!("ConsumerGroupHeartbeat gets {response:?}")
+                };
+                if let Some(regex) = result.as_mut().ok().and_then(|reply| reply.stale_regex.take()) {
+                    let (member, matches) =
+                        (client.identity.member.clone(), regex_matches(regex, &broker.cluster));
+                    broker.call(GroupRequest::Consumer(ConsumerRequest::Matched {
+                        group: GROUP.into(),
+                        member,
+                        matches,
+                    }))?;
+                }
+                let count = client.owned.len();
+                client.update(result.map(|it| (it.epoch, it.assignment)).map_err(|it| it.error))?;
+                if client.owned.len() > count {
+                    self.check_owners()?;
+                }
+            }
+            Action::Revoke => client.owned.retain(|it| client.assigned.contains(it)),
+            Action::Stop { leaves } => {
+                let identity = client.restart(broker);
+                if leaves {
+                    broker.call(request(client.config.consumer_heartbeat(
+                        identity,
+                        false,
+                        &broker.cluster,
+                    )))?;
+                }
+            }
+            Action::Configure(config) => client.configure(config),
+            Action::Commit(age, fields) => {
+                let key = PartitionKey {
+                    topic: broker.cluster.id(fields.topic),
+                    index: PartitionIndex(fields.partition),
+                };
+                let members = if let Described::Consumer(group) = broker.describe()? {
+                    group.members
+                } else {
+                    Vec::new()
+                };
+                let member = members.iter().find(|it| it.member == client.identity.member);
+                client.commit(
+                    broker,
+                    age,
+                    fields,
+                    member.map(|it| (it.epoch, it.assigned.contains(&key))),
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn act_classic(&mut self, at: usize, action: Action) -> Checked {
+        let (consumer, broker) = (&mut self.classic[at], &mut self.broker);
+        match action {
+            Action::Poll { .. } | Action::Revoke => {
+                // A consumer group lets a removed consumer rejoin under its old ID. It has lost its
+                // partitions.
+                let rejoins = consumer.phase == Phase::Unjoined && !consumer.owned.is_empty();
+                if rejoins && !broker.describe()?.members().contains(&&consumer.identity.member) {
+                    consumer.owned.clear();
+                }
+                let partitions = broker.cluster.partitions(TOPICS[0]).len() as i32;
+                if let Polled::Assigned = consumer.poll(broker, partitions)? {
+                    self.check_owners()?;
+                }
+            }
+            Action::Stop { leaves } => {
+                let old = std::mem::replace(
+                    consumer,
+                    Consumer::new(None, self.setup.cooperative, self.setup.client),
+                );
+                if leaves {
+                    broker.call(old.leave())?;
+                }
+            }
+            Action::Configure(config) => self.setup.client = config,
+            Action::Commit(_, fields) => _ = broker.commit(consumer.identity.clone(), fields)?,
+        }
+        Ok(())
+    }
+
+    fn check_owners(&mut self) -> Checked {
+        let claims = claims(&self.broker, &self.clients, &self.classic);
+        check_exclusive(&mut self.broker, claims)
+    }
+
+    fn has_converged(&mut self) -> Checked<bool> {
+        let cluster = &self.broker.cluster;
+        let partitions =
+            |topics: &[&str]| BTreeSet::from_iter(topics.iter().flat_map(|it| cluster.partitions(it)));
+        let mut subscribed = partitions(&TOPICS[..self.classic.len().min(1)]);
+        subscribed.extend(self.clients.iter().flat_map(|it| partitions(it.config.topics)));
+        let owned = claims(&self.broker, &self.clients, &self.classic).into_iter().map(|(key, _)| key);
+        let count = self.clients.len() + self.classic.len();
+        let is_stable = |it: &GroupDescription| (it.state, it.members.len()) == ("Stable", count);
+        Ok(BTreeSet::from_iter(owned) == subscribed
+            && self.clients.iter().all(|it| it.owned.is_subset(&partitions(it.config.topics)))
+            && self.classic.iter().all(|it| it.phase == Phase::Consuming)
+            && matches!(self.broker.describe()?, Described::Consumer(it) if is_stable(&it)))
+    }
+}
+
+/// Each partition that a client owns, with its member ID.
+fn claims<'a>(
+    broker: &Broker,
+    clients: &'a [Membership<PartitionKey>],
+    classic: &'a [Consumer],
+) -> Vec<(PartitionKey, &'a String)> {
+    let key =
+        |index: &i32| PartitionKey { topic: broker.cluster.id(TOPICS[0]), index: PartitionIndex(*index) };
+    let classic =
+        classic.iter().flat_map(|it| it.owned.iter().map(|index| (key(index), &it.identity.member)));
+    clients
+        .iter()
+        .flat_map(|it| it.owned.iter().map(|key| (*key, &it.identity.member)))
+        .chain(classic)
+        .collect()
+}
+
+impl Machine for ConsumerGroup {
+    type Setup = Setup;
+    type Operation = Step;
+
+    fn setup() -> BoxedStrategy<Setup> {
+        (BrokerConfig::strategy(), ClientConfig::strategy(), 1..4usize, 0..3usize, any::<bool>())
+            .prop_map(|(broker, client, clients, classic_clients, cooperative)| Setup {
+                broker,
+                client,
+                clients,
+                classic_clients,
+                cooperative,
+            })
+            .boxed()
+    }
+
+    fn operations() -> Kinds<Step> {
+        Event::added_to(Action::kinds(false, Step::Client), Step::Broker)
+    }
+
+    fn create(setup: Setup) -> Checked<Self> {
+        let mut broker = Broker::new(setup.broker)?;
+        let instance = |at| (at == 0 && setup.clients > 1).then(|| "i".into());
+        let clients =
+            (0..setup.clients).map(|at| Membership::new(&mut broker, instance(at), setup.client)).collect();
+        let classic = vec![Consumer::new(None, setup.cooperative, setup.client); setup.classic_clients];
+        Ok(ConsumerGroup { setup, broker, clients, classic })
+    }
+
+    fn apply(&mut self, step: Step) -> Checked {
+        match step {
+            Step::Client(at, action) => match at % (self.clients.len() + self.classic.len()) {
+                at if at < self.clients.len() => self.act(at, action),
+                at => self.act_classic(at - self.clients.len(), action),
+            },
+            // The classic protocol has no topic IDs, so it does not define who owns a recreated partition.
+            Step::Broker(Event::DeleteTopic { topic, .. })
+                if topic == TOPICS[0] && !self.classic.is_empty() =>
+            {
+                Ok(())
+            }
+            Step::Broker(event) => apply_event(&mut self.broker, &self.clients, event),
+        }
+    }
+
+    fn audit(&mut self) -> Checked {
+        self.check_owners()?;
+        self.broker.audit()
+    }
+
+    fn finish(&mut self) -> Checked {
+        self.broker.end_faults()?;
+        for _ in 0..ROUNDS_MAX {
+            for at in 0..self.clients.len() + self.classic.len() {
+                [Action::POLL, Action::Revoke, Action::POLL]
+                    .into_iter()
+                    .try_for_each(|it| self.apply(Step::Client(at, it)))?;
+            }
+            if self.has_converged()? {
+                return self.broker.finish();
+            }
+            self.apply(Step::Broker(PAUSE))?;
+        }
+        fail!(
+            "the group does not converge: {:?}\n{:?}\n{:?}",
+            self.broker.describe()?,
+            self.clients,
+            self.classic
+        )
+    }
+
+    fn effects(&self) -> String {
+        format!("{} {:?}", self.broker.effects(), self.clients)
+    }
+}

@@ -1,0 +1,317 @@
+//! The requests for offsets, and their reference model, which reads the offsets from the uncompacted log.
+
+use super::broker::{Broker, Described, read};
+use super::cluster::TOPICS;
+use super::events::PRODUCERS;
+use super::requests::{GROUP, decode_subscription};
+use crate::check::{Checked, Required};
+use crate::log::{Entry, Header, wall};
+use coordinator::*;
+use model::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, Uuid};
+use proptest::prelude::*;
+use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
+
+/// The second group never has members.
+pub(super) const GROUPS: [&str; 2] = [GROUP, "h"];
+/// The number of partitions of each topic that get offsets.
+pub(super) const PARTITIONS: i32 = 3;
+pub(super) const METADATA_BYTES_MAX: usize = 8;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CommitFields {
+    pub(super) topic: &'static str,
+    pub(super) partition: i32,
+    /// The producer of a TxnOffsetCommit request.
+    pub(super) transaction: Option<i64>,
+    /// Whether the version is below 9.
+    pub(super) is_classic: bool,
+    retention_ms: Option<i64>,
+    leader_epoch: i32,
+    metadata_bytes: usize,
+}
+
+impl CommitFields {
+    pub(super) fn strategy() -> BoxedStrategy<CommitFields> {
+        (0..4usize, 0..PARTITIONS, 0..8i64, 0..200i64, -1..4, 0..METADATA_BYTES_MAX + 2)
+            .prop_map(|(topic, partition, kind, retention_s, leader_epoch, metadata_bytes)| CommitFields {
+                topic: TOPICS[topic / 3],
+                partition,
+                transaction: (kind >= 5).then_some(kind % PRODUCERS),
+                is_classic: matches!(kind, 3 | 4),
+                retention_ms: (kind == 4).then_some(retention_s * 1000),
+                leader_epoch,
+                metadata_bytes,
+            })
+            .boxed()
+    }
+}
+
+/// A group, a topic and a partition.
+type Key<'a> = (&'a str, &'a str, i32);
+
+fn key_of(key: &OffsetCommitKey) -> Key<'_> {
+    (&key.group, &key.topic, key.partition)
+}
+
+fn keys() -> impl Iterator<Item = Key<'static>> {
+    let of_topic = |group, topic| (0..PARTITIONS).map(move |partition| (group, topic, partition));
+    GROUPS.into_iter().flat_map(move |group| TOPICS.into_iter().flat_map(move |topic| of_topic(group, topic)))
+}
+
+/// A partition's offsets since its last tombstone.
+#[derive(Debug, Default)]
+struct Stored<'a> {
+    /// The last one that has taken effect.
+    committed: Option<&'a OffsetCommitValue>,
+    /// The last one of each producer's open transaction.
+    pending: [Option<&'a OffsetCommitValue>; PRODUCERS as usize],
+}
+
+impl<'a> Stored<'a> {
+    fn read(log: &'a [Entry<Option<GroupRecord>>], key: Key) -> Stored<'a> {
+        let (mut stored, mut outcomes) = (Stored::default(), [None; PRODUCERS as usize]);
+        for entry in log.iter().rev() {
+            match (&entry.header, &entry.record) {
+                (Header::Marker { producer, commits }, _) => outcomes[producer.0 as usize] = Some(*commits),
+                (Header::Keyed { transaction, .. }, Some(GroupRecord::Offset(found, value)))
+                    if found.partition == key.2 && key_of(found) == key =>
+                {
+                    let Some(value) = value else { break };
+                    match transaction.map(|it| (it.0 as usize, outcomes[it.0 as usize])) {
+                        None | Some((_, Some(true))) => _ = stored.committed.get_or_insert(value),
+                        Some((producer, None)) => _ = stored.pending[producer].get_or_insert(value),
+                        Some((_, Some(false))) => {}
+                    }
+                }
+                _ => {}
+            }
+        }
+        stored
+    }
+
+    fn is_pending(&self) -> bool {
+        self.pending.iter().any(Option::is_some)
+    }
+
+    fn values(&self) -> impl Iterator<Item = &'a OffsetCommitValue> + use<'a> {
+        self.pending.into_iter().chain([self.committed]).flatten()
+    }
+}
+
+impl Broker {
+    /// Commits a new offset, and checks its record. Returns the result of the check of the sender.
+    pub(super) fn commit(&mut self, sender: Member, fields: CommitFields) -> Checked<Result<(), GroupError>> {
+        let CommitFields { topic, partition, retention_ms, leader_epoch, .. } = fields;
+        self.requests += 1;
+        let (start, now, topic_id) = (self.log.end(), wall(self.now), self.cluster.id(topic));
+        // The record version with an expiry timestamp has no leader epoch or topic ID.
+        let value = OffsetCommitValue {
+            offset: self.requests as i64,
+            leader_epoch: retention_ms.map_or(leader_epoch, |_| -1),
+            metadata: "m".repeat(fields.metadata_bytes),
+            commit_timestamp: now.0,
+            expire_timestamp: retention_ms.map_or(-1, |ms| now.0 + ms),
+            topic_id: retention_ms.map_or(topic_id.0, |_| Uuid::ZERO),
+        };
+        let offsets = vec![CommitOffset {
+            topic: topic.into(),
+            topic_id,
+            partition: PartitionIndex(partition),
+            offset: Offset(value.offset),
+            epoch: LeaderEpoch(leader_epoch),
+            metadata: value.metadata.clone(),
+        }];
+        let Member { group, member, instance, generation } = sender;
+        let key = OffsetCommitKey { group: group.clone(), topic: topic.into(), partition };
+        let commit = Commit { group, member, instance, generation, retention_ms, offsets };
+        let response = match fields.transaction.map(ProducerId) {
+            Some(producer) => {
+                let decision = self.groups.decide_txn_commit(producer, &commit, now);
+                self.append(&decision.records, Some(producer))?;
+                if !decision.records.is_empty() {
+                    self.groups.replay_pending(producer, key.clone(), value.clone(), false);
+                }
+                GroupResponse::Committed(decision.results)
+            }
+            None if fields.is_classic => self.call(GroupRequest::ClassicCommit(commit))?,
+            None => self.call(GroupRequest::Commit(commit))?,
+        };
+        let GroupResponse::Committed(results) = response else { fail!("OffsetCommit gets {response:?}") };
+        let result = *results.first().required()?;
+        let expected = result.is_ok().then_some(GroupRecord::Offset(key, Some(value)));
+        let written = || self.log.history[start..].iter().flat_map(|entry| &entry.record);
+        ensure!(
+            written().eq(&expected),
+            "the log has {:?} instead of {expected:?}",
+            Vec::from_iter(written())
+        );
+        if let Ok(()) | Err(GroupError::OffsetMetadataTooLarge) = result {
+            ensure_eq!(result.is_ok(), fields.metadata_bytes <= METADATA_BYTES_MAX);
+            return Ok(Ok(()));
+        }
+        Ok(result)
+    }
+
+    pub(super) fn write_marker(&mut self, producer: ProducerId, commits: bool) {
+        self.log.append(Header::Marker { producer, commits }, None);
+        self.groups.replay_marker(producer, commits, false);
+    }
+
+    pub(super) fn member_count(&mut self, group: &str) -> Checked<usize> {
+        Ok(if group == GROUP { self.describe()?.members().len() } else { 0 })
+    }
+
+    pub(super) fn delete_offset(&mut self, group: &str, topic: &str, partition: i32) -> Checked {
+        let (start, partitions) = (self.log.end(), vec![(topic.into(), PartitionIndex(partition))]);
+        let response =
+            self.call(GroupRequest::DeleteOffsets(DeleteOffsets { group: group.into(), partitions }))?;
+        let deletes =
+            response == GroupResponse::OffsetsDeleted(Ok(vec![Ok(())])) || self.member_count(group)? == 0;
+        ensure!(
+            !deletes || !self.is_subscribed(group, topic)?,
+            "the offset of a subscribed topic is deleted"
+        );
+        self.check_deletion(start, &|key| deletes && key == (group, topic, partition))
+    }
+
+    pub(super) fn delete_group(&mut self, group: &str) -> Checked {
+        let (start, is_empty) = (self.log.end(), self.member_count(group)? == 0);
+        let response = self.call(GroupRequest::Delete(group.into()))?;
+        let deletes = response != GroupResponse::Deleted(Err(GroupError::NonEmptyGroup));
+        // A classic group without members may still be in a rebalance.
+        let is_rebalancing = matches!(self.describe()?, Described::Classic(it) if it.state != "Empty");
+        ensure!(deletes == is_empty || (is_empty && is_rebalancing), "DeleteGroups gets {response:?}");
+        self.check_deletion(start, &|key| deletes && key.0 == group)
+    }
+
+    pub(super) fn remove_offsets_of_deleted_topics(&mut self) -> Checked {
+        let (start, cluster) = (self.log.end(), self.cluster.clone());
+        let is_deleted =
+            |name: &str, id| cluster.topic(name).is_none_or(|it| ![Uuid::ZERO, it.id.0].contains(&id));
+        let mut topics = self.groups.topics();
+        topics.retain(|(name, id)| is_deleted(name, id.0));
+        self.call(GroupRequest::TopicsDeleted(topics))?;
+        let before = &self.log.history[..start];
+        self.check_deletion(start, &|key| {
+            Stored::read(before, key).values().all(|it| is_deleted(key.1, it.topic_id))
+        })
+    }
+
+    /// Checks that the records from `start` on delete exactly the selected offsets.
+    fn check_deletion(&self, start: usize, is_selected: &dyn Fn(Key) -> bool) -> Checked {
+        for entry in &self.log.history[start..] {
+            if let Some(GroupRecord::Offset(key, _)) = &entry.record {
+                ensure!(is_selected(key_of(key)), "{key:?} is deleted");
+            }
+        }
+        for key in keys().filter(|key| is_selected(*key)) {
+            ensure_eq!(Stored::read(&self.log.history, key).values().next(), None, "{key:?} is not deleted");
+        }
+        Ok(())
+    }
+
+    /// Whether the group's description shows a member that reads the topic.
+    fn is_subscribed(&mut self, group: &str, topic: &str) -> Checked<bool> {
+        let (id, has_topic) =
+            (self.cluster.id(topic), |topics: &[String]| topics.iter().any(|it| it == topic));
+        Ok(group == GROUP
+            && match self.describe()? {
+                Described::Classic(it) => {
+                    it.members.iter().any(|it| has_topic(&decode_subscription(&it.metadata).topics))
+                }
+                Described::Consumer(group) => group.members.iter().any(|it| {
+                    has_topic(&it.topics)
+                        || (group.state == "Stable" && it.target.iter().any(|key| key.topic == id))
+                }),
+                Described::Streams(it) => !it.members.is_empty(),
+                Described::Missing | Described::Share(_) => false,
+            })
+    }
+
+    /// Checks that the offsets that a tick has deleted, from `start` on, have expired (KIP-211).
+    pub(super) fn check_expiry(&mut self, start: usize) -> Checked {
+        for at in start..self.log.end() {
+            let Some(GroupRecord::Offset(key, _)) = self.log.history[at].record.clone() else { continue };
+            ensure!(!self.is_subscribed(&key.group, &key.topic)?, "{key:?} expires while it is subscribed");
+            let before = &self.log.history[..at];
+            let stored = Stored::read(before, key_of(&key));
+            ensure!(!stored.is_pending(), "{key:?} expires during a transaction");
+            let generation = before.iter().rev().find_map(|entry| match &entry.record {
+                Some(GroupRecord::Group(found, value)) if found.group == key.group => Some(value.as_ref()),
+                _ => None,
+            });
+            let emptied =
+                generation.flatten().filter(|it| it.members.is_empty()).map(|it| it.current_state_timestamp);
+            let deadline = self.expiry_time(stored.committed.required()?, emptied.unwrap_or(0));
+            ensure!(deadline <= wall(self.now).0, "{key:?} expires {} ms early", deadline - wall(self.now).0);
+        }
+        Ok(())
+    }
+
+    fn expiry_time(&self, value: &OffsetCommitValue, emptied: i64) -> i64 {
+        match value.expire_timestamp {
+            -1 => value.commit_timestamp.max(emptied) + self.settings.offsets_retention.as_millis() as i64,
+            requested => requested,
+        }
+    }
+
+    /// Checks that no expired offset survives the next scan. No group may ever have had members.
+    pub(super) fn check_next_scan(&mut self) -> Checked {
+        self.skip(self.settings.expiry_check_every)?;
+        for key in keys() {
+            let stored = Stored::read(&self.log.history, key);
+            let is_due = stored.committed.is_some_and(|value| self.expiry_time(value, 0) <= wall(self.now).0);
+            ensure!(!is_due || stored.is_pending(), "{key:?} does not expire");
+        }
+        Ok(())
+    }
+
+    /// Checks OffsetFetch. With `RequireStable`, it returns the latest offsets once they are committed.
+    /// Otherwise it returns the committed ones at once, unless an earlier coordinator may have exposed
+    /// others.
+    pub(super) fn check_fetches(&mut self) -> Checked {
+        let log = &self.log;
+        let inherited = &log.history[log.high_watermark.min(log.inherited)..log.inherited];
+        for group in GROUPS {
+            let keys = || keys().filter(|key| key.0 == group);
+            let at = |end| Vec::from_iter(keys().map(|key| (key, Stored::read(&log.history[..end], key))));
+            let (latest, committed, exposed) =
+                (at(log.end()), at(log.committed), at(log.committed.max(log.inherited)));
+            let may_wait = inherited.iter().any(|entry| match &entry.record {
+                Some(GroupRecord::Offset(key, _)) => key.group == group,
+                other => other.is_none(),
+            });
+            for (stable, names_topics) in [(true, true), (false, true), (false, false)] {
+                let id = |topic| if names_topics { self.cluster.id(topic) } else { TopicId::default() };
+                let named =
+                    |topic| (String::from(topic), id(topic), (0..PARTITIONS).map(PartitionIndex).collect());
+                let topics = names_topics.then(|| TOPICS.map(named).into());
+                let fetch = FetchOffsets { group: group.into(), member: None, topics, stable };
+                let OutgoingResponse { when, answer, .. } =
+                    read(&mut self.groups, GroupRequest::Fetch(fetch), self.now)?;
+                let GroupResponse::Offsets(Ok(offsets)) = answer else {
+                    fail!("OffsetFetch gets {answer:?}")
+                };
+                let waits = when == When::Committed;
+                ensure!(waits == stable || (waits && may_wait), "OffsetFetch responds {when:?}");
+                let unstable = self.groups.unstable(group, &offsets);
+                let models = if waits { [&latest[..], &[]] } else { [&committed[..], &exposed] };
+                for (key @ (_, topic, partition), stored) in models.into_iter().flatten() {
+                    let partitions = offsets.iter().filter(|it| it.0 == *topic).flat_map(|it| &it.1);
+                    let found = partitions.filter(|it| it.0.0 == *partition).find_map(|it| it.1.as_ref());
+                    let expected = stored.committed.filter(|it| {
+                        it.topic_id == Uuid::ZERO || [Uuid::ZERO, it.topic_id].contains(&id(topic).0)
+                    });
+                    ensure_eq!(
+                        found.map(|it| (it.offset.0, it.epoch.0, &it.metadata, it.topic_id.0)),
+                        expected.map(|it| (it.offset, it.leader_epoch, &it.metadata, it.topic_id)),
+                        "OffsetFetch returns a wrong offset for {key:?}"
+                    );
+                    let is_unstable = unstable.iter().any(|it| it.0 == *topic && it.1.0 == *partition);
+                    ensure!(!stable || is_unstable == stored.is_pending(), "{key:?} has {stored:?}");
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,56 @@
+//! Offsets without members: plain commits, transactions, deletions and expiry interleave with compaction and
+//! failovers.
+
+use super::broker::{Broker, BrokerConfig};
+use super::events::Event;
+use crate::check::{Checked, Required};
+use crate::driver::{Kinds, Machine};
+use coordinator::Member;
+use proptest::prelude::*;
+
+pub(crate) struct Standalone(Broker);
+
+impl Machine for Standalone {
+    type Setup = BrokerConfig;
+    type Operation = Event;
+
+    fn setup() -> BoxedStrategy<BrokerConfig> {
+        BrokerConfig::strategy()
+    }
+
+    fn operations() -> Kinds<Event> {
+        Event::kinds(24)
+    }
+
+    fn create(config: BrokerConfig) -> Checked<Self> {
+        Broker::new(config).map(Standalone)
+    }
+
+    fn apply(&mut self, event: Event) -> Checked {
+        match event {
+            Event::Commit(group, fields) => {
+                let sender =
+                    Member { group: group.into(), member: String::new(), instance: None, generation: -1 };
+                self.0.commit(sender, fields)?.required()
+            }
+            Event::Log(crate::log::LogEvent::LoseTail { .. }) => {
+                self.0.apply(event)?;
+                self.0.check_fetches()
+            }
+            _ => self.0.apply(event),
+        }
+    }
+
+    fn audit(&mut self) -> Checked {
+        self.0.audit()
+    }
+
+    fn finish(&mut self) -> Checked {
+        self.0.check_next_scan()?;
+        self.0.finish()
+    }
+
+    fn effects(&self) -> String {
+        self.0.effects()
+    }
+}

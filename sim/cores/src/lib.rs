@@ -1,0 +1,92 @@
+//! Simulates each pure core alone, as a proptest state machine with a reference model.
+//!
+//! There is no network, disk or executor: a machine calls its core directly, and the log is a vector.
+//! Reloads, compaction, the loss of uncommitted records and skipped time are operations like the requests.
+
+#[macro_use]
+mod check;
+#[macro_use]
+mod driver;
+
+mod controller;
+mod groups;
+mod log;
+mod raft;
+mod registry;
+mod replica;
+mod share_partition;
+mod share_state;
+mod transactions;
+
+use driver::Plan;
+
+/// The number of operations between two audits in [`run`].
+const AUDIT_INTERVAL: usize = 128;
+
+struct Core {
+    name: &'static str,
+    /// The number of operations that take about 0.1 CPU seconds.
+    operations: u64,
+    run: fn(Plan) -> CoreRun,
+}
+
+macro_rules! cores {
+    ($($name:literal: $machine:ty, $operations:literal;)+) => {
+        /// The names that [`run`] accepts.
+        pub const NAMES: &[&str] = &[$($name),+];
+
+        const CORES: &[Core] =
+            &[$(Core { name: $name, operations: $operations, run: driver::run::<$machine> }),+];
+    };
+}
+
+cores! {
+    "classic_groups": groups::classic::ClassicGroup, 30_000;
+    "consumer_groups": groups::consumer::ConsumerGroup, 10_000;
+    "share_groups": groups::share::ShareGroup, 12_000;
+    "streams_groups": groups::streams::StreamsGroup, 9_000;
+    "group_requests": groups::arbitrary::ArbitraryRequests, 12_000;
+    "offsets": groups::standalone::Standalone, 25_000;
+    "share_partition": share_partition::Model, 50_000;
+    "share_state": share_state::ShareCoordinator, 80_000;
+    "transactions": transactions::TransactionCoordinator, 60_000;
+    "registry": registry::SchemaRegistry, 4_000;
+    "controller": controller::Node, 10_000;
+    "raft": raft::Cluster, 40_000;
+    "replica": replica::Cluster, 250_000;
+}
+
+/// The result of one seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CoreRun {
+    /// The number of drawn operations that were applied, without those of shrinking and of the final checks.
+    pub operations: u64,
+    /// The check that failed, followed by lines with the setup and the shrunk operations.
+    pub failure: Option<String>,
+}
+
+/// Runs the cases of one seed, until one fails. The result depends only on the arguments.
+///
+/// # Panics
+///
+/// If `name` is not in [`NAMES`].
+pub fn run(name: &str, seed: u64) -> CoreRun {
+    let core = find(name);
+    (core.run)(Plan::new(seed, core.operations, AUDIT_INTERVAL))
+}
+
+/// Like [`run`], and passes each setup and operation to `line` before it is applied. This shows the cause of
+/// a panic that aborts the process.
+pub fn trace(name: &str, seed: u64, line: &mut dyn FnMut(&str)) -> CoreRun {
+    let core = find(name);
+    (core.run)(Plan { trace: Some(line), ..Plan::new(seed, core.operations, AUDIT_INTERVAL) })
+}
+
+fn find(name: &str) -> &'static Core {
+    CORES.iter().find(|core| core.name == name).unwrap_or_else(|| panic!("no core is named {name:?}"))
+}
+
+#[cfg(test)]
+#[path = "lib_test.rs"]
+mod tests;

@@ -1,0 +1,298 @@
+//! Compares a share-partition with a model of single offsets, through failed writes and new leaders.
+
+use crate::check::Checked;
+use crate::driver::{Kinds, Machine};
+use coordinator::share_partition::*;
+use coordinator::share_state::{StateBatch, combine};
+use model::Instant;
+use model::time::Duration;
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    limits: Limits,
+    log: Vec<LogBatch>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Step {
+    Fetch {
+        member: u8,
+        demand: Demand,
+        batches: usize,
+    },
+    /// Acknowledges offsets, counted from the member's first.
+    Acknowledge {
+        member: u8,
+        skip: i64,
+        more: i64,
+        kind: AcknowledgeType,
+    },
+    Close(u8),
+    Wait(u64),
+    Write {
+        is_stored: bool,
+        is_confirmed: bool,
+    },
+    NewLeader,
+    /// The response with the last acquisition is not sent.
+    Withdraw,
+    /// The response with the last acquisition is sent now.
+    RestartLocks,
+    /// Retention deletes this many more offsets.
+    DeleteRecords(i64),
+    /// The lock duration changes to this many seconds.
+    LockDuration(u64),
+}
+
+fn steps() -> Kinds<Step> {
+    kinds![
+        6 => (0..3u8, 1..9i64, any::<bool>(), 1..5usize).prop_map(|(member, records, whole, batches)| {
+            Step::Fetch { member, demand: Demand { records, whole_batches: whole }, batches }
+        }),
+        8 => (0..3u8, 0..2i64, 0..4i64, select(&AcknowledgeType::ALL[..]))
+            .prop_map(|(member, skip, more, kind)| Step::Acknowledge { member, skip, more, kind }),
+        1 => (0..3u8).prop_map(Step::Close),
+        2 => (1..8u64).prop_map(Step::Wait),
+        4 => (0..4).prop_map(|outcome| Step::Write { is_stored: outcome > 0, is_confirmed: outcome > 1 }),
+        1 => Just(Step::NewLeader),
+        1 => Just(Step::Withdraw),
+        1 => Just(Step::RestartLocks),
+        1 => (1..4i64).prop_map(Step::DeleteRecords),
+        1 => (1..20u64).prop_map(Step::LockDuration),
+    ]
+}
+
+/// A log with gaps and batches that are not deliverable.
+fn log() -> impl Strategy<Value = Vec<LogBatch>> {
+    vec((prop_oneof![4 => Just(0i64), 1 => 1..20i64], 0..6i64, prop::bool::weighted(0.8)), 1..60).prop_map(
+        |all| {
+            let mut next = 0;
+            let batch = |(gap, more, is_deliverable)| {
+                let first = next + gap;
+                next = first + more + 1;
+                LogBatch { first, last: first + more, is_deliverable }
+            };
+            all.into_iter().map(batch).collect()
+        },
+    )
+}
+
+pub(crate) struct Model {
+    limits: Limits,
+    /// The last acquisition, and its member.
+    acquired: (u8, Vec<Acquired>),
+    log: Vec<LogBatch>,
+    partition: SharePartition,
+    now: Instant,
+    log_start: i64,
+    stored: (i64, Vec<StateBatch>),
+    locks: BTreeMap<i64, (u8, Instant)>,
+    /// Each offset's last delivery count at this leader.
+    deliveries: BTreeMap<i64, i16>,
+    /// Offsets that this leader must not deliver.
+    complete: BTreeSet<i64>,
+    /// Offsets that no leader may deliver.
+    confirmed: BTreeSet<i64>,
+    /// Offsets that any leader has completed, and that therefore need no further delivery.
+    ever_complete: BTreeSet<i64>,
+}
+
+impl Model {
+    fn fetch(&mut self, member: u8, demand: Demand, batches: usize) -> Checked {
+        let Some(from) = self.partition.next_fetch_offset(&self.limits) else { return Ok(()) };
+        let read: Vec<_> =
+            self.log.iter().filter(|batch| batch.last >= from).take(batches).copied().collect();
+        let acquired =
+            self.partition.acquire(&member.to_string().into(), &read, demand, &self.limits, self.now);
+        let count: i64 = acquired.iter().map(|it| it.last - it.first + 1).sum();
+        ensure!(demand.whole_batches || count <= demand.records);
+        let start = self.partition.summary().start_offset;
+        self.acquired = (member, acquired.clone());
+        for it in acquired {
+            for offset in it.first..=it.last {
+                ensure!(
+                    read.iter()
+                        .any(|batch| batch.is_deliverable && (batch.first..=batch.last).contains(&offset))
+                );
+                ensure!(!self.complete.contains(&offset), "{offset} is delivered after its completion");
+                let before = self.locks.insert(offset, (member, self.now + self.limits.lock_duration));
+                ensure_eq!(before, None, "two members hold {offset}");
+                let before = self.deliveries.insert(offset, it.deliveries);
+                ensure!(before.is_none_or(|before| before + 1 == it.deliveries));
+                ensure!(it.deliveries <= self.limits.deliveries_max);
+                ensure!(offset >= self.log_start && offset < start + self.limits.in_flight_max + 5);
+            }
+        }
+        Ok(())
+    }
+
+    fn acknowledge(&mut self, member: u8, it: Acknowledgement) -> Checked {
+        let offsets = it.first.max(self.partition.summary().start_offset)..=it.last;
+        let holds =
+            offsets.clone().all(|offset| self.locks.get(&offset).is_some_and(|lock| lock.0 == member));
+        let holds =
+            holds && (offsets.is_empty() || it.kind != AcknowledgeType::Renew || self.limits.may_renew);
+        let result = self.partition.acknowledge(&member.to_string(), &[it], &self.limits, self.now);
+        ensure_eq!(result.is_ok(), holds, "{it:?}: {result:?}");
+        for offset in offsets.filter(|_| holds) {
+            match it.kind {
+                AcknowledgeType::Renew => {
+                    self.locks.insert(offset, (member, self.now + self.limits.lock_duration));
+                }
+                kind => self.unlock(offset, kind != AcknowledgeType::Release),
+            }
+        }
+        Ok(())
+    }
+
+    fn unlock(&mut self, offset: i64, completes: bool) {
+        self.locks.remove(&offset);
+        if completes || self.deliveries[&offset] == self.limits.deliveries_max {
+            self.complete.insert(offset);
+            self.ever_complete.insert(offset);
+        }
+    }
+
+    fn release_where(&mut self, ends: impl Fn(u8, Instant) -> bool) {
+        for (offset, _) in self.locks.clone().into_iter().filter(|(_, lock)| ends(lock.0, lock.1)) {
+            self.unlock(offset, false);
+        }
+    }
+
+    fn log_end(&self) -> i64 {
+        self.log.last().map_or(0, |batch| batch.last + 1)
+    }
+
+    fn run(&mut self, step: Step) -> Checked {
+        match step {
+            Step::Fetch { member, demand, batches } => self.fetch(member, demand, batches)?,
+            Step::Acknowledge { member, skip, more, kind } => {
+                let first = self.locks.iter().find(|(_, lock)| lock.0 == member).map_or(0, |it| *it.0) + skip;
+                self.acknowledge(member, Acknowledgement { first, last: first + more, kind })?;
+            }
+            Step::Close(member) => {
+                self.partition.release_member(&member.to_string(), &self.limits);
+                self.release_where(|holder, _| holder == member);
+            }
+            Step::Wait(seconds) => {
+                let now = self.now + Duration::from_secs(seconds);
+                self.now = now;
+                if self.partition.next_deadline().is_some_and(|deadline| deadline <= now) {
+                    self.partition.expire_locks(now, &self.limits);
+                }
+                self.release_where(|_, until| until <= now);
+            }
+            Step::Withdraw | Step::RestartLocks => {
+                let (member, acquired) = std::mem::take(&mut self.acquired);
+                let withdraws = matches!(step, Step::Withdraw);
+                match withdraws {
+                    true => self.partition.withdraw(&member.to_string(), &acquired),
+                    false => {
+                        self.partition.restart_locks(&member.to_string(), &acquired, &self.limits, self.now)
+                    }
+                }
+                for offset in acquired.iter().flat_map(|it| it.first..=it.last) {
+                    if !withdraws {
+                        self.locks
+                            .entry(offset)
+                            .and_modify(|lock| lock.1 = self.now + self.limits.lock_duration);
+                    } else if self.locks.remove(&offset).is_some() {
+                        self.deliveries.entry(offset).and_modify(|count| *count -= 1);
+                    }
+                }
+            }
+            Step::DeleteRecords(count) => {
+                self.log_start = self.log_end().min(self.log_start + count);
+                self.partition.skip_to(self.log_start);
+                self.locks = self.locks.split_off(&self.log_start);
+            }
+            Step::LockDuration(seconds) => self.limits.lock_duration = Duration::from_secs(seconds),
+            Step::Write { .. } if !self.partition.has_changes() => self.confirmed.clone_from(&self.complete),
+            Step::Write { is_stored, is_confirmed } => {
+                let changes = self.partition.take_changes();
+                if is_stored {
+                    let batches = self.stored.1.iter().chain(&changes.batches).copied();
+                    self.stored = (changes.start_offset, combine(batches, changes.start_offset));
+                }
+                match is_confirmed {
+                    true => self.confirmed.clone_from(&self.complete),
+                    false => self.partition.write_failed(changes),
+                }
+            }
+            Step::NewLeader => {
+                self.partition = SharePartition::new(self.stored.0, &self.stored.1);
+                self.partition.skip_to(self.log_start);
+                (self.locks, self.deliveries, self.acquired) = Default::default();
+                self.complete = self.confirmed.clone();
+            }
+        }
+        ensure_eq!(self.partition.summary().acquired, self.locks.len() as i64);
+        Ok(())
+    }
+}
+
+impl Machine for Model {
+    type Setup = Setup;
+    type Operation = Step;
+
+    fn setup() -> BoxedStrategy<Setup> {
+        let limits = (1..20u64, 2..7i16, 1..30i64, prop::bool::weighted(0.8)).prop_map(
+            |(seconds, deliveries_max, in_flight_max, may_renew)| Limits {
+                lock_duration: Duration::from_secs(seconds),
+                deliveries_max,
+                in_flight_max,
+                may_renew,
+            },
+        );
+        (limits, log()).prop_map(|(limits, log)| Setup { limits, log }).boxed()
+    }
+
+    fn operations() -> Kinds<Step> {
+        steps()
+    }
+
+    fn create(Setup { limits, log }: Setup) -> Checked<Model> {
+        let (acquired, stored, locks, deliveries, complete, confirmed, ever_complete) = Default::default();
+        Ok(Model {
+            limits,
+            acquired,
+            log,
+            partition: SharePartition::new(0, &[]),
+            now: Instant(0),
+            log_start: 0,
+            stored,
+            locks,
+            deliveries,
+            complete,
+            confirmed,
+            ever_complete,
+        })
+    }
+
+    fn apply(&mut self, step: Step) -> Checked {
+        self.run(step)
+    }
+
+    fn finish(&mut self) -> Checked {
+        self.run(Step::Wait(20))?;
+        for _ in self.partition.summary().start_offset..self.log_end() {
+            self.fetch(0, Demand { records: 5, whole_batches: false }, 2)?;
+            for first in self.locks.clone().into_keys() {
+                self.acknowledge(0, Acknowledgement { first, last: first, kind: AcknowledgeType::Accept })?;
+            }
+        }
+        for offset in self.log.iter().filter(|batch| batch.is_deliverable).flat_map(|it| it.first..=it.last) {
+            ensure!(offset < self.log_start || self.ever_complete.contains(&offset), "{offset} is lost");
+        }
+        ensure_eq!(self.partition.summary().start_offset, self.log_end());
+        Ok(())
+    }
+
+    fn effects(&self) -> String {
+        format!("{:?}", (&self.partition, self.limits))
+    }
+}
