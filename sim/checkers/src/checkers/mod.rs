@@ -34,6 +34,8 @@ pub mod transactions;
 pub use audits::Audited;
 pub use context::{Context, TopicPartition};
 pub use durability::recovered::{InconsistentFile, Replayed};
+#[doc(hidden)]
+pub use liveness::Attempt;
 pub use liveness::Finding;
 pub use liveness::isolation::Probed;
 pub use log::sequences::Sequenced;
@@ -223,6 +225,13 @@ impl Report {
     /// Counts an evaluation of a rule. Call it after all exemptions, where a wrong result would be reported.
     pub fn evaluated(&mut self, rule: Rule) {
         self.evaluated.push(rule.name());
+    }
+
+    /// Counts an evaluation of a rule if the observation could violate it.
+    pub(crate) fn evaluated_if(&mut self, applies: bool, rule: Rule) {
+        if applies {
+            self.evaluated(rule);
+        }
     }
 
     /// Labels the pending violations with the checker that has just run.

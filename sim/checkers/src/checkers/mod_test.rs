@@ -7,7 +7,7 @@ use std::path::Path;
 fn checkers_that_match_events_receive_them() {
     let budget = Usage { memory_bytes: 1, descriptors: 1, tasks: 1, disk_bytes: 1 };
     let all = Checkers::of_simulation(&Expected { budget, voters: 3, calm: true, sound: true });
-    for RegisteredChecker { checker, wants_events: heeds_events } in all.checkers {
+    for RegisteredChecker { checker, wants_events: heeds_events, .. } in all.checkers {
         let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/checkers")).unwrap();
         let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{}.rs", checker.name())));
         let file = files.find(|file| file.exists()).expect("each checker has a file of its name");

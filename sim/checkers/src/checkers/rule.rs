@@ -37,3 +37,7 @@ pub struct RuleCount {
     /// The number of evaluations.
     pub count: u64,
 }
+
+#[cfg(test)]
+#[path = "rule_test.rs"]
+mod tests;

@@ -14,7 +14,7 @@ use crate::workload::majority::{self, Demands, Scope};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use runtime::Task;
-use sim_checkers::checkers::Finding;
+use sim_checkers::checkers::{Attempt, Finding};
 use sim_checkers::oracle::metadata::DIR as METADATA_DIR;
 use sim_runtime::runtime::SimTask;
 use sim_scenario::ports::CONTROLLER_PORT;
@@ -153,6 +153,7 @@ impl Run {
         let deadline = world.now_nanos() + for_ms * 1_000_000;
         self.world.spawn(async move {
             let Some(epoch) = recorder.quorum_leadership(broker) else { return };
+            recorder.attempted(Attempt::Resignation);
             while recorder.quorum_leadership(broker) == Some(epoch) {
                 if world.now_nanos() > deadline {
                     return recorder.found(&Finding::StillLeads { broker, epoch, for_ms });

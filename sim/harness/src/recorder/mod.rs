@@ -21,7 +21,7 @@ use sim_checkers::checkers::quorum::voter_files::VoterFiles;
 use sim_checkers::checkers::registry;
 use sim_checkers::checkers::transactions::Observed;
 use sim_checkers::checkers::{
-    Audited, Checkers, Finding, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
+    Attempt, Audited, Checkers, Finding, InconsistentFile, Metadata, Probed, Seen, Stored, Usage, Violation,
 };
 use sim_checkers::history::{Call, Entry, Note, Step};
 use sim_checkers::oracle::data_dir::Replay;
@@ -297,6 +297,12 @@ impl Recorder {
     /// Reports that a phase failed or timed out.
     pub fn stuck(&self, what: &str) {
         self.observe(&Seen::Stuck { what });
+    }
+
+    /// Reports that the harness starts a test of the liveness phase.
+    pub(crate) fn attempted(&self, attempt: Attempt) {
+        let (began, what) = (self.world.now_nanos(), Observation::Liveness(attempt));
+        self.audited(&Audited { client: "harness", began, what });
     }
 
     /// Reports what the harness found in the liveness phase.

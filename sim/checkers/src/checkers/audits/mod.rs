@@ -54,6 +54,8 @@ pub enum Observation {
     OffsetFetched { group: String, found: bool },
     /// The harness asked a broker to shut down while all others were running.
     ShutdownRequested(i32),
+    /// The harness has started a test of the liveness phase.
+    Liveness(super::Attempt),
     /// The harness has cut the link from this voter to the quorum leader, or with `None` restored it.
     LinkCut(Option<i32>),
     /// The quorum leader lost its leadership while only this voter could not reach it.

@@ -15,9 +15,19 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::read_back::ReadBack;
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
+
+const RECORDS: Rule = Rule::new(
+    "records",
+    "An acknowledged record is present at its offset in every read-back. Compaction keeps each key's last \
+     record.",
+);
+const CREATED_TOPICS: Rule =
+    Rule::new("created_topics", "A topic has the partitions whose creation was acknowledged.");
+const DELETED_TOPICS: Rule =
+    Rule::new("deleted_topics", "A topic whose deletion was acknowledged is not listed.");
 
 /// The state of the `acked_durable` checker.
 #[derive(Default)]
@@ -42,6 +52,10 @@ impl Checker for AckedDurable {
 
     fn invariant(&self) -> &'static str {
         "I1"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[RECORDS, CREATED_TOPICS, DELETED_TOPICS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -123,10 +137,12 @@ fn changed_topic(call: &Call) -> Option<&str> {
 
 impl AckedDurable {
     fn check_topics(&self, topics: &[(String, i32)], report: &mut Report) {
+        report.evaluated_if(!self.deleted.is_empty(), DELETED_TOPICS);
         for (name, _) in topics.iter().filter(|(name, _)| self.deleted.contains(name)) {
             report.violation(format!("topic {name} was deleted but is still listed"));
         }
         for (name, partitions) in &self.created {
+            report.evaluated(CREATED_TOPICS);
             let found = topics.iter().find(|(listed, _)| listed == name).map(|(_, partitions)| *partitions);
             if found != Some(*partitions) {
                 report.violation(format!(
@@ -161,6 +177,10 @@ impl AckedDurable {
                     && (value.tombstone().is_some()
                         || last().is_some_and(|last| offset.is_none_or(|offset| offset < *last)))
             };
+            report.evaluated_if(
+                acked.values().any(|(offset, era)| *era == current_era && !may_be_deleted(*offset)),
+                RECORDS,
+            );
             let lost: Vec<_> = acked
                 .iter()
                 .filter(|(_, (offset, era))| *era == current_era && !may_be_deleted(*offset))

@@ -6,11 +6,16 @@
 //! moment. It trusts the broker's events; `acked_durable` catches a broker whose events are wrong.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{Offset, PartitionKey};
 use runtime::{Acks, Event};
 use std::collections::{BTreeMap, BTreeSet};
+
+const FSYNCED: Rule = Rule::new(
+    "fsynced",
+    "In a durable topic, a leader commits and acknowledges only records that it has fsynced.",
+);
 
 /// The state of the `acked_synced` checker.
 #[derive(Default)]
@@ -30,6 +35,10 @@ impl Checker for AckedSynced {
 
     fn invariant(&self) -> &'static str {
         "I1"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[FSYNCED]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -69,6 +78,8 @@ impl AckedSynced {
             _ => return,
         };
         let synced = self.synced.get(&(broker, partition)).copied().unwrap_or_default();
+        let is_durable = context.durable_by_id(partition);
+        report.evaluated_if(is_durable == Some(true), FSYNCED);
         if end > synced {
             let text = || {
                 let name = context.name(partition);
@@ -77,7 +88,7 @@ impl AckedSynced {
                      it started"
                 )
             };
-            match context.durable_by_id(partition) {
+            match is_durable {
                 Some(true) => report.violation(text()),
                 Some(false) => {}
                 None => {
@@ -85,7 +96,7 @@ impl AckedSynced {
                 }
             }
         }
-        if let Some(true) = context.durable_by_id(partition)
+        if is_durable == Some(true)
             && let Some(text) = self.pending.remove(&partition)
         {
             report.violation(text);

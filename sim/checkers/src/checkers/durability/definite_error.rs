@@ -7,10 +7,16 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
-use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
+use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply, Value};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const NO_EFFECT: Rule = Rule::new(
+    "no_effect",
+    "A record that got a definite error is never read. A late duplicate of a stored batch is not rejected \
+     as out of order.",
+);
 
 /// The state of the `definite_error` checker.
 #[derive(Default)]
@@ -43,6 +49,10 @@ impl Checker for DefiniteError {
         "I22"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[NO_EFFECT]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
@@ -61,6 +71,7 @@ impl Checker for DefiniteError {
             Seen::Done(operation, Outcome::Fail(_)) if self.is_retry_after_reopen(operation) => {}
             Seen::Done(operation, Outcome::Fail(error)) => {
                 for value in operation.values() {
+                    report.evaluated(NO_EFFECT);
                     if self.read.get(*value).is_some() {
                         report.violation(format!("{value} was rejected ({error}) after it had been read"));
                     }

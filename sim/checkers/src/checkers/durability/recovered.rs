@@ -7,11 +7,20 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::{Batch, Checker, Report, Seen, Sequenced};
+use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::history::Note;
 use model::{LogEnd, Offset, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const OFFSETS: Rule = Rule::new(
+    "offsets",
+    "A recovered log has the start and the end that its files have. A new topic's logs are empty.",
+);
+const DERIVED_FILES: Rule = Rule::new(
+    "derived_files",
+    "After a clean shutdown, indexes, checkpoints and producer snapshots match the segments.",
+);
 
 /// The result of replaying a partition's segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,6 +62,10 @@ impl Checker for Recovered {
         "I19"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[OFFSETS, DERIVED_FILES]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::DiskLied { broker }) => _ = self.lying_disks.insert(*broker),
@@ -65,6 +78,7 @@ impl Checker for Recovered {
                 // With nothing on disk, the log is new. Each log is opened once per start.
                 let new = (*partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
                 let Some(expected) = self.expected.remove(&(*broker, *partition)).or(new) else { return };
+                report.evaluated(OFFSETS);
                 if expected != (*start, *end) {
                     report.violation(format!(
                         "{}: broker {broker} recovered {start}..{end} (clean: {clean}), but the disk \
@@ -79,6 +93,7 @@ impl Checker for Recovered {
                 self.expected.remove(&(*broker, *partition));
             }
             Seen::Scrubbed { broker, rubbish: inconsistent } => {
+                report.evaluated(DERIVED_FILES);
                 for InconsistentFile { path, why } in *inconsistent {
                     report.violation(format!("broker {broker}: {path}: {why}"));
                 }

@@ -5,8 +5,11 @@
 //! which errors a broker has seen.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use runtime::{Event, OfflineReason};
+
+const NO_FAILURE: Rule =
+    Rule::new("no_failure", "A log directory fails only if its disk failed. A full disk is not a failure.");
 
 /// The state of the `sound_disks` checker.
 pub struct SoundDisks {
@@ -30,7 +33,15 @@ impl Checker for SoundDisks {
         "I27"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[NO_FAILURE]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        report.evaluated_if(
+            self.sound && matches!(seen, Seen::Event { event: Event::Started { .. }, .. }),
+            NO_FAILURE,
+        );
         let Seen::Event { broker, event: Event::Fenced(why) } = seen else { return };
         if self.sound && !matches!(why, OfflineReason::MetadataFailed | OfflineReason::Displaced) {
             report.violation(format!(

@@ -5,12 +5,19 @@
 //! has a healthy broker: that broker no longer fetches from it. As in Kafka, it may acknowledge if its whole
 //! ISR is cut off with it, and it may go on serving reads and acks=1.
 
+use super::Attempt;
 use super::Finding;
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, PartitionKey};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const RESIGNATION: Rule = Rule::new("resignation", "A quorum leader that no majority reaches resigns.");
+const NO_ACKNOWLEDGEMENT: Rule = Rule::new(
+    "no_acknowledgement",
+    "A fenced leader or coordinator acknowledges nothing that needs a healthy ISR member.",
+);
 
 /// The state of the `cut_off` checker.
 #[derive(Default)]
@@ -28,7 +35,13 @@ impl Checker for CutOff {
         "I32"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[RESIGNATION, NO_ACKNOWLEDGEMENT]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        report.evaluated_if(Attempt::Resignation.is(seen), RESIGNATION);
+        report.evaluated_if(Attempt::FencedWrite.is(seen), NO_ACKNOWLEDGEMENT);
         match seen {
             Seen::Event { broker, event: Event::InSync { partition, members, .. } } => {
                 self.in_sync.insert((*broker, *partition), members.clone());

@@ -1,5 +1,7 @@
 //! What the harness reports to the checkers from the liveness phase.
 
+use crate::checkers::audits::Observation;
+use crate::checkers::{Audited, Seen};
 use model::{LeaderEpoch, PartitionKey};
 
 /// An observation of the liveness phase, in which a minority of the brokers is faulty.
@@ -34,4 +36,22 @@ pub enum Finding<'a> {
         /// The healthy brokers.
         healthy: &'a [i32],
     },
+}
+
+/// A test that the harness starts in the liveness phase. Only a failure leads to a [`Finding`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Attempt {
+    /// It requires progress of the healthy brokers.
+    Progress,
+    /// It waits for a quorum leader to resign.
+    Resignation,
+    /// It sends a write to a fenced broker.
+    FencedWrite,
+}
+
+impl Attempt {
+    pub(super) fn is(self, seen: &Seen<'_>) -> bool {
+        matches!(seen, Seen::Audited(Audited { what: Observation::Liveness(it), .. }) if *it == self)
+    }
 }

@@ -3,7 +3,10 @@
 //! Only probes report their latency. Scenarios have probes only where no fault can delay a request.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+
+const LATENCY: Rule =
+    Rule::new("latency", "A healthy client is served within its latency limit beside stalled connections.");
 
 /// One request of a probe.
 #[derive(Clone, Copy, Debug)]
@@ -32,8 +35,13 @@ impl Checker for Isolation {
         "I30"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[LATENCY]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::Probed(Probed { client, request, took_ms, limit_ms, served }) = seen else { return };
+        report.evaluated(LATENCY);
         if !served {
             report.violation(format!("{request} from {client} failed after {took_ms} ms"));
         } else if took_ms > limit_ms {

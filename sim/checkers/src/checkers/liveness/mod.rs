@@ -7,4 +7,4 @@ pub(crate) mod isolation;
 pub(crate) mod majority_progress;
 pub(crate) mod quiet;
 
-pub use finding::Finding;
+pub use finding::{Attempt, Finding};

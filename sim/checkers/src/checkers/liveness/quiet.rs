@@ -4,7 +4,14 @@
 //! This checker reports the steps that timed out.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::history::Note;
+
+const RECOVERY: Rule = Rule::new(
+    "recovery",
+    "After the faults have healed, all brokers are available, groups have assigned their partitions, and \
+     operations succeed within the scenario's time limit.",
+);
 
 /// The state of the `quiet` checker.
 pub struct Quiet;
@@ -18,7 +25,12 @@ impl Checker for Quiet {
         "I23"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[RECOVERY]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        report.evaluated_if(matches!(seen, Seen::Note(Note::ReadAll { .. })), RECOVERY);
         if let Seen::Stuck { what } = seen {
             report.violation(*what);
         }

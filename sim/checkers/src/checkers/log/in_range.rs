@@ -5,10 +5,13 @@
 //! records may have been deleted or lost since.
 
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
+
+const COMMITTED_OFFSET: Rule =
+    Rule::new("committed_offset", "A committed offset is not reported as out of range.");
 
 /// The state of the `in_range` checker.
 #[derive(Default)]
@@ -30,6 +33,10 @@ impl Checker for InRange {
         "I21"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED_OFFSET]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => match &operation.call {
@@ -39,6 +46,7 @@ impl Checker for InRange {
                 Call::Fetch { topic, partition, from } if !self.deleted.contains(topic) => {
                     let committed = self.committed.get(&(topic.clone(), *partition));
                     if committed.is_some_and(|(era, end)| *era == operation.era && from <= end) {
+                        report.evaluated(COMMITTED_OFFSET);
                         self.within.insert(operation.id);
                     }
                 }

@@ -6,9 +6,14 @@
 //! written.
 
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply, Value};
 use std::collections::BTreeMap;
+
+const DIVERGENCE: Rule = Rule::new(
+    "divergence",
+    "A consumer that sends leader epochs never continues in a diverged log without an error (KIP-320).",
+);
 
 /// A record and its offset.
 type Record = (i64, Value);
@@ -37,6 +42,10 @@ impl Checker for OneLog {
 
     fn invariant(&self) -> &'static str {
         "I21"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[DIVERGENCE]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
@@ -84,6 +93,7 @@ impl OneLog {
             for PollBoundary { client, before, after } in
                 boundaries.filter(|boundary| is_present(boundary.after))
             {
+                report.evaluated(DIVERGENCE);
                 if let Some(other) = found.get(&before.0).filter(|other| **other != before.1) {
                     report.violation(format!(
                         "{topic}-{partition}: {client} read {} at offset {} and continued with {} at \

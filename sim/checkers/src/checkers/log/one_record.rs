@@ -7,9 +7,12 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::{ByValue, Dense};
-use crate::checkers::{Checker, Operation, Outcome, Report, Seen};
+use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply, Value};
 use std::collections::BTreeMap;
+
+const SENT: Rule = Rule::new("sent", "A producer sent every record that is read.");
+const UNCHANGED: Rule = Rule::new("unchanged", "An offset always holds the same record.");
 
 /// The value observed at an offset.
 struct Known {
@@ -36,6 +39,10 @@ impl Checker for OneRecord {
         "I2"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SENT, UNCHANGED]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
@@ -50,6 +57,7 @@ impl Checker for OneRecord {
                     self.check_records(place, acked, "acknowledged", operation, context, report);
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
+                    report.evaluated_if(!records.is_empty(), SENT);
                     for (offset, value) in records {
                         if self.sent.get(*value).is_none() {
                             report.violation(format!(
@@ -93,6 +101,7 @@ impl OneRecord {
                 all.insert(offset as u64, Known { value, era, earlier: None });
                 continue;
             };
+            report.evaluated_if(known.era == era, UNCHANGED);
             let is_old_value =
                 if known.era == era { known.earlier == Some(value) } else { known.value == value };
             // The lost value can be identified only if it was observed before the loss.

@@ -6,9 +6,12 @@
 //! may be at any offset, because a broker may read a closed connection's bytes late.
 
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
+
+const SEND_ORDER: Rule =
+    Rule::new("send_order", "A producer's acknowledged records are stored in send order.");
 
 /// For one producer and partition: the base offset of each acknowledged batch, by its first counter.
 type Sends = BTreeMap<u64, Sent>;
@@ -34,6 +37,10 @@ impl Checker for Order {
         "I4"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SEND_ORDER]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(Reply::Produced { base })) = seen else { return };
         let Call::Produce { topic, partition, values, .. } = &operation.call else { return };
@@ -50,6 +57,7 @@ impl Checker for Order {
             .chain(after.map(|(c, s)| (c, s, true)))
             .filter(|(_, sent, _)| sent.era == era)
         {
+            report.evaluated(SEND_ORDER);
             if (sent.base > *base) != later {
                 report.violation(format!(
                     "{topic}-{partition}: records of producer {} are out of order: {counter} is at \

@@ -4,9 +4,12 @@
 //! topics, a gap is a violation because records were skipped. `Assign` resets the position.
 
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, OUT_OF_RANGE, Reply};
 use std::collections::BTreeMap;
+
+const CONTIGUOUS: Rule =
+    Rule::new("contiguous", "A consumer's records are contiguous and ascending, and match their checksums.");
 
 /// The state of the `polls` checker.
 #[derive(Default)]
@@ -21,6 +24,10 @@ impl Checker for Polls {
 
     fn invariant(&self) -> &'static str {
         "I21"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[CONTIGUOUS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -47,6 +54,7 @@ impl Checker for Polls {
                 let Call::Fetch { topic, partition, from } = &operation.call else { return };
                 match reply {
                     Reply::Fetched { records, .. } => {
+                        report.evaluated_if(!records.is_empty(), CONTIGUOUS);
                         let mut next = *from;
                         for (offset, value) in records {
                             if is_discontinuous(topic, next, *offset) {

@@ -5,9 +5,15 @@
 //! or not it was acknowledged. No producer sends a batch after its ID has expired.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{Offset, ProducerId};
 use std::collections::BTreeMap;
+
+const ASCENDING: Rule = Rule::new(
+    "ascending",
+    "A log has each sequence number of a producer epoch once and in order, and no batch of a stale \
+     producer epoch.",
+);
 
 /// A batch of an idempotent producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,12 +43,17 @@ impl Checker for Sequences {
         "I5"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[ASCENDING]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };
         for (key, log) in *logs {
             let mut latest: BTreeMap<ProducerId, Sequenced> = BTreeMap::new();
             for batch in &log.sequenced {
                 let before = latest.insert(batch.producer, *batch);
+                report.evaluated_if(before.is_some(), ASCENDING);
                 if before.is_some_and(|before| !follows(&before, batch)) {
                     report.violation(format!(
                         "{}: broker {broker} has {batch:?} after {before:?}",

@@ -8,11 +8,16 @@
 //! only between two seeks.
 
 use crate::checkers::context::{Context, TopicPartition};
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
 use model::{Offset, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const SERVED: Rule = Rule::new("served", "No record at or above the high watermark is served.");
+const SEEN_BY_CLIENT: Rule =
+    Rule::new("seen_by_client", "The high watermark that a consumer sees never decreases.");
+const ON_BROKER: Rule = Rule::new("on_broker", "A running broker's high watermark never decreases.");
 
 /// The state of the `watermark` checker.
 #[derive(Default)]
@@ -34,6 +39,10 @@ impl Checker for Watermark {
         "I9"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SERVED, SEEN_BY_CLIENT, ON_BROKER]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
@@ -49,6 +58,7 @@ impl Checker for Watermark {
                 Outcome::Ok(Reply::Fetched { high_watermark: high_watermark @ 0.., records, .. }),
             ) => {
                 let Call::Fetch { topic, partition, .. } = &operation.call else { return };
+                report.evaluated_if(!records.is_empty(), SERVED);
                 if let Some((offset, _)) = records.last().filter(|(offset, _)| offset >= high_watermark) {
                     report.violation(format!(
                         "{topic}-{partition}: {} got offset {offset} at high watermark {high_watermark}",
@@ -68,6 +78,7 @@ impl Checker for Watermark {
                     return;
                 }
                 let received = self.received.entry(key).or_insert((*high_watermark, era));
+                report.evaluated_if(received.1 == era, SEEN_BY_CLIENT);
                 if received.0 > *high_watermark && received.1 == era {
                     report.violation(format!(
                         "{topic}-{partition}: {} got high watermark {} and then {high_watermark}",
@@ -91,6 +102,7 @@ impl Watermark {
             Event::HighWatermark { partition, to } => {
                 let era = context.era_by_id(*partition).unwrap_or_default();
                 let own = self.own.entry((broker, *partition)).or_insert((*to, era));
+                report.evaluated_if(own.1 == era, ON_BROKER);
                 if own.0 > *to && own.1 == era {
                     report.violation(format!(
                         "{}: broker {broker} moved its high watermark from {} back to {to}",
@@ -113,6 +125,7 @@ impl Watermark {
                 // checkpointed one.
                 let era = context.era_by_id(*partition).unwrap_or_default();
                 let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
+                report.evaluated(SERVED);
                 if to > high_watermark || *high_watermark > own {
                     report.violation(format!(
                         "{}: broker {broker} served offsets {from} to {to} with high watermark \

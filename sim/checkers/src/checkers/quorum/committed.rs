@@ -17,11 +17,23 @@ use super::voter_files::{VoterFiles, list};
 use super::voter_sets::Observed;
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const MAJORITY: Rule = Rule::new(
+    "majority",
+    "Committed metadata was first durable on a majority. In a dynamic quorum, that is a majority of the \
+     voter set at its offset, or of a later set in the leader's log.",
+);
+const IDENTICAL: Rule = Rule::new("identical", "Committed metadata is the same on all nodes.");
+const RECOVERY: Rule =
+    Rule::new("recovery", "A restarted node has the committed metadata that it had fsynced.");
+const TRUNCATION: Rule = Rule::new("truncation", "No truncation removes committed metadata.");
+const SNAPSHOT: Rule =
+    Rule::new("snapshot", "A snapshot ends, and a metadata log starts, at the end of a committed batch.");
 
 /// The metadata log's one partition.
 pub const METADATA: PartitionKey =
@@ -118,6 +130,7 @@ impl Log {
         how: &str,
         report: &mut Report,
     ) {
+        report.evaluated(TRUNCATION);
         self.first_mismatch(committed);
         if let Some(last) = self.batches[..self.matched].last().filter(|last| last.end > end) {
             report
@@ -146,6 +159,10 @@ impl Checker for Committed {
 
     fn invariant(&self) -> &'static str {
         "I14"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[MAJORITY, IDENTICAL, RECOVERY, TRUNCATION, SNAPSHOT]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
@@ -180,6 +197,7 @@ impl Checker for Committed {
                 });
                 log.open(below);
                 log.truncate(end.0);
+                report.evaluated_if(!safe.is_empty(), RECOVERY);
                 if let Some((had, _)) =
                     safe.iter().zip(0..).find(|(had, at)| log.batches.get(*at) != Some(had))
                 {
@@ -251,6 +269,7 @@ impl Committed {
         epoch: LeaderEpoch,
         report: &mut Report,
     ) -> Option<Vec<Batch>> {
+        report.evaluated(SNAPSHOT);
         let below = below(&self.committed, end);
         let below = below.filter(|below| below.last().is_some_and(|last| last.epoch == epoch));
         if below.is_none() {
@@ -264,6 +283,7 @@ impl Committed {
     fn advance(&mut self, broker: i32, to: Offset, report: &mut Report) {
         let log = self.logs.get_mut(&broker).expect("the caller inserted the log");
         let differs = log.first_mismatch(&self.committed);
+        report.evaluated(IDENTICAL);
         let Some(own) = below(&log.batches, to) else {
             report.violation(format!(
                 "broker {broker} has high watermark {to}, which is not the end of a batch in its log"
@@ -282,6 +302,7 @@ impl Committed {
         }
         let newly_committed = own[self.committed.len()..].to_vec();
         self.committed.extend(newly_committed);
+        report.evaluated(MAJORITY);
         let (mut durable_on, mut replicas) = (BTreeSet::new(), BTreeSet::new());
         let replaced = self.replaced.iter_mut().map(|(broker, log)| (*broker, log));
         for (broker, log) in self.logs.iter_mut().map(|(broker, log)| (*broker, log)).chain(replaced) {

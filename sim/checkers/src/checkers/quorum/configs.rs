@@ -5,9 +5,11 @@
 //! acknowledged.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Outcome, Report, Seen};
+use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply};
 use std::collections::BTreeMap;
+
+const LAST_VALUE: Rule = Rule::new("last_value", "A topic's config is the last value set.");
 
 /// A change of one config.
 #[derive(Clone, Debug)]
@@ -37,6 +39,10 @@ impl Checker for Configs {
 
     fn invariant(&self) -> &'static str {
         "I29"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[LAST_VALUE]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
@@ -94,6 +100,7 @@ impl Configs {
                 let ended = change.acknowledged.unwrap_or(u64::MAX);
                 visible.iter().any(|later| later.started > ended)
             };
+            report.evaluated_if(!visible.is_empty(), LAST_VALUE);
             let explained = visible.is_empty()
                 || changes.iter().any(|change| change.value.as_ref() == value && !replaced(change));
             if !explained {

@@ -5,11 +5,17 @@
 //! replays the metadata log on each disk that the simulator inspects, and checks the rules after each batch.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Metadata, Report, Seen};
+use crate::checkers::{Checker, Metadata, Report, Rule, Seen};
 use ::controller::{ClusterImage, Partition};
 use model::{BrokerId, ClusterId, LeaderEpoch, Offset};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+const REPLICA_SETS: Rule = Rule::new(
+    "replica_sets",
+    "Every batch in a metadata log obeys the rules for leaders, ISRs and eligible leader replicas \
+     (KIP-841, KIP-966).",
+);
 
 /// The state of the `controller_rules` checker.
 #[derive(Default)]
@@ -25,6 +31,10 @@ impl Checker for ControllerRules {
 
     fn invariant(&self) -> &'static str {
         "I51"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[REPLICA_SETS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
@@ -61,6 +71,7 @@ impl ControllerRules {
             if image.transaction().is_some() {
                 continue;
             }
+            report.evaluated_if(is_new, REPLICA_SETS);
             if let Some(what) = is_new.then(|| broken_rule(&before, &image)).flatten() {
                 report.violation(format!("after the metadata batch at offset {}, {what}", batch.base));
             }

@@ -12,11 +12,15 @@
 //! asserts each image's invariants: a fenced broker is neither a leader nor in an ISR (I13).
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Metadata, Report, Seen};
+use crate::checkers::{Checker, Metadata, Report, Rule, Seen};
 use ::controller::ClusterImage;
 use model::{ClusterId, Offset};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
+
+const IDENTICAL: Rule =
+    Rule::new("identical", "Snapshots with the same end offset are identical on all nodes.");
+const REPLAY: Rule = Rule::new("replay", "A snapshot equals a replay of the previous snapshot and the log.");
 
 /// The state of the `image` checker.
 #[derive(Default)]
@@ -37,6 +41,10 @@ impl Checker for Image {
         "I15"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[IDENTICAL, REPLAY]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let (Seen::Replayed { broker, metadata, .. } | Seen::Snapshotted { broker, metadata }) = seen else {
             return;
@@ -45,6 +53,7 @@ impl Checker for Image {
         for snapshot in &metadata.snapshots {
             let (whose, first) =
                 self.first.entry(snapshot.end).or_insert_with(|| (*broker, snapshot.records.clone()));
+            report.evaluated_if(*whose != *broker, IDENTICAL);
             if *first != snapshot.records {
                 report.violation(format!(
                     "broker {broker}: snapshot {} differs from that of broker {whose}: {}",
@@ -56,6 +65,7 @@ impl Checker for Image {
                 && !self.confirmed.contains_key(&snapshot.end)
                 && let Some(replayed) = replay(base, from, metadata, snapshot.end)
             {
+                report.evaluated(REPLAY);
                 match replayed {
                     Ok(records) if records == snapshot.records => {
                         self.confirmed.insert(snapshot.end, ());

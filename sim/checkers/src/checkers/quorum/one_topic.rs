@@ -5,10 +5,15 @@
 //! failover. Topics created later under those names have different IDs.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Call;
 use model::TopicId;
 use std::collections::{BTreeMap, BTreeSet};
+
+const SAME_ID: Rule = Rule::new(
+    "same_id",
+    "Clients see only committed topics: a name keeps its topic ID until a client deletes the topic.",
+);
 
 /// The state of the `one_topic` checker.
 #[derive(Default)]
@@ -27,6 +32,10 @@ impl Checker for OneTopic {
         "I14"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SAME_ID]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
@@ -35,6 +44,7 @@ impl Checker for OneTopic {
                 }
             }
             Seen::Topic { id, name } if !self.deleted.contains(*name) => {
+                report.evaluated(SAME_ID);
                 if let Some(other) = self.ids.insert(name.to_string(), *id) {
                     report.violation(format!(
                         "the ID of topic {name} changed from {other} to {id} without a deletion request"

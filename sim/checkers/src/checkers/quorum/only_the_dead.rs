@@ -6,11 +6,16 @@
 
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::BrokerEpoch;
 use runtime::{Event, FencingReason};
 use std::collections::BTreeMap;
+
+const NOT_RUNNING: Rule = Rule::new(
+    "not_running",
+    "The controller does not fence a running broker, unless the broker may have been unable to respond.",
+);
 
 /// Grace period, in nanoseconds, in which a process that refuses connections may finish its requests and
 /// close its logs.
@@ -55,6 +60,10 @@ impl Checker for OnlyTheDead {
         "I25"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[NOT_RUNNING]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Event { event: Event::Started { broker, epoch }, .. } => {
@@ -68,6 +77,7 @@ impl Checker for OnlyTheDead {
                 let is_conclusive =
                     *sign == FencingReason::Refused || (self.calm && self.cut_off != Some(broker.0));
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
+                report.evaluated_if(is_conclusive, NOT_RUNNING);
                 if is_conclusive && serves {
                     self.fenced.entry(broker.0).or_insert((context.now, *sign));
                 }

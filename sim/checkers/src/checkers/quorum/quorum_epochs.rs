@@ -8,11 +8,17 @@
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const INCREASING: Rule = Rule::new("increasing", "A node's quorum epoch never decreases.");
+const PERSISTED: Rule =
+    Rule::new("persisted", "A node restarts with the highest quorum epoch that it has persisted.");
+const HIGH_WATERMARK: Rule =
+    Rule::new("high_watermark", "A quorum leader's high watermark is not below that of an earlier leader.");
 
 /// The state of the `quorum_epochs` checker.
 #[derive(Default)]
@@ -42,11 +48,16 @@ impl Checker for QuorumEpochs {
         "I11"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[INCREASING, PERSISTED, HIGH_WATERMARK]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {
             Seen::Replayed { broker, metadata, .. } => {
                 let node = self.nodes.entry(*broker).or_default();
                 let found = metadata.epoch.unwrap_or_default();
+                report.evaluated(PERSISTED);
                 if found < node.persisted {
                     report.violation(format!(
                         "broker {broker} started with epoch {found} in quorum-state, but had persisted \
@@ -82,6 +93,7 @@ impl QuorumEpochs {
             Event::HighWatermark { partition: METADATA, to } => {
                 let Some(epoch) = node.leading else { return };
                 let before = self.committed.range(..=epoch).next_back();
+                report.evaluated_if(before.is_some(), HIGH_WATERMARK);
                 if let Some((known, at)) = before.filter(|(_, at)| *at > to) {
                     report.violation(format!(
                         "broker {broker}, leader of epoch {epoch}, has high watermark {to}, but the \
@@ -93,6 +105,7 @@ impl QuorumEpochs {
             }
             _ => return,
         };
+        report.evaluated(INCREASING);
         if epoch < node.seen {
             report.violation(format!("broker {broker} went back to epoch {epoch} from epoch {}", node.seen));
         }

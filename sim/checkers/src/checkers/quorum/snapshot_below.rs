@@ -8,11 +8,15 @@
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const COVERED: Rule =
+    Rule::new("covered", "A snapshot covers everything below the start of the metadata log.");
+const FOLLOWERS_ONLY: Rule = Rule::new("followers_only", "The quorum's leader installs no snapshot.");
 
 /// The state of the `snapshot_below` checker.
 #[derive(Default)]
@@ -29,9 +33,14 @@ impl Checker for SnapshotBelow {
         "I14"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COVERED, FOLLOWERS_ONLY]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {
             Seen::Replayed { broker, metadata, .. } if metadata.start > Offset::ZERO => {
+                report.evaluated(COVERED);
                 let latest = metadata.snapshots.last().map(|snapshot| snapshot.end);
                 if latest < Some(metadata.start) {
                     report.violation(format!(
@@ -50,6 +59,7 @@ impl Checker for SnapshotBelow {
                 }
                 Event::Resigned { partition: METADATA, .. } => _ = self.leading.remove(broker),
                 Event::SnapshotInstalled { partition: METADATA, end, .. } => {
+                    report.evaluated(FOLLOWERS_ONLY);
                     if let Some(epoch) = self.leading.get(broker) {
                         report.violation(format!(
                             "broker {broker} installed the snapshot ending at {end} while it was \

@@ -9,9 +9,13 @@
 use super::committed::METADATA;
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use runtime::Event;
+
+const IDLE: Rule = Rule::new("idle", "A healthy, idle quorum holds no election.");
+const LOST_LINK: Rule =
+    Rule::new("lost_link", "The quorum's leader stays when one voter loses its link to it.");
 
 /// The state of the `stable_leadership` checker.
 #[derive(Default)]
@@ -28,7 +32,16 @@ impl Checker for StableLeadership {
         "I26"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[IDLE, LOST_LINK]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        report.evaluated_if(
+            matches!(seen, Seen::Audited(Audited { what: Observation::LinkCut(Some(_)), .. })),
+            LOST_LINK,
+        );
+        report.evaluated_if(matches!(seen, Seen::Note(Note::RestEnds)), IDLE);
         let (broker, event) = match seen {
             Seen::Note(Note::RestBegins) => return self.idle = true,
             Seen::Note(Note::RestEnds) => return self.idle = false,

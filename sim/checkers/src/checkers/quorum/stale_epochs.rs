@@ -11,12 +11,21 @@
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
-use crate::checkers::{Batch, Checker, Metadata, Report, Seen};
+use crate::checkers::{Batch, Checker, Metadata, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, Uuid};
 use records::metadata::MetadataRecord;
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const BATCHES: Rule = Rule::new(
+    "batches",
+    "A metadata batch was first written by the leader of its epoch, while it was the leader.",
+);
+const BROKER_EPOCHS: Rule = Rule::new(
+    "broker_epochs",
+    "Broker epochs increase, and a record about a broker has the epoch of its current registration.",
+);
 
 /// The state of the `stale_epochs` checker.
 #[derive(Default)]
@@ -36,6 +45,10 @@ impl Checker for StaleEpochs {
 
     fn invariant(&self) -> &'static str {
         "I20"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[BATCHES, BROKER_EPOCHS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
@@ -80,6 +93,7 @@ impl StaleEpochs {
     /// Checks a batch in a broker's log. `own` is whether the broker may have written it as leader.
     fn check_batch(&mut self, broker: i32, batch: Batch, own: bool, report: &mut Report) {
         let Batch { epoch, base, .. } = batch;
+        report.evaluated(BATCHES);
         match self.written.get(&(epoch, base)) {
             Some(written) if *written == batch => {}
             Some(written) => report.violation(format!(
@@ -134,6 +148,7 @@ fn check_registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
             }
             _ => continue,
         };
+        report.evaluated(BROKER_EPOCHS);
         if registered.get(&id).map(|(epoch, _)| *epoch) != Some(epoch) {
             report.violation(format!(
                 "broker {broker}, offset {offset}: {record:?} has a stale broker epoch; the current \

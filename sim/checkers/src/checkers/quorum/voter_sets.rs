@@ -11,10 +11,25 @@
 use super::committed::METADATA;
 use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{LeaderEpoch, Offset};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const ONE_CHANGE: Rule =
+    Rule::new("one_change", "Each voter set in a log differs from the previous one by at most one voter.");
+const PREVIOUS_COMMITTED: Rule = Rule::new(
+    "previous_committed",
+    "A leader appends a new set only when the previous one and a record of its own epoch are committed.",
+);
+const ELECTED: Rule =
+    Rule::new("elected", "A majority of the latest set in a leader's log has voted for that leader.");
+const SNAPSHOT: Rule = Rule::new("snapshot", "A snapshot has the set that was committed at its end.");
+const ACKNOWLEDGED: Rule = Rule::new("acknowledged", "An acknowledged change of the voters is committed.");
+const DESCRIBED: Rule = Rule::new(
+    "described",
+    "DescribeQuorum returns the committed set, also after a power loss on all machines.",
+);
 
 /// What the harness or an operator has observed about the voters.
 #[derive(Clone, Debug)]
@@ -60,6 +75,10 @@ impl Checker for VoterSets {
 
     fn invariant(&self) -> &'static str {
         "I52"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[ONE_CHANGE, PREVIOUS_COMMITTED, ELECTED, SNAPSHOT, ACKNOWLEDGED, DESCRIBED]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -113,6 +132,7 @@ impl VoterSets {
         if let Some((vote, directory)) = files.vote.zip(files.directory) {
             self.votes.entry(vote).or_default().insert((broker, directory));
         }
+        report.evaluated_if(files.snapshot.as_ref().is_some_and(|(end, _)| *end > Offset::ZERO), SNAPSHOT);
         if let Some((end, voters)) = files.snapshot.as_ref().filter(|(end, _)| *end > Offset::ZERO)
             && self.committed.range(..end).next_back().is_none_or(|(_, (committed, _))| committed != voters)
         {
@@ -127,9 +147,11 @@ impl VoterSets {
                 continue;
             };
             let change = format!("the voters {} to {} at offset {offset}", list(previous), list(voters));
+            report.evaluated(ONE_CHANGE);
             if previous.symmetric_difference(voters).count() > 1 {
                 report.violation(format!("the log of broker {broker} changes {change} in one step"));
             }
+            report.evaluated_if(node.leadership.is_some(), PREVIOUS_COMMITTED);
             if let Some(Leadership { start, high_watermark }) = node.leadership
                 && (start.is_none_or(|start| start >= high_watermark)
                     || files.log.range(..offset).any(|(earlier, _)| *earlier >= high_watermark))
@@ -143,6 +165,7 @@ impl VoterSets {
         if let Some(epoch) = node.elected.take() {
             let votes = self.votes.entry((epoch, broker)).or_default();
             let voters = files.latest().cloned().unwrap_or_default();
+            report.evaluated(ELECTED);
             if !is_majority(votes, &voters) {
                 report.violation(format!(
                     "broker {broker} became leader of epoch {epoch} with the votes of {}, but its voters are {}",
@@ -156,6 +179,7 @@ impl VoterSets {
 
     /// A set that was the latest committed one at some time during the request must reflect the change.
     fn check_change(&self, replica: Replica, added: bool, began: u64, report: &mut Report) {
+        report.evaluated(ACKNOWLEDGED);
         for (voters, committed_at) in self.committed.values().rev() {
             if voters.contains(&replica) == added {
                 return;
@@ -170,6 +194,7 @@ impl VoterSets {
 
     fn check_description(&self, voters: &Voters, report: &mut Report) {
         let committed = self.committed.values().next_back().map(|(set, _)| set.clone()).unwrap_or_default();
+        report.evaluated(DESCRIBED);
         if committed != *voters {
             report.violation(format!(
                 "DescribeQuorum returned the voters {}, but {} are committed",

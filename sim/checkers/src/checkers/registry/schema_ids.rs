@@ -2,8 +2,11 @@
 //! schema that is not deleted as soon as its registration has been acknowledged.
 
 use super::{Fields, Observed, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeMap;
+
+const PERMANENT: Rule = Rule::new("permanent", "An id names one schema for ever, also after a hard delete.");
+const FOUND: Rule = Rule::new("found", "Every broker finds a schema once its registration is acknowledged.");
 
 /// The state of the `schema_ids` checker.
 #[derive(Default)]
@@ -22,8 +25,16 @@ impl Checker for SchemaIds {
         "I80"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[PERMANENT, FOUND]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };
+        report.evaluated_if(
+            matches!(observed, Observed::ById { id, .. } if self.kept_since.contains_key(id)),
+            FOUND,
+        );
         match observed {
             Observed::Registered { is_kept, id, schema, .. } => {
                 self.add(*id, schema, is_kept.then_some(context.now), report);
@@ -43,6 +54,7 @@ impl Checker for SchemaIds {
 
 impl SchemaIds {
     fn add(&mut self, id: i64, schema: &Fields, kept_since: Option<u64>, report: &mut Report) {
+        report.evaluated_if(self.schemas.contains_key(&id), PERMANENT);
         let first = self.schemas.entry(id).or_insert_with(|| schema.clone());
         if first != schema {
             report.violation(format!("id {id} names both {first:?} and {schema:?}"));

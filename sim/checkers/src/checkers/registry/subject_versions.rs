@@ -2,8 +2,15 @@
 //! Each can read the data of the one before it. A list has every version that was seen before its request.
 
 use super::{Fields, Observed, Version, observed};
-use crate::checkers::{Checker, Context, Report, Seen};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::{BTreeMap, BTreeSet};
+
+const COMPATIBLE: Rule = Rule::new(
+    "compatible",
+    "A subject's versions are consecutive and distinct, and each can read the previous one.",
+);
+const PERMANENT: Rule =
+    Rule::new("permanent", "A list has every version that a client saw before the request, unchanged.");
 
 /// The state of the `subject_versions` checker.
 #[derive(Default)]
@@ -28,6 +35,10 @@ impl Checker for SubjectVersions {
         "I81"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMPATIBLE, PERMANENT]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match observed(seen) {
             Some((_, _, Observed::Registered { subject, is_kept: true, schema, .. })) => {
@@ -36,6 +47,8 @@ impl Checker for SubjectVersions {
             }
             Some((client, began, Observed::Listed { subject, versions })) => {
                 let known = self.subjects.entry(subject.clone()).or_default();
+                report.evaluated_if(!known.seen_since.is_empty(), PERMANENT);
+                report.evaluated_if(versions.len() > 1, COMPATIBLE);
                 if let Some(what) = invalid(versions).or_else(|| known.contradiction(versions, began)) {
                     report.violation(format!("in the list of {subject} that {client} got, {what}"));
                 }

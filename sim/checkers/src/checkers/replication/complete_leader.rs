@@ -5,11 +5,14 @@
 //! topic, a power loss may discard committed records. `log_matching` checks the contents at those offsets.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const COMMITTED_RECORDS: Rule =
+    Rule::new("committed_records", "A leader has everything that earlier leaders committed.");
 
 /// The state of the `complete_leader` checker.
 #[derive(Default)]
@@ -28,6 +31,10 @@ impl Checker for CompleteLeader {
 
     fn invariant(&self) -> &'static str {
         "I12"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED_RECORDS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -66,6 +73,7 @@ impl CompleteLeader {
                 let end = self.ends.get(&(broker, *partition)).copied().unwrap_or_default();
                 let known = self.committed.get(partition).filter(|(known_era, _)| *known_era == era);
                 let before = known.and_then(|(_, epochs)| epochs.range(..epoch).map(|(_, to)| *to).max());
+                report.evaluated_if(before.is_some(), COMMITTED_RECORDS);
                 if let Some(committed) = before.filter(|committed| *committed > end) {
                     report.violation(format!(
                         "{}: broker {broker} became leader in epoch {epoch} with log end offset {end}, \

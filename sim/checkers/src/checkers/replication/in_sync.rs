@@ -15,11 +15,21 @@
 //! from earlier epochs refer to its old log.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const MEMBERS: Rule =
+    Rule::new("members", "An ISR member has all committed records, fsynced in a durable topic.");
+const COMMIT: Rule = Rule::new("commit", "A leader commits only what every member of its ISR has.");
+const PENDING_MEMBERS: Rule = Rule::new(
+    "pending_members",
+    "A leader also waits for a replica that the controller has added to the ISR without its knowledge.",
+);
+const TRUNCATION: Rule = Rule::new("truncation", "An ISR member truncates no committed record.");
+const RECREATED_LOG: Rule = Rule::new("recreated_log", "A replica that recreates its log is not in the ISR.");
 
 /// A replica's reported log end offset and durable end offset.
 #[derive(Clone, Copy, Default)]
@@ -69,6 +79,10 @@ impl Checker for InSync {
 
     fn invariant(&self) -> &'static str {
         "I13"
+    }
+
+    fn rules(&self) -> &'static [Rule] {
+        &[MEMBERS, COMMIT, PENDING_MEMBERS, TRUNCATION, RECREATED_LOG]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -173,6 +187,7 @@ impl InSync {
         let bound = self.committed_offset(partition, context);
         let end = self.end_offset(broker, partition, false).unwrap_or_default();
         let written = self.written.get(&partition).filter(|written| written.epoch >= epoch);
+        report.evaluated_if(end < bound, RECREATED_LOG);
         if end < bound && written.is_some_and(|written| written.members.contains(&broker)) {
             report.violation(format!(
                 "{}: ISR member {broker} recreated its log with end offset {end}, but records up to \
@@ -193,6 +208,7 @@ impl InSync {
         let bound = self.committed_offset(partition, context);
         let is_current = |member: &&i32| self.refers_to_current_log(**member, partition, isr.epoch);
         for member in isr.members.difference(&isr.lost_data).filter(is_current) {
+            report.evaluated(MEMBERS);
             if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
                 report.violation(format!(
                     "{}: leader {} has broker {member} in the ISR, which has {}up to {has}, but \
@@ -219,6 +235,7 @@ impl InSync {
             return;
         }
         let bound = self.committed_offset(partition, context);
+        report.evaluated_if(isr.members.contains(&broker) && !isr.lost_data.contains(&broker), TRUNCATION);
         if end < bound && isr.members.contains(&broker) && !isr.lost_data.contains(&broker) {
             report.violation(format!(
                 "{}: ISR member {broker} truncated its log to {end}, but records up to {bound} were \
@@ -250,6 +267,7 @@ impl InSync {
                 && (durable && !self.lost_synced_data.contains(*member) || !isr.lost_data.contains(*member))
         };
         for member in isr.members.iter().filter(counts) {
+            report.evaluated(COMMIT);
             let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
                 continue;
             };
@@ -264,6 +282,7 @@ impl InSync {
         };
         let written = self.written.get(&partition).filter(newer);
         for member in written.iter().flat_map(|written| written.members.difference(&isr.members)) {
+            report.evaluated(PENDING_MEMBERS);
             let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < to) else {
                 continue;
             };

@@ -7,11 +7,16 @@
 //! are not checked, because each replica compacts independently.
 
 use crate::checkers::context::Context;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::COMPACTED;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use sim_runtime::trace::TraceHasher;
 use std::collections::BTreeMap;
+
+const SAME_BATCHES: Rule = Rule::new(
+    "same_batches",
+    "The same offset and epoch hold the same batch on every replica, after the same batches.",
+);
 
 /// A batch as seen on the first replica that had it.
 #[derive(Clone, Copy)]
@@ -39,6 +44,10 @@ impl Checker for LogMatching {
         "I10"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[SAME_BATCHES]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };
         for (key, log) in *logs {
@@ -58,6 +67,7 @@ impl Checker for LogMatching {
                 if first.era != era {
                     *first = this;
                 }
+                report.evaluated_if(first.broker != *broker, SAME_BATCHES);
                 let same_prefix = first.prefix.zip(prefix).is_none_or(|(first, this)| first == this);
                 if (first.end, first.crc) != (this.end, this.crc) || !same_prefix {
                     let what = if same_prefix { "the batch" } else { "the log before the batch" };

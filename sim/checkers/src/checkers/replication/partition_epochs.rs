@@ -7,11 +7,16 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use runtime::Event;
 use std::collections::BTreeMap;
+
+const OWN_EPOCH: Rule = Rule::new(
+    "own_epoch",
+    "A leader appends only in its own epoch, and a follower only what that epoch's leader wrote.",
+);
 
 /// The state of the `partition_epochs` checker.
 #[derive(Default)]
@@ -33,6 +38,10 @@ impl Checker for PartitionEpochs {
         "I20"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[OWN_EPOCH]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Event { event: Event::BecameLeader { partition: METADATA, .. }, .. } => {}
@@ -46,6 +55,7 @@ impl Checker for PartitionEpochs {
             }
             Seen::Event { broker, event: Event::Appended { partition, epoch, end, .. } } => {
                 let name = || context.name(*partition);
+                report.evaluated(OWN_EPOCH);
                 match self.leading.get(&(*broker, *partition)) {
                     Some(leads) if leads == epoch => self.wrote(*partition, *epoch, end.0),
                     Some(leads) => report.violation(format!(

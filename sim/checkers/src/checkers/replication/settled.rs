@@ -7,11 +7,16 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::{Checker, Report, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, Offset, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
+
+const COMMITTED: Rule =
+    Rule::new("committed", "In an idle cluster, every leader has committed all records in its log.");
+const COMPACTION_ENDS: Rule =
+    Rule::new("compaction_ends", "A replica does not compact up to the same offset twice.");
 
 /// The state of the `settled` checker.
 #[derive(Default)]
@@ -41,7 +46,13 @@ impl Checker for Settled {
         "I23"
     }
 
+    fn rules(&self) -> &'static [Rule] {
+        &[COMMITTED, COMPACTION_ENDS]
+    }
+
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        report
+            .evaluated_if(matches!(seen, Seen::Event { event: Event::Cleaned { .. }, .. }), COMPACTION_ENDS);
         match seen {
             Seen::Event { broker, event: Event::Cleaned { partition, to } }
                 if self.cleaned.insert((*broker, *partition), *to) == Some(*to) =>
@@ -93,6 +104,7 @@ impl Settled {
         for (partition, Leader { broker, committed, .. }) in &self.leaders {
             let end = self.ends.get(&(*broker, *partition)).copied().unwrap_or_default();
             let is_deleted = context.topic(*partition).is_some_and(|topic| self.deleted.contains(topic));
+            report.evaluated_if(!is_deleted, COMMITTED);
             if *committed < end && !is_deleted {
                 report.violation(format!(
                     "{}: leader {broker} has log end offset {end}, but its high watermark is stuck at \

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use model::{PartitionIndex, PartitionKey, TopicId};
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
-use sim_checkers::checkers::Finding;
+use sim_checkers::checkers::{Attempt, Finding};
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Number of groups. Their names hash to consecutive partitions, which have different preferred leaders.
@@ -110,6 +110,7 @@ impl Majority {
         let led = stored.find(|(key, _)| session.is_with_leader(OFFSETS_TOPIC, key.index.0));
         let Some((partition, group)) = led else { return };
         let (client, topic) = (&self.client, topic.name.as_str());
+        client.recorder().attempted(Attempt::FencedWrite);
         if coordinators::commit_offset(client, &mut session, &group, ("", -1), topic, 0, OFFSET).await
             == Some(0)
         {

@@ -20,7 +20,7 @@ use super::{Client, Created, Session, create};
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponseTopic,
 };
-use sim_checkers::checkers::Finding;
+use sim_checkers::checkers::{Attempt, Finding};
 use sim_scenario::scenario::TopicSpec;
 
 /// The topic whose creation shows that the quorum commits.
@@ -84,6 +84,7 @@ struct Majority {
 
 /// Runs the steps, and reports the first that times out.
 pub(crate) async fn run(client: Client, demands: Demands) {
+    client.recorder().attempted(Attempt::Progress);
     let mut majority = Majority { client, demands, produced: 0 };
     if let Err(what) = majority.demand_all().await {
         let Demands { healthy, limit_ms, .. } = &majority.demands;

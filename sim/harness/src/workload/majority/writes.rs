@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::messages::produce::ProduceRequest;
 use records::batch::BatchBuilder;
 use runtime::Runtime;
-use sim_checkers::checkers::Finding;
+use sim_checkers::checkers::{Attempt, Finding};
 use sim_checkers::history::{COMPACTED, Call, Reply, Value, definite};
 
 /// The producer number in the values. No client of a workload has it.
@@ -80,6 +80,7 @@ impl Majority {
         let led: Vec<_> =
             led.filter_map(|(name, index)| Some((session.topic(name)?.clone(), *index))).collect();
         for (topic, index) in led.into_iter().take(CUT_OFF_WRITES_MAX) {
+            self.client.recorder().attempted(Attempt::FencedWrite);
             match self.produce(&mut session, &topic, index).await {
                 Ok(_) => self.client.recorder().found(&Finding::Acknowledged {
                     broker,
