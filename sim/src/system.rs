@@ -11,6 +11,7 @@ use sim_runtime::runtime::{Boxed, SimRuntime};
 use sim_scenario::ports::CONTROLLER_PORT;
 use sim_scenario::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
 use sim_scenario::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
+use sim_scenario::scenario::settings;
 use std::future::Future;
 use std::pin::Pin;
 
@@ -37,6 +38,7 @@ pub fn start_broker(
 
 async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<(), String> {
     let mut pairs = spec.configs;
+    pairs.retain(|key, _| !key.starts_with(settings::PREFIX));
     pairs.insert("node.id".into(), spec.id.to_string());
     // DescribeLogDirs would resolve a relative path against the simulator's working directory.
     let log_dir = pairs.get("log.dirs").or(pairs.get("log.dir")).map_or("data", |dir| dir.trim_matches('/'));

@@ -35,7 +35,7 @@ const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 
 /// Whether the partition in `dir` is compacted. Such a log may have gaps between batches, but not between
 /// segments.
-fn is_compacted(dir: &str) -> bool {
+pub(crate) fn is_compacted(dir: &str) -> bool {
     [OFFSETS, "__transaction_state-", "_schemas-", COMPACTED].iter().any(|prefix| dir.starts_with(prefix))
 }
 

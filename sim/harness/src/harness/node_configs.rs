@@ -1,14 +1,12 @@
 //! Turns the settings of a run into the configs of one node.
 
 use sim_scenario::scenario::Scenario;
-use sim_scenario::scenario::settings::PREFIX;
 use std::collections::BTreeMap;
 
 const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// Replaces the simulator's keys with the node's role and rack.
+/// Adds the node's role and rack.
 pub(super) fn apply_settings(scenario: &Scenario, node: i32, configs: &mut BTreeMap<String, String>) {
-    configs.retain(|key, _| !key.starts_with(PREFIX));
     if !scenario.broker_ids().contains(&node) {
         configs.insert("process.roles".into(), "controller".into());
     } else if let Some(rack) = scenario.settings().rack(node) {

@@ -73,6 +73,8 @@ pub struct RunSettings {
     pub unregisters_broker: bool,
     /// Whether clients draw the optional fields of their requests.
     pub varies_requests: bool,
+    /// Whether the fault `rots` corrupts the journal instead of a segment.
+    pub corrupts_journal: bool,
 }
 
 impl RunSettings {
@@ -109,6 +111,7 @@ impl RunSettings {
                 self.share_starts_at_latest = switch("earliest", "latest")?
             }
             "simulator.unregister.broker" => self.unregisters_broker = switch("false", "true")?,
+            "simulator.rot.files" => self.corrupts_journal = switch("segments", "journal")?,
             "simulator.vary.requests" => self.varies_requests = switch("false", "true")?,
             _ => {
                 let task =

@@ -8,7 +8,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use crate::history::COMPACTED;
+use crate::oracle::data_dir::is_compacted;
 use model::{LeaderEpoch, Offset, PartitionKey};
 use sim_runtime::trace::TraceHasher;
 use std::collections::BTreeMap;
@@ -51,7 +51,7 @@ impl Checker for LogMatching {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };
         for (key, log) in *logs {
-            let is_checked = |topic: &&str| context.replicated(topic) && !topic.starts_with(COMPACTED);
+            let is_checked = |topic: &&str| context.replicated(topic) && !is_compacted(&context.name(*key));
             let Some(topic) = context.topic(*key).filter(is_checked) else { continue };
             let era = context.era(topic);
             let mut before = (log.start == Offset::ZERO).then(TraceHasher::default);

@@ -5,25 +5,23 @@ use super::Broker;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
-
-/// The setting that selects the files: `segments`, the default, or `journal`.
-const ROT_FILES: &str = "simulator.rot.files";
+use sim_scenario::scenario::settings::RunSettings;
 
 impl Broker {
-    fn corrupts(&self, files: &str) -> bool {
-        self.node.disk().params().rots
-            && self.inner.spec.configs.get(ROT_FILES).map_or("segments", String::as_str) == files
+    /// The settings of the run, while the disk has the fault `rots`.
+    fn corrupting(&self) -> Option<RunSettings> {
+        self.node.disk().params().rots.then(|| RunSettings::of(&self.inner.spec.configs))
     }
 
     pub(super) fn corrupt_segment(&self) {
-        if self.corrupts("segments") {
+        if self.corrupting().is_some_and(|it| !it.corrupts_journal) {
             self.node.disk().rot(&unproven(&self.files()));
         }
     }
 
     /// Corrupts a frame that a log needs, unless the journal is still corrupt.
     pub(super) fn corrupt_journal(&self) {
-        if !self.corrupts("journal") {
+        if !self.corrupting().is_some_and(|it| it.corrupts_journal) {
             return;
         }
         let files = self.files();

@@ -74,10 +74,6 @@ impl Targets {
                     || self.secured.iter().any(|spec| spec.name == topic);
                 !is_internal(topic) && !topic.starts_with(COMPACTED) && !is_read_in_full
             }
-            // `log_matching` would compare the replicas batch by batch, although they are compacted.
-            AdminTask::Reassign | AdminTask::ElectLeaders => {
-                !is_internal(topic) || topic == "__share_group_state"
-            }
             _ => true,
         }
     }
