@@ -334,7 +334,8 @@ impl Timeline {
 
 /// The event that stands for a violation among the other events.
 #[doc(hidden)]
-pub fn violation_event(Violation { invariant, checker, time, what }: &Violation) -> TraceEvent {
+pub fn violation_event(violation: &Violation) -> TraceEvent {
+    let (Violation { invariant, time, what, .. }, checker) = (violation, violation.checker_name());
     let text =
         if checker == "panic" { what.clone() } else { format!("{invariant} ({checker}) violated: {what}") };
     let event = TraceEvent::new(Kind::Violation, text);

@@ -95,7 +95,7 @@ pub(crate) fn parse(id: &str, text: &str, required: Keys) -> Result<Mutant, Stri
         file: take("file")?,
         find: take("find")?,
         replace: take("replace")?,
-        invariant: take("invariant")?,
+        invariant: current_name(take("invariant")?),
         scenario: take("scenario")?,
         seeds_max: match take("seeds_max")?.as_str() {
             "" => 0,
@@ -118,6 +118,13 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
         _ => Err(format!("{key} must be a string or an integer")),
     };
     table.into_iter().map(entry).collect()
+}
+
+/// The current name of a checker that may have been renamed.
+fn current_name(checker: String) -> String {
+    let lines = include_str!("../../../sim/checkers/src/checkers/released_names.txt").lines();
+    let renamed = lines.filter_map(|line| line.split_once(' ')).find(|(_, released)| *released == checker);
+    renamed.map_or(checker, |(current, _)| current.to_string())
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub mod membership;
 pub mod quorum;
 #[doc(hidden)]
 pub mod registry;
+mod released_names;
 pub(crate) mod replication;
 mod rule;
 #[doc(hidden)]
@@ -51,16 +52,18 @@ pub use support::allowed_starts::Stored;
 #[doc(hidden)]
 pub use crate::deprecated::checkers::*;
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
-use durability::{acked_durable, acked_offset, acked_synced, definite_error, recovered, sound_disks};
-use groups::{committed_offsets, owners, passed_over};
-use liveness::{bounded, cut_off, isolation, majority_progress, quiet};
-use log::{in_range, log_starts, one_log, one_record, order, polls, sequences, tombstones, watermark};
+use durability::{acked_durable, acked_offset, acked_synced, definite_error, log_dir_failures, recovered};
+use groups::{committed_offsets, owners, skipped_records};
+use liveness::{bounded, cluster_recovery, isolated_leaders, isolation, majority_progress};
+use log::{
+    in_range, log_starts, one_record, order, polls, sequences, tombstones, truncation_detection, watermark,
+};
 use model::{Offset, PartitionKey, TopicId};
 use quorum::{
-    committed, configs, image, one_topic, one_vote, only_the_dead, quorum_epochs, snapshot_below,
-    stable_leadership, stale_epochs,
+    broker_fencing, committed, configs, image, one_vote, quorum_epochs, snapshot_below, stable_leadership,
+    stale_epochs, topic_ids,
 };
-use replication::{complete_leader, in_sync, log_matching, one_leader, partition_epochs, settled};
+use replication::{complete_leader, idle_logs, in_sync, log_matching, one_leader, partition_epochs};
 use runtime::{Event, OfflineReason};
 use std::collections::BTreeMap;
 use support::allowed_starts::AllowedStarts;
@@ -197,7 +200,7 @@ impl Operation {
 pub struct Violation {
     /// The invariant's ID, such as `I1`.
     pub invariant: String,
-    /// The checker's name.
+    /// The checker's name at its release. See [`Violation::checker_name`].
     pub checker: String,
     /// Time of detection, in nanoseconds.
     pub time: u64,
@@ -239,6 +242,7 @@ impl Report {
 
     /// Labels the pending violations with the checker that has just run.
     fn attribute(&mut self, invariant: &str, checker: &str) {
+        let checker = released_names::released_name(checker);
         for what in self.pending.drain(..) {
             if self.violations.iter().filter(|v| v.checker == checker).count() < VIOLATIONS_PER_CHECKER_MAX {
                 self.violations.push(Violation {
@@ -322,9 +326,9 @@ impl Checkers {
             with_events(watermark::Watermark::default()),
             without_events(polls::Polls::default()),
             without_events(in_range::InRange::default()),
-            without_events(one_log::OneLog::default()),
+            without_events(truncation_detection::TruncationDetection::default()),
             without_events(owners::Owners::default()),
-            without_events(passed_over::PassedOver::default()),
+            without_events(skipped_records::SkippedRecords::default()),
             without_events(committed_offsets::CommittedOffsets::new(calm)),
             with_events(definite_error::DefiniteError::default()),
             without_events(configs::Configs::default()),
@@ -346,7 +350,7 @@ impl Checkers {
             with_events(log_starts::LogStarts::default()),
             with_events(one_leader::OneLeader::default()),
             with_events(one_vote::OneVote::default()),
-            without_events(one_topic::OneTopic::default()),
+            without_events(topic_ids::TopicIds::default()),
             with_events(committed::Committed::new(voters)),
             with_events(quorum::voter_sets::VoterSets::default()),
             with_events(quorum_epochs::QuorumEpochs::default()),
@@ -355,17 +359,17 @@ impl Checkers {
             with_events(stale_epochs::StaleEpochs::default()),
             with_events(partition_epochs::PartitionEpochs::default()),
             without_events(sequences::Sequences),
-            with_events(only_the_dead::OnlyTheDead::new(calm)),
+            with_events(broker_fencing::BrokerFencing::new(calm)),
             with_events(recovered::Recovered::default()),
             without_events(durability::replayed_state::ReplayedState),
             with_events(durability::file_removals::FileRemovals::default()),
             with_events(durability::corrupt_journal::CorruptJournal::default()),
-            without_events(quiet::Quiet),
+            without_events(cluster_recovery::ClusterRecovery),
             without_events(majority_progress::MajorityProgress),
-            with_events(cut_off::CutOff::default()),
+            with_events(isolated_leaders::IsolatedLeaders::default()),
             without_events(isolation::Isolation),
-            with_events(settled::Settled::default()),
-            with_events(sound_disks::SoundDisks::new(sound)),
+            with_events(idle_logs::IdleLogs::default()),
+            with_events(log_dir_failures::LogDirFailures::new(sound)),
             with_events(stable_leadership::StableLeadership::default()),
             without_events(bounded::Bounded::new(budget)),
             without_events(audits::lookups::Lookups::default()),
@@ -376,7 +380,7 @@ impl Checkers {
             without_events(audits::producer_ids::ProducerIds::default()),
             without_events(audits::offset_expiry::OffsetExpiry::default()),
             with_events(audits::controlled_shutdown::ControlledShutdown::default()),
-            without_events(audits::overdue::Overdue),
+            without_events(audits::periodic_work::PeriodicWork),
             without_events(audits::responses::Responses),
             without_events(audits::error_causes::ErrorCauses::default()),
             without_events(audits::same_state::SameState),

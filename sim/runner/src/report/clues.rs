@@ -17,8 +17,8 @@ const OFFSETS_PREFIX: &str = "__consumer_offsets-";
 const QUORUM_CHECKERS: &[&str] = &[
     "committed",
     "image",
-    "one_topic",
-    "only_the_dead",
+    "topic_ids",
+    "broker_fencing",
     "quorum_epochs",
     "snapshot_below",
     "stable_leadership",
@@ -81,7 +81,7 @@ impl Clues {
                 }
             }
         }
-        if QUORUM_CHECKERS.contains(&found.violation.checker.as_str()) {
+        if QUORUM_CHECKERS.contains(&found.violation.checker_name()) {
             clues.subjects.insert(METADATA.to_string());
         }
         if found.violation.checker == "panic" {

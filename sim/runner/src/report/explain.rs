@@ -27,7 +27,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
     ("corrupt_journal", "A broker opened a log without records that its corrupt journal had held."),
-    ("cut_off", "A broker kept acting as a leader after it was cut off."),
+    ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("definite_error", "A broker rejected records that it has stored."),
     ("error_causes", "A client got an error that no fault, leader change or request of its own explains."),
     ("exactly_once", "A read-process-write loop processed an input twice or not at all."),
@@ -51,20 +51,20 @@ const SENTENCES: &[(&str, &str)] = &[
     ("member_commits", "A group lost an acknowledged commit, or has a rejected one."),
     ("offset_expiry", "A committed offset expired too early or too late."),
     ("one_leader", "A leader epoch was used twice, or a broker led an epoch older than its last."),
-    ("one_log", "A consumer continued in a log that had diverged from what it had read."),
+    ("truncation_detection", "A consumer continued in a log that had diverged from what it had read."),
     ("one_owner", "Two members owned one partition, or the wrong member was fenced or could commit."),
     ("one_record", "An offset held two different records, or one that no producer sent."),
-    ("one_topic", "Clients saw a topic that the metadata quorum had not committed."),
+    ("topic_ids", "Clients saw a topic that the metadata quorum had not committed."),
     ("one_vote", "A voter voted for two candidates in one epoch."),
-    ("only_the_dead", "The active controller fenced a broker that was running and reachable."),
+    ("broker_fencing", "The active controller fenced a broker that was running and reachable."),
     ("order", "A producer's records are stored in another order than it sent them."),
-    ("overdue", "A healthy cluster did not do its periodic work, such as retention or compaction."),
+    ("periodic_work", "A healthy cluster did not do its periodic work, such as retention or compaction."),
     ("owners", "Two members of a group owned one partition, or a former owner committed an offset."),
     ("partition_epochs", "A replica has records that the leader of their epoch did not write."),
-    ("passed_over", "A group skipped records that none of its members had read."),
+    ("skipped_records", "A group skipped records that none of its members had read."),
     ("polls", "A consumer got records with a gap, out of order, or corrupt."),
     ("producer_ids", "A producer ID was assigned twice, or expired too early or too late."),
-    ("quiet", "The cluster did not recover in time after all faults had healed."),
+    ("cluster_recovery", "The cluster did not recover in time after all faults had healed."),
     ("quorum_epochs", "An epoch or the high watermark of the metadata quorum went back."),
     ("quotas", "A quota throttled a client too little or for too long."),
     ("racks", "A replica was placed, or a consumer redirected, without regard to the brokers' racks."),
@@ -76,11 +76,11 @@ const SENTENCES: &[(&str, &str)] = &[
     ("security_changes", "A change of an ACL, a credential or a token was lost, or made without a request."),
     ("security_progress", "A healed cluster did not serve a valid login or an allowed request in time."),
     ("sequences", "A log has a producer's batch twice, out of sequence, or from a stale producer epoch."),
-    ("settled", "A leader did not finish its work on a log although the cluster was healthy and idle."),
+    ("idle_logs", "A leader did not finish its work on a log although the cluster was healthy and idle."),
     ("share_deliveries", "A share group skipped a record, got it too often, or miscounted its deliveries."),
     ("share_locks", "Two members held one record, or the wrong member could acknowledge it."),
     ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
-    ("sound_disks", "A broker failed its log directory although its disk was healthy."),
+    ("log_dir_failures", "A broker failed its log directory although its disk was healthy."),
     ("stable_leadership", "The leader of the metadata quorum was challenged although it was healthy."),
     ("stable_offsets", "A last stable offset passed an open transaction, or a transaction did not end."),
     ("stale_epochs", "A node changed the metadata log in a stale epoch."),
@@ -110,13 +110,14 @@ const EXACT_SENTENCES: &[(&str, &str, &str)] = &[
 ];
 
 /// The sentence for a violation.
-pub(super) fn sentence(Violation { invariant, checker, what, .. }: &Violation) -> String {
+pub(super) fn sentence(violation: &Violation) -> String {
+    let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
     if let Some((.., sentence)) =
-        EXACT_SENTENCES.iter().find(|(name, part, _)| name == checker && what.contains(part))
+        EXACT_SENTENCES.iter().find(|(name, part, _)| *name == checker && what.contains(part))
     {
         return sentence.to_string();
     }
-    let sentence = match checker.as_str() {
+    let sentence = match checker {
         "panic" if what.starts_with("hangs") => "The run did not end within its real-time limit.",
         "panic" if what.starts_with("panicked at sim/") || what.contains("/madsim-") => {
             "The simulator panicked."

@@ -144,7 +144,7 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
         let reasons: Vec<_> = causes.events.iter().map(|(index, reason)| (index, reason.text())).collect();
         json!({
             "invariant": found.violation.invariant,
-            "checker": found.violation.checker,
+            "checker": found.violation.checker_name(),
             "what": found.violation.what,
             "sentence": explain::sentence(&found.violation),
             "index": found.index,

@@ -46,9 +46,7 @@ pub struct Plan {
 impl Plan {
     /// Whether the result has the failure that `until_failure` waits for.
     fn stops_at(&self, result: &SeedResult) -> bool {
-        let wanted = |v: &Violation| {
-            self.until.is_empty() || self.until.contains(&v.invariant) || self.until.contains(&v.checker)
-        };
+        let wanted = |v: &Violation| self.until.is_empty() || self.until.iter().any(|name| v.is_of(name));
         self.until_failure && result.violations.iter().any(wanted)
     }
 }

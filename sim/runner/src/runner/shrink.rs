@@ -53,7 +53,7 @@ struct FailureSignature {
 
 impl FailureSignature {
     fn of(violation: &Violation) -> FailureSignature {
-        let Violation { invariant, checker, what, .. } = violation;
+        let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
         let location = (checker == "panic").then(|| match what.split_once("panicked at ") {
             Some((_, location)) => {
                 location.split_whitespace().next().unwrap_or_default().trim_end_matches(':')
@@ -63,7 +63,7 @@ impl FailureSignature {
         });
         FailureSignature {
             invariant: invariant.clone(),
-            checker: checker.clone(),
+            checker: checker.to_string(),
             location: location.map(str::to_string),
         }
     }
@@ -165,7 +165,7 @@ fn regression_path(name: &str) -> Result<PathBuf, String> {
 fn broken(task: &Task, ran: &SeedResult) -> Result<FailureSignature, String> {
     let unexpected = ran.violations.iter().filter(|v| !task.scenario.expected.contains(&v.invariant));
     let wanted = |v: &&Violation| match &task.invariant {
-        Some(wanted) => v.invariant == *wanted || v.checker == *wanted,
+        Some(wanted) => v.is_of(wanted),
         None => true,
     };
     let found = unexpected.into_iter().find(wanted);
@@ -177,7 +177,7 @@ fn broken(task: &Task, ran: &SeedResult) -> Result<FailureSignature, String> {
 
 /// The `//` comment lines that precede the scenario.
 fn description(task: &Task, violation: &Violation, sizes: &str) -> String {
-    let Violation { invariant, checker, what, .. } = violation;
+    let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
     let about = task.description.as_ref().unwrap_or(what);
     let Scenario { name, seed, .. } = &task.scenario;
     let paragraphs = [

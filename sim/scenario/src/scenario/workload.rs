@@ -76,6 +76,7 @@ pub enum ClientKind {
     },
     /// An idempotent producer for one partition that resends some batches after many later ones have been
     /// written.
+    #[serde(alias = "duplicate_producer")]
     Repeater {
         /// The producer number in its record values.
         number: u32,
@@ -108,6 +109,7 @@ pub enum ClientKind {
         poll_records: u32,
     },
     /// Reads a partition with leader epoch validation, and must detect the truncation of records it has read.
+    #[serde(alias = "truncation_detector")]
     Witness {
         /// `max.bytes` of a poll.
         max_bytes: u32,
@@ -134,13 +136,16 @@ pub enum ClientKind {
         life_ms: u64,
     },
     /// Fetches groups' committed offsets without being a member.
+    #[serde(alias = "offset_monitor")]
     Overseer {
         /// Number of groups.
         groups: u32,
     },
     /// Joins groups of its own, leaves them, and commits afterwards.
+    #[serde(alias = "zombie_committer")]
     Straggler,
     /// Commits offsets for topics that it deletes and recreates, in a group named after the client.
+    #[serde(alias = "topic_recreator")]
     Renewer,
     /// Reads some partitions for a while, then others.
     Consumer {
@@ -161,11 +166,13 @@ pub enum ClientKind {
     /// Sends ListOffsets and Metadata requests.
     Lister,
     /// Reassigns partitions.
+    #[serde(alias = "reassigner")]
     Mover {
         /// Percentage of operations that cancel a reassignment.
         cancels_percent: u32,
     },
     /// Changes topics' configs.
+    #[serde(alias = "config_admin")]
     Tuner,
     /// Changes one config of a topic, once.
     Setter {

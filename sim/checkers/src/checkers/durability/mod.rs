@@ -6,6 +6,6 @@ pub(crate) mod acked_synced;
 pub(crate) mod corrupt_journal;
 pub(crate) mod definite_error;
 pub(crate) mod file_removals;
+pub(crate) mod log_dir_failures;
 pub(crate) mod recovered;
 pub(crate) mod replayed_state;
-pub(crate) mod sound_disks;

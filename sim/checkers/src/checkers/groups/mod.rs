@@ -3,7 +3,7 @@
 pub(crate) mod committed_offsets;
 mod incarnations;
 pub(crate) mod owners;
-pub(crate) mod passed_over;
+pub(crate) mod skipped_records;
 
 use super::audits::{Audited, Observation};
 use super::membership::CommitResult;

@@ -85,6 +85,6 @@ fn member_may_skip_only_deleted_records() {
         joined().done("admin", deletion, DONE).audited(0, Observation::ClassicGroup(reset))
     };
     reset(2, 5).assert_violations(&[]);
-    reset(2, 6).assert_violations(&["passed_over"]);
-    reset(7, 5).assert_violations(&["passed_over"]);
+    reset(2, 6).assert_violations(&["skipped_records"]);
+    reset(7, 5).assert_violations(&["skipped_records"]);
 }

@@ -1,10 +1,10 @@
 //! Invariants on progress, resource use and isolation between clients.
 
 pub(crate) mod bounded;
-pub(crate) mod cut_off;
+pub(crate) mod cluster_recovery;
 mod finding;
+pub(crate) mod isolated_leaders;
 pub(crate) mod isolation;
 pub(crate) mod majority_progress;
-pub(crate) mod quiet;
 
 pub use finding::{Attempt, Finding};

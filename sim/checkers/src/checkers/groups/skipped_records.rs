@@ -21,18 +21,18 @@ const RESET: Rule = Rule::new(
     "A member's position jumps only from a deleted offset, and at most to the log start offset.",
 );
 
-/// The state of the `passed_over` checker.
+/// The state of the `skipped_records` checker.
 #[derive(Default)]
-pub struct PassedOver {
+pub struct SkippedRecords {
     /// The group for which each member reads each partition.
     reads_for: BTreeMap<(String, TopicPartition), String>,
     /// By group and partition: the offset below which everything was read.
     read: BTreeMap<(String, TopicPartition), i64>,
 }
 
-impl Checker for PassedOver {
+impl Checker for SkippedRecords {
     fn name(&self) -> &'static str {
-        "passed_over"
+        "skipped_records"
     }
 
     fn invariant(&self) -> &'static str {
@@ -86,5 +86,5 @@ impl Checker for PassedOver {
 }
 
 #[cfg(test)]
-#[path = "passed_over_test.rs"]
+#[path = "skipped_records_test.rs"]
 mod tests;

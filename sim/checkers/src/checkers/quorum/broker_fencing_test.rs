@@ -1,4 +1,4 @@
-//! Tests that `only_the_dead` reports the fencing of a live broker, but not of a dead or stopping one.
+//! Tests that `broker_fencing` reports the fencing of a live broker, but not of a dead or stopping one.
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::HistoryBuilder;
@@ -28,10 +28,10 @@ fn after_grace_period(builder: HistoryBuilder) -> HistoryBuilder {
 #[test]
 fn fencing_live_broker_is_reported() {
     for (calm, sign, fires) in [
-        (true, FencingReason::Refused, &["only_the_dead"][..]),
-        (true, FencingReason::Unanswered, &["only_the_dead"]),
-        (true, FencingReason::Silent, &["only_the_dead"]),
-        (false, FencingReason::Refused, &["only_the_dead"]),
+        (true, FencingReason::Refused, &["broker_fencing"][..]),
+        (true, FencingReason::Unanswered, &["broker_fencing"]),
+        (true, FencingReason::Silent, &["broker_fencing"]),
+        (false, FencingReason::Refused, &["broker_fencing"]),
         (false, FencingReason::Unanswered, &[]),
         (false, FencingReason::Silent, &[]),
     ] {
@@ -50,13 +50,13 @@ fn fencing_dead_or_stopping_broker_passes() {
     after_grace_period(fenced(serves_as(dead(), 8).later(5), FencingReason::Refused)).assert_violations(&[]);
     after_grace_period(fenced(serving().power_lost(), FencingReason::Silent)).assert_violations(&[]);
     after_grace_period(fenced(serves(dead()).later(5), FencingReason::Refused))
-        .assert_violations(&["only_the_dead"]);
+        .assert_violations(&["broker_fencing"]);
 }
 
 #[test]
 fn only_the_broker_with_a_cut_link_may_be_fenced() {
     use crate::checkers::audits::Observation::LinkCut;
-    for (cut, fires) in [(Some(1), &[][..]), (Some(3), &["only_the_dead"]), (None, &["only_the_dead"])] {
+    for (cut, fires) in [(Some(1), &[][..]), (Some(3), &["broker_fencing"]), (None, &["broker_fencing"])] {
         let builder = serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut));
         after_grace_period(fenced(builder, FencingReason::Unanswered)).assert_violations(fires);
     }

@@ -1,4 +1,4 @@
-//! Tests that `one_topic` reports a changed topic ID unless a deletion was requested.
+//! Tests that `topic_ids` reports a changed topic ID unless a deletion was requested.
 
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::{Call, Reply, Step};
@@ -8,7 +8,7 @@ const OTHER: TopicId = TopicId(Uuid([8; 16]));
 
 #[test]
 fn changed_topic_id_is_reported() {
-    HistoryBuilder::topic(true).with_topic_id(OTHER).assert_violations(&["one_topic"]);
+    HistoryBuilder::topic(true).with_topic_id(OTHER).assert_violations(&["topic_ids"]);
 }
 
 #[test]

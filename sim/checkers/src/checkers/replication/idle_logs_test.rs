@@ -1,6 +1,6 @@
-//! Tests that `settled` reports a leader that never commits its records.
+//! Tests that `idle_logs` reports a leader that never commits its records.
 
-use super::Settled;
+use super::IdleLogs;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, recovered};
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note};
@@ -9,7 +9,7 @@ use runtime::Event;
 
 /// Broker 1 leads, with a log that ends at 5, and commits up to `to`.
 fn commits(to: i64) -> HistoryBuilder {
-    let builder = HistoryBuilder::with(Checkers::only(Settled::default())).created(true, 2);
+    let builder = HistoryBuilder::with(Checkers::only(IdleLogs::default())).created(true, 2);
     let leads = Event::BecameLeader { partition: T0, epoch: LeaderEpoch(1) };
     builder.event(recovered(0, 5)).event(leads).event(high_watermark(to))
 }
@@ -18,7 +18,7 @@ fn commits(to: i64) -> HistoryBuilder {
 fn uncommitted_records_after_idle_phase_are_reported() {
     commits(5).note(Note::RestEnds).assert_violations(&[]);
     commits(4).note(Note::RestBegins).assert_violations(&[]);
-    commits(4).note(Note::RestEnds).assert_violations(&["settled"]);
+    commits(4).note(Note::RestEnds).assert_violations(&["idle_logs"]);
 }
 
 #[test]

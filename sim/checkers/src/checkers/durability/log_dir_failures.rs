@@ -11,22 +11,22 @@ use runtime::{Event, OfflineReason};
 const NO_FAILURE: Rule =
     Rule::new("no_failure", "A log directory fails only if its disk failed. A full disk is not a failure.");
 
-/// The state of the `sound_disks` checker.
-pub struct SoundDisks {
+/// The state of the `log_dir_failures` checker.
+pub struct LogDirFailures {
     /// Whether the scenario is free of disk failures.
     sound: bool,
 }
 
-impl SoundDisks {
+impl LogDirFailures {
     /// `sound`: see [`Scenario::has_sound_disks`](sim_scenario::scenario::Scenario::has_sound_disks).
-    pub fn new(sound: bool) -> SoundDisks {
-        SoundDisks { sound }
+    pub fn new(sound: bool) -> LogDirFailures {
+        LogDirFailures { sound }
     }
 }
 
-impl Checker for SoundDisks {
+impl Checker for LogDirFailures {
     fn name(&self) -> &'static str {
-        "sound_disks"
+        "log_dir_failures"
     }
 
     fn invariant(&self) -> &'static str {
@@ -52,5 +52,5 @@ impl Checker for SoundDisks {
 }
 
 #[cfg(test)]
-#[path = "sound_disks_test.rs"]
+#[path = "log_dir_failures_test.rs"]
 mod tests;

@@ -13,12 +13,12 @@ const RECOVERY: Rule = Rule::new(
      operations succeed within the scenario's time limit.",
 );
 
-/// The state of the `quiet` checker.
-pub struct Quiet;
+/// The state of the `cluster_recovery` checker.
+pub struct ClusterRecovery;
 
-impl Checker for Quiet {
+impl Checker for ClusterRecovery {
     fn name(&self) -> &'static str {
-        "quiet"
+        "cluster_recovery"
     }
 
     fn invariant(&self) -> &'static str {

@@ -21,8 +21,8 @@ const NOT_RUNNING: Rule = Rule::new(
 /// close its logs.
 const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
 
-/// The state of the `only_the_dead` checker.
-pub struct OnlyTheDead {
+/// The state of the `broker_fencing` checker.
+pub struct BrokerFencing {
     /// Whether a broker can be unresponsive only because its process is dead.
     calm: bool,
     /// The broker whose link to the active controller the harness has cut.
@@ -33,9 +33,9 @@ pub struct OnlyTheDead {
     fenced: BTreeMap<i32, (u64, FencingReason)>,
 }
 
-impl OnlyTheDead {
-    pub(crate) fn new(calm: bool) -> OnlyTheDead {
-        OnlyTheDead { calm, cut_off: None, serving: BTreeMap::new(), fenced: BTreeMap::new() }
+impl BrokerFencing {
+    pub(crate) fn new(calm: bool) -> BrokerFencing {
+        BrokerFencing { calm, cut_off: None, serving: BTreeMap::new(), fenced: BTreeMap::new() }
     }
 
     fn check(&mut self, now: u64, report: &mut Report) {
@@ -51,9 +51,9 @@ impl OnlyTheDead {
     }
 }
 
-impl Checker for OnlyTheDead {
+impl Checker for BrokerFencing {
     fn name(&self) -> &'static str {
-        "only_the_dead"
+        "broker_fencing"
     }
 
     fn invariant(&self) -> &'static str {
@@ -90,5 +90,5 @@ impl Checker for OnlyTheDead {
 }
 
 #[cfg(test)]
-#[path = "only_the_dead_test.rs"]
+#[path = "broker_fencing_test.rs"]
 mod tests;

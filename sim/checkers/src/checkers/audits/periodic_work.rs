@@ -13,12 +13,12 @@ const PERIODIC_WORK: Rule = Rule::new(
      become empty.",
 );
 
-/// The state of the `overdue` checker.
-pub struct Overdue;
+/// The state of the `periodic_work` checker.
+pub struct PeriodicWork;
 
-impl Checker for Overdue {
+impl Checker for PeriodicWork {
     fn name(&self) -> &'static str {
-        "overdue"
+        "periodic_work"
     }
 
     fn invariant(&self) -> &'static str {
@@ -41,5 +41,5 @@ impl Checker for Overdue {
 }
 
 #[cfg(test)]
-#[path = "overdue_test.rs"]
+#[path = "periodic_work_test.rs"]
 mod tests;

@@ -1,4 +1,4 @@
-//! Tests that `passed_over` reports a group that resumes beyond the records it has read.
+//! Tests that `skipped_records` reports a group that resumes beyond the records it has read.
 
 use crate::checkers::support::history_builder::{HistoryBuilder, commit};
 use crate::history::{Reply, Step};
@@ -17,5 +17,5 @@ fn rereading_records_passes() {
 #[test]
 fn skipped_record_is_reported() {
     let further = read().done("m1", commit(1, 3), Step::Ok { reply: Reply::Done });
-    further.group_reads("m2", 2, 3, &[]).assert_violations(&["passed_over"]);
+    further.group_reads("m2", 2, 3, &[]).assert_violations(&["skipped_records"]);
 }

@@ -18,9 +18,9 @@ const COMMITTED: Rule =
 const COMPACTION_ENDS: Rule =
     Rule::new("compaction_ends", "A replica does not compact up to the same offset twice.");
 
-/// The state of the `settled` checker.
+/// The state of the `idle_logs` checker.
 #[derive(Default)]
-pub struct Settled {
+pub struct IdleLogs {
     /// Each replica's log end offset.
     ends: BTreeMap<(i32, PartitionKey), Offset>,
     leaders: BTreeMap<PartitionKey, Leader>,
@@ -37,9 +37,9 @@ struct Leader {
     committed: Offset,
 }
 
-impl Checker for Settled {
+impl Checker for IdleLogs {
     fn name(&self) -> &'static str {
-        "settled"
+        "idle_logs"
     }
 
     fn invariant(&self) -> &'static str {
@@ -72,7 +72,7 @@ impl Checker for Settled {
     }
 }
 
-impl Settled {
+impl IdleLogs {
     fn event(&mut self, broker: i32, event: &Event) {
         if let Event::Recovered { partition, .. } | Event::Truncated { partition, .. } = event {
             self.cleaned.remove(&(broker, *partition));
@@ -117,5 +117,5 @@ impl Settled {
 }
 
 #[cfg(test)]
-#[path = "settled_test.rs"]
+#[path = "idle_logs_test.rs"]
 mod tests;

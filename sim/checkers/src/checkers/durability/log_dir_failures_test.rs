@@ -1,4 +1,4 @@
-//! Tests that `sound_disks` reports a log directory failure on a healthy disk, unless the cause is not the
+//! Tests that `log_dir_failures` reports a log directory failure on a healthy disk, unless the cause is not the
 //! disk.
 
 use crate::checkers::Seen;
@@ -8,10 +8,10 @@ use runtime::{Event, OfflineReason};
 #[test]
 fn log_dir_failure_on_healthy_disk_is_reported() {
     for (sound, fence, fires) in [
-        (true, OfflineReason::SyncFailed, &["sound_disks"][..]),
-        (true, OfflineReason::WriteFailed, &["sound_disks"]),
-        (true, OfflineReason::Unreadable, &["sound_disks"]),
-        (true, OfflineReason::Damaged, &["sound_disks"]),
+        (true, OfflineReason::SyncFailed, &["log_dir_failures"][..]),
+        (true, OfflineReason::WriteFailed, &["log_dir_failures"]),
+        (true, OfflineReason::Unreadable, &["log_dir_failures"]),
+        (true, OfflineReason::Damaged, &["log_dir_failures"]),
         (true, OfflineReason::MetadataFailed, &[]),
         (true, OfflineReason::Displaced, &[]),
         (false, OfflineReason::SyncFailed, &[]),

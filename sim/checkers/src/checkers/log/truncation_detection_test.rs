@@ -1,4 +1,4 @@
-//! Tests that `one_log` reports an epoch-validating consumer that continues in a diverged log.
+//! Tests that `truncation_detection` reports an epoch-validating consumer that continues in a diverged log.
 
 use crate::checkers::support::history_builder::HistoryBuilder;
 
@@ -12,7 +12,10 @@ const SURVIVING: [(i64, u64); 3] = [(0, 1), (1, 3), (2, 4)];
 
 #[test]
 fn continuing_after_truncated_record_is_reported() {
-    truncated(true).read("e1", 2, &[(2, 4)], 3).read_all(1, &SURVIVING).assert_violations(&["one_log"]);
+    truncated(true)
+        .read("e1", 2, &[(2, 4)], 3)
+        .read_all(1, &SURVIVING)
+        .assert_violations(&["truncation_detection"]);
 }
 
 #[test]

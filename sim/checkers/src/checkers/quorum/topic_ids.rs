@@ -15,17 +15,17 @@ const SAME_ID: Rule = Rule::new(
     "Clients see only committed topics: a name keeps its topic ID until a client deletes the topic.",
 );
 
-/// The state of the `one_topic` checker.
+/// The state of the `topic_ids` checker.
 #[derive(Default)]
-pub struct OneTopic {
+pub struct TopicIds {
     ids: BTreeMap<String, TopicId>,
     /// Names whose deletion was requested. They may get a new topic ID at any later time.
     deleted: BTreeSet<String>,
 }
 
-impl Checker for OneTopic {
+impl Checker for TopicIds {
     fn name(&self) -> &'static str {
-        "one_topic"
+        "topic_ids"
     }
 
     fn invariant(&self) -> &'static str {
@@ -57,5 +57,5 @@ impl Checker for OneTopic {
 }
 
 #[cfg(test)]
-#[path = "one_topic_test.rs"]
+#[path = "topic_ids_test.rs"]
 mod tests;

@@ -19,16 +19,16 @@ const NO_ACKNOWLEDGEMENT: Rule = Rule::new(
     "A fenced leader or coordinator acknowledges nothing that needs a healthy ISR member.",
 );
 
-/// The state of the `cut_off` checker.
+/// The state of the `isolated_leaders` checker.
 #[derive(Default)]
-pub struct CutOff {
+pub struct IsolatedLeaders {
     /// The ISR that each broker applied last as a partition's leader.
     in_sync: BTreeMap<(i32, PartitionKey), Vec<BrokerId>>,
 }
 
-impl Checker for CutOff {
+impl Checker for IsolatedLeaders {
     fn name(&self) -> &'static str {
-        "cut_off"
+        "isolated_leaders"
     }
 
     fn invariant(&self) -> &'static str {
@@ -66,5 +66,5 @@ impl Checker for CutOff {
 }
 
 #[cfg(test)]
-#[path = "cut_off_test.rs"]
+#[path = "isolated_leaders_test.rs"]
 mod tests;

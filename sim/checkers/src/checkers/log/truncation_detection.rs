@@ -25,9 +25,9 @@ struct PollBoundary {
     after: Record,
 }
 
-/// The state of the `one_log` checker.
+/// The state of the `truncation_detection` checker.
 #[derive(Default)]
-pub struct OneLog {
+pub struct TruncationDetection {
     /// For each epoch-validating consumer and partition: the last record read since its seek.
     last: BTreeMap<(String, TopicPartition), Option<Record>>,
     boundaries: BTreeMap<TopicPartition, Vec<PollBoundary>>,
@@ -35,9 +35,9 @@ pub struct OneLog {
     found: BTreeMap<TopicPartition, BTreeMap<i64, Value>>,
 }
 
-impl Checker for OneLog {
+impl Checker for TruncationDetection {
     fn name(&self) -> &'static str {
-        "one_log"
+        "truncation_detection"
     }
 
     fn invariant(&self) -> &'static str {
@@ -70,7 +70,7 @@ impl Checker for OneLog {
     }
 }
 
-impl OneLog {
+impl TruncationDetection {
     fn read(&mut self, client: &str, place: TopicPartition, records: &[Record]) {
         if client.starts_with("reader-") {
             if self.boundaries.contains_key(&place) {
@@ -107,5 +107,5 @@ impl OneLog {
 }
 
 #[cfg(test)]
-#[path = "one_log_test.rs"]
+#[path = "truncation_detection_test.rs"]
 mod tests;
