@@ -15,6 +15,7 @@ pub(crate) mod context;
 pub(crate) mod durability;
 #[doc(hidden)]
 pub mod groups;
+mod list;
 pub(crate) mod liveness;
 pub(crate) mod log;
 #[doc(hidden)]
@@ -52,21 +53,11 @@ pub use support::allowed_starts::Stored;
 #[doc(hidden)]
 pub use crate::deprecated::checkers::*;
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
-use durability::{acked_durable, acked_offset, acked_synced, definite_error, log_dir_failures, recovered};
-use groups::{committed_offsets, owners, skipped_records};
-use liveness::{bounded, cluster_recovery, isolated_leaders, isolation, majority_progress};
-use log::{
-    in_range, log_starts, one_record, order, polls, sequences, tombstones, truncation_detection, watermark,
-};
+#[cfg(test)]
+use list::with_events;
 use model::{Offset, PartitionKey, TopicId};
-use quorum::{
-    broker_fencing, committed, configs, image, one_vote, quorum_epochs, snapshot_below, stable_leadership,
-    stale_epochs, topic_ids,
-};
-use replication::{complete_leader, idle_logs, in_sync, log_matching, one_leader, partition_epochs};
 use runtime::{Event, OfflineReason};
 use std::collections::BTreeMap;
-use support::allowed_starts::AllowedStarts;
 
 /// Checks one invariant.
 pub trait Checker: Send {
@@ -291,16 +282,6 @@ impl RegisteredChecker {
     }
 }
 
-/// Registers a checker that receives broker events.
-fn with_events(checker: impl Checker + 'static) -> RegisteredChecker {
-    RegisteredChecker::new(Box::new(checker), true)
-}
-
-/// Registers a checker that does not receive broker events.
-fn without_events(checker: impl Checker + 'static) -> RegisteredChecker {
-    RegisteredChecker::new(Box::new(checker), false)
-}
-
 /// All checkers of one run or one history.
 pub struct Checkers {
     checkers: Vec<RegisteredChecker>,
@@ -310,108 +291,6 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// The checkers that need only a history.
-    pub fn of_history() -> Checkers {
-        Checkers::of_clients(false)
-    }
-
-    /// The checkers of client operations. `calm` is whether every live broker is always reachable.
-    fn of_clients(calm: bool) -> Checkers {
-        let mut checkers = Checkers::with(vec![
-            without_events(acked_durable::AckedDurable::default()),
-            without_events(tombstones::Tombstones::default()),
-            without_events(one_record::OneRecord::default()),
-            without_events(acked_offset::AckedOffset::default()),
-            without_events(order::Order::default()),
-            with_events(watermark::Watermark::default()),
-            without_events(polls::Polls::default()),
-            without_events(in_range::InRange::default()),
-            without_events(truncation_detection::TruncationDetection::default()),
-            without_events(owners::Owners::default()),
-            without_events(skipped_records::SkippedRecords::default()),
-            without_events(committed_offsets::CommittedOffsets::new(calm)),
-            with_events(definite_error::DefiniteError::default()),
-            without_events(configs::Configs::default()),
-        ]);
-        checkers.context.starts = AllowedStarts::trusting_brokers();
-        checkers
-    }
-
-    /// The checkers of client operations, plus those that inspect broker events and disks.
-    pub fn of_simulation(expected: &Expected) -> Checkers {
-        let Expected { budget, voters, calm, sound } = *expected;
-        let mut all = Checkers::of_clients(calm);
-        all.context.starts = AllowedStarts::default();
-        all.checkers.extend([
-            with_events(acked_synced::AckedSynced::default()),
-            without_events(log_matching::LogMatching::default()),
-            with_events(complete_leader::CompleteLeader::default()),
-            with_events(in_sync::InSync::default()),
-            with_events(log_starts::LogStarts::default()),
-            with_events(one_leader::OneLeader::default()),
-            with_events(one_vote::OneVote::default()),
-            without_events(topic_ids::TopicIds::default()),
-            with_events(committed::Committed::new(voters)),
-            with_events(quorum::voter_sets::VoterSets::default()),
-            with_events(quorum_epochs::QuorumEpochs::default()),
-            with_events(snapshot_below::SnapshotBelow::default()),
-            without_events(image::Image::default()),
-            with_events(stale_epochs::StaleEpochs::default()),
-            with_events(partition_epochs::PartitionEpochs::default()),
-            without_events(sequences::Sequences),
-            with_events(broker_fencing::BrokerFencing::new(calm)),
-            with_events(recovered::Recovered::default()),
-            without_events(durability::replayed_state::ReplayedState),
-            with_events(durability::file_removals::FileRemovals::default()),
-            with_events(durability::corrupt_journal::CorruptJournal::default()),
-            without_events(cluster_recovery::ClusterRecovery),
-            without_events(majority_progress::MajorityProgress),
-            with_events(isolated_leaders::IsolatedLeaders::default()),
-            without_events(isolation::Isolation),
-            with_events(idle_logs::IdleLogs::default()),
-            with_events(log_dir_failures::LogDirFailures::new(sound)),
-            with_events(stable_leadership::StableLeadership::default()),
-            without_events(bounded::Bounded::new(budget)),
-            without_events(audits::lookups::Lookups::default()),
-            without_events(audits::fetch_sessions::FetchSessions),
-            with_events(audits::fetch_waits::FetchWaits::default()),
-            without_events(audits::group_timeouts::GroupTimeouts),
-            without_events(audits::quotas::Quotas),
-            without_events(audits::producer_ids::ProducerIds::default()),
-            without_events(audits::offset_expiry::OffsetExpiry::default()),
-            with_events(audits::controlled_shutdown::ControlledShutdown::default()),
-            without_events(audits::periodic_work::PeriodicWork),
-            without_events(audits::responses::Responses),
-            without_events(audits::error_causes::ErrorCauses::default()),
-            without_events(audits::same_state::SameState),
-            without_events(quorum::controller_rules::ControllerRules::default()),
-            without_events(transactions::committed_reads::CommittedReads),
-            without_events(transactions::atomicity::Atomicity),
-            without_events(transactions::acked_commits::AckedCommits),
-            without_events(transactions::stable_offsets::StableOffsets::default()),
-            without_events(transactions::fencing::Fencing::default()),
-            without_events(transactions::exactly_once::ExactlyOnce::default()),
-            without_events(transactions::unique_records::UniqueRecords),
-            without_events(transactions::read_cycles::ReadCycles::default()),
-            with_events(transactions::producer_errors::ProducerErrors::default()),
-            with_events(transactions::decided_markers::DecidedMarkers::default()),
-            without_events(security::authorization::Authorization),
-            without_events(security::authentication::Authentication),
-            without_events(security::security_changes::SecurityChanges::default()),
-            without_events(security::security_progress::SecurityProgress::default()),
-            without_events(admin::admin_responses::AdminResponses),
-            without_events(admin::group_descriptions::GroupDescriptions),
-            without_events(admin::racks::Racks),
-            without_events(registry::schema_ids::SchemaIds::default()),
-            without_events(registry::subject_versions::SubjectVersions::default()),
-            without_events(membership::one_owner::OneOwner::default()),
-            without_events(membership::member_commits::MemberCommits::default()),
-            without_events(share::share_deliveries::ShareDeliveries::default()),
-            with_events(share::share_locks::ShareLocks::default()),
-        ]);
-        all
-    }
-
     fn with(checkers: Vec<RegisteredChecker>) -> Checkers {
         Checkers { checkers, open: BTreeMap::new(), context: Context::default(), report: Report::default() }
     }
