@@ -136,8 +136,19 @@ const LAYERS: &[Layer] = &[
         &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
     Layer::adapter("tidemark", &["tidemark-cli", "tidemark-node"]),
-    Layer::adapter("tidemark-sim-cores", &["tidemark-controller","tidemark-coordinator","tidemark-model","tidemark-raft","tidemark-records","tidemark-registry","tidemark-replica"]),
-Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
+    Layer::adapter(
+        "tidemark-sim-cores",
+        &[
+            "tidemark-controller",
+            "tidemark-coordinator",
+            "tidemark-model",
+            "tidemark-raft",
+            "tidemark-records",
+            "tidemark-registry",
+            "tidemark-replica",
+        ],
+    ),
+    Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
     Layer::adapter("tidemark-sim-scenario", &["tidemark-model", "tidemark-runtime", "tidemark-sim-runtime"]),
     Layer::adapter(
         "tidemark-sim-checkers",
@@ -167,7 +178,13 @@ Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),
     ),
     Layer::adapter(
         "tidemark-sim-runner",
-        &["tidemark-sim-checkers", "tidemark-sim-harness", "tidemark-sim-runtime", "tidemark-sim-scenario"],
+        &[
+            "tidemark-sim-checkers",
+            "tidemark-sim-cores",
+            "tidemark-sim-harness",
+            "tidemark-sim-runtime",
+            "tidemark-sim-scenario",
+        ],
     ),
     Layer::adapter(
         "tidemark-sim",

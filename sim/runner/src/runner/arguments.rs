@@ -12,7 +12,7 @@ use std::path::PathBuf;
     after_help = "`cargo xtask simulate coverage` lists the code that a hunt does not execute."
 )]
 pub(super) enum Command {
-    /// Search the swarm and all scenarios for a failure, then shrink it and write a report
+    /// Search the swarm, the cores and the scenarios for a failure, then shrink it and write a report
     Hunt(HuntArguments),
     /// Sum up the results of several hunts, and list their failures and what they never reached
     Merge {
@@ -54,7 +54,7 @@ const SHRINK: &str = "Shrinking";
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
     /// A scenario in scenarios/, `swarm`, or a concrete scenario FILE.json. `run` also accepts `regressions`,
-    /// and `all` for the regressions and every scenario that is not marked heavy
+    /// `core.NAME`, `cores`, and `all` for the regressions and every scenario that is not marked heavy
     pub name: String,
     /// Use only this seed
     #[arg(long, value_name = "S")]
@@ -145,7 +145,7 @@ pub(super) struct HuntArguments {
     /// Select a feature in every swarm seed that has its needs and no conflict. Can be repeated
     #[arg(long, value_name = "FEATURE")]
     pub with: Vec<String>,
-    /// Run only these named scenarios, and not the swarm
+    /// Run only these named scenarios, and not the swarm or the cores
     #[arg(long, value_name = "NAME,…", value_delimiter = ',', conflicts_with_all = ["with", "without"])]
     pub only: Vec<String>,
 }

@@ -1,6 +1,8 @@
 //! The commands of the simulator's binary, which `cargo xtask simulate` builds and calls.
 
 use super::arguments::{Arguments, Command};
+use super::cores::{self, Core};
+use super::input::Input;
 use super::many::{self, Plan, Suite};
 use super::source::Source;
 use super::{all, history, hunt, regressions, replay, report, results, shrink, traces, worker};
@@ -43,7 +45,10 @@ fn run(arguments: Arguments, broker: Main) -> Result<(), String> {
         return replay::run(&regressions::read(Path::new(&arguments.name))?, broker, arguments.whole);
     }
     if let Some(seed) = arguments.seed {
-        return replay::run(&Source::named(&arguments.name)?.sample(seed)?, broker, arguments.whole);
+        return match Source::named(&arguments.name)?.input(seed)? {
+            Input::Cluster(scenario) => replay::run(&scenario, broker, arguments.whole),
+            Input::Core(seed) => seed.replay(arguments.whole),
+        };
     }
     let failed = many::run(&suites(&arguments.name)?, &plan(&arguments))?;
     if failed > 0 { Err(format!("{failed} seeds failed")) } else { Ok(()) }
@@ -56,6 +61,7 @@ fn suites(name: &str) -> Result<Vec<Suite>, String> {
             let sources = all()?.into_iter().map(Source::from).chain([Source::named(SWARM)?]);
             sources.map(Suite::Seeds).chain([regressions()]).collect()
         }
+        cores::ALL => Core::all().map(Source::Core).map(Suite::Seeds).collect(),
         "regressions" => vec![regressions()],
         name => vec![Suite::Seeds(Source::named(name)?)],
     })

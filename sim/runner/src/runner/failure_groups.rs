@@ -1,7 +1,7 @@
 //! Groups failed runs by cause.
 //!
 //! Two runs have the same cause if their first violations are of one checker and differ only in numbers and
-//! in names that contain a number, or if they are panics in the same place.
+//! in names that contain a number, or if they are panics or checks of a core in the same place.
 
 use super::one::{CountedResult, printable};
 use sim_checkers::checkers::Violation;
@@ -33,6 +33,9 @@ pub(super) fn describe(failures: &[CountedResult]) -> Vec<String> {
 fn cause(Violation { invariant, checker, what, .. }: &Violation) -> String {
     if let Some(place) = what.split_once("panicked at ").and_then(|(_, rest)| rest.split(' ').next()) {
         return format!("panic at {}", place.trim_end_matches(':'));
+    }
+    if checker == super::cores::CHECKER {
+        return format!("the check at {}", what.split(": ").next().unwrap_or_default());
     }
     let has_digit = |word: &str| word.contains(|c: char| c.is_ascii_digit());
     let mut words: Vec<&str> =

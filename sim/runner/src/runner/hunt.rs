@@ -1,5 +1,5 @@
-//! The `hunt` command: runs the swarm, the named scenarios and variations of both, until a run fails or the
-//! time is up.
+//! The `hunt` command: runs the swarm, the named scenarios, variations of both and the cores, until a run
+//! fails or the time is up.
 
 mod corpus;
 mod sources;

@@ -4,6 +4,7 @@
 //! scenario. A job keeps its long-lived worker for all its runs, so `--twice` also finds state that one
 //! scenario leaks into another.
 
+use super::input::Input;
 use super::one::{CountedResult, SeedResult, panicked};
 use super::queue::{Completed, Queue, RunId};
 use super::results::ResultsFile;
@@ -67,10 +68,10 @@ impl Suite {
         }
     }
 
-    fn scenario(&self, number: u64) -> Result<Scenario, String> {
+    fn input(&self, number: u64) -> Result<Input, String> {
         match self {
-            Suite::Seeds(source) => source.sample(number),
-            Suite::Regressions(files) => regressions::read(&files[number as usize]),
+            Suite::Seeds(source) => source.input(number),
+            Suite::Regressions(files) => regressions::read(&files[number as usize]).map(Input::from),
         }
     }
 
@@ -80,7 +81,7 @@ impl Suite {
 }
 
 /// Runs a scenario with a timeout.
-type Execute = Box<dyn FnMut(&Scenario, Duration) -> Result<CountedResult, String>>;
+type Execute = Box<dyn FnMut(&Input, Duration) -> Result<CountedResult, String>>;
 
 /// The workers of one job.
 struct Workers {
@@ -91,20 +92,19 @@ struct Workers {
 impl Workers {
     fn processes() -> Workers {
         let execute = |mut worker: Worker| -> Execute {
-            Box::new(move |scenario, timeout| worker.run_counted(scenario, timeout))
+            Box::new(move |input, timeout| worker.run_counted(input, timeout))
         };
         Workers { fresh: execute(Worker::fresh()), long_lived: execute(Worker::long_lived()) }
     }
 
     fn run(&mut self, suite: &Suite, number: u64, twice: bool) -> Result<Run, String> {
-        let scenario = suite.scenario(number)?;
-        let mut counted = CountedResult { observed: None, ..(self.fresh)(&scenario, suite.timeout())? };
+        let input = suite.input(number)?;
+        let mut counted = CountedResult { observed: None, ..(self.fresh)(&input, suite.timeout())? };
         if let Suite::Seeds(source) = suite {
             counted.features = source.features(number);
         }
         if twice {
-            let (result, again) =
-                (&mut counted.result, (self.long_lived)(&scenario, suite.timeout())?.result);
+            let (result, again) = (&mut counted.result, (self.long_lived)(&input, suite.timeout())?.result);
             if again.hash != result.hash {
                 let what = format!(
                     "nondeterministic run: hashes {} and {} differ between two processes",
@@ -114,13 +114,13 @@ impl Workers {
             }
             result.cpu_nanos += again.cpu_nanos;
         }
-        Ok(Run { scenario, counted })
+        Ok(Run { input, counted })
     }
 }
 
 /// A completed run.
 struct Run {
-    scenario: Scenario,
+    input: Input,
     counted: CountedResult,
 }
 
@@ -197,10 +197,9 @@ impl Progress<'_> {
     /// Applies the plan's limits at once, although the result may have to wait for earlier ones.
     fn complete(&mut self, id: RunId, mut run: Run) {
         if let Suite::Seeds(_) = self.suites[id.suite] {
-            run.counted
-                .result
-                .violations
-                .retain(|violation| !run.scenario.expected.contains(&violation.invariant));
+            run.counted.result.violations.retain(|violation| {
+                run.input.scenario().is_none_or(|it| !it.expected.contains(&violation.invariant))
+            });
             let SuiteState { began, totals, .. } = &mut self.states[id.suite];
             totals.add(&run.counted.result);
             totals.wall_s = began.map_or(0.0, |began| began.elapsed().as_secs_f64());
@@ -235,10 +234,11 @@ impl Progress<'_> {
         let Progress { plan, print, states, .. } = self;
         let (result, seed) = (&run.counted.result, id.number);
         if let Some(first) = result.violations.first() {
-            let path = keep(&run.scenario, &plan.keep)?;
             print(&run.counted.describe_failure());
             print(&format!("  replay: {}", run.counted.replay_command()));
-            print(&format!("  scenario: {}", path.display()));
+            if let Some(scenario) = run.input.scenario() {
+                print(&format!("  scenario: {}", keep(scenario, &plan.keep)?.display()));
+            }
             if plan.stops_at(result) {
                 print(&format!("KILLED by seed {seed} after {} seeds", seed - plan.seeds.start + 1));
             }
@@ -252,7 +252,8 @@ impl Progress<'_> {
     }
 
     fn report_regression(&mut self, id: RunId, file: &Path, run: &Run) {
-        if let Some(failure) = regressions::describe_failure(file, &run.scenario, &run.counted.result) {
+        let scenario = run.input.scenario().expect("a regression is a scenario");
+        if let Some(failure) = regressions::describe_failure(file, scenario, &run.counted.result) {
             (self.print)(&failure);
             self.states[id.suite].failures += 1;
         }
@@ -262,6 +263,10 @@ impl Progress<'_> {
         let SuiteState { totals, failures, .. } = &self.states[index];
         match &self.suites[index] {
             Suite::Seeds(source) => {
+                if let Source::Core(core) = source {
+                    (self.print)(&totals.summary_of_core(core.name()));
+                    return Ok(());
+                }
                 (self.print)(&totals.summary(source.name()));
                 if self.plan.ledger {
                     coverage::record(source.name(), totals)?;

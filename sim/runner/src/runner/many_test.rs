@@ -26,7 +26,7 @@ fn run_suites(
     };
     change(&mut plan);
     let [first, second] = [FIRST, SECOND].map(|name| Suite::Seeds(Source::named(name).unwrap()));
-    let stored = Scenario { name: "stored".into(), ..first.scenario(9).unwrap() };
+    let stored = Scenario { name: "stored".into(), ..Source::named(FIRST).unwrap().sample(9).unwrap() };
     let suites = [first, second, Suite::Regressions(vec![keep(&stored, dir.path()).unwrap()])];
     let mut output = Vec::new();
     // Leaves out the details of failures, and the times.
@@ -39,9 +39,9 @@ fn run_suites(
 
 /// A worker whose runs pass, unless `change` edits the result.
 fn worker(mut change: impl FnMut(&mut SeedResult) + 'static) -> Execute {
-    Box::new(move |scenario, _| {
-        let mut result = SeedResult::empty(scenario.name.clone(), scenario.seed);
-        result.hash = format!("hash-of-{}", scenario.name);
+    Box::new(move |input, _| {
+        let mut result = input.empty_result();
+        result.hash = format!("hash-of-{}", result.name);
         change(&mut result);
         Ok(result.into())
     })

@@ -2,11 +2,13 @@
 
 mod arguments;
 mod command;
+mod cores;
 mod coverage;
 mod effects;
 mod failure_groups;
 mod history;
 mod hunt;
+mod input;
 mod many;
 mod one;
 mod queue;

@@ -90,14 +90,11 @@ impl CountedResult {
 
 /// Runs a scenario. A panic becomes a violation if panics unwind; otherwise it aborts the process.
 pub fn run(scenario: &Scenario, broker: Main, timeline: Option<Timeline>) -> CountedResult {
-    let (cpu, wall) = (process_cpu_nanos(), Instant::now());
     let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
-    let run = run_seed(seed, params, move |world| harness::run_counted(world, owned, broker, timeline));
-    let cpu_nanos = match (cpu, process_cpu_nanos()) {
-        (Some(before), Some(after)) => after.saturating_sub(before),
-        _ => wall.elapsed().as_nanos() as u64,
-    };
+    let (run, cpu_nanos) = with_cpu_nanos(|| {
+        run_seed(seed, params, move |world| harness::run_counted(world, owned, broker, timeline))
+    });
     match run {
         Ok(finished) => {
             let (outcome, Effects { counts, observed }) = finished.value;
@@ -165,6 +162,16 @@ impl SeedResult {
 /// Converts a panic or another abnormal exit into a violation.
 pub fn panicked(what: String) -> Violation {
     Violation { invariant: "panic".into(), checker: "panic".into(), time: 0, what }
+}
+
+/// The result of `work`, and the processor time that it took.
+pub fn with_cpu_nanos<T>(work: impl FnOnce() -> T) -> (T, u64) {
+    let (cpu, wall) = (process_cpu_nanos(), Instant::now());
+    let result = work();
+    match (cpu, process_cpu_nanos()) {
+        (Some(before), Some(after)) => (result, after.saturating_sub(before)),
+        _ => (result, wall.elapsed().as_nanos() as u64),
+    }
 }
 
 /// Processor time used by this process; `None` if the system does not report it.

@@ -42,7 +42,7 @@ pub(super) fn run(scenario: &Scenario, broker: Main, whole: bool) -> Result<(), 
 }
 
 /// Writes to stdout, and ends the process if the reader of a pipe has closed it.
-fn print(text: &str) {
+pub(super) fn print(text: &str) {
     if std::io::stdout().lock().write_all(text.as_bytes()).is_err() {
         std::process::exit(1);
     }

@@ -1,5 +1,7 @@
-//! The sources of scenarios that commands accept by name: a file in `scenarios`, or the swarm.
+//! The sources of scenarios that commands accept by name: a file in `scenarios`, the swarm or a core.
 
+use super::cores::Core;
+use super::input::Input;
 use super::{distribution, scenarios_dir};
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
@@ -9,11 +11,15 @@ use sim_scenario::scenario::swarm::{SWARM, Swarm};
 pub(super) enum Source {
     Named(Box<Distribution>),
     Swarm(Swarm),
+    Core(Core),
 }
 
 impl Source {
     /// The source with this name.
     pub(super) fn named(name: &str) -> Result<Source, String> {
+        if let Some(core) = Core::named(name)? {
+            return Ok(Source::Core(core));
+        }
         if name == SWARM { swarm().map(Source::Swarm) } else { Ok(distribution(name)?.into()) }
     }
 
@@ -21,6 +27,7 @@ impl Source {
         match self {
             Source::Named(distribution) => &distribution.name,
             Source::Swarm(_) => SWARM,
+            Source::Core(core) => core.name(),
         }
     }
 
@@ -35,13 +42,23 @@ impl Source {
                 .try_sample(seed)
                 .map_err(|why| format!("{} seed {seed}: {why}", distribution.name)),
             Source::Swarm(swarm) => swarm.sample(seed),
+            Source::Core(core) => {
+                Err(format!("{} has no scenario file; `run` shrinks and prints its failure", core.name()))
+            }
+        }
+    }
+
+    pub(super) fn input(&self, seed: u64) -> Result<Input, String> {
+        match self {
+            Source::Core(core) => Ok(Input::Core(core.with_seed(seed))),
+            _ => self.sample(seed).map(Input::from),
         }
     }
 
     /// The features of a swarm seed.
     pub(super) fn features(&self, seed: u64) -> Vec<String> {
         match self {
-            Source::Named(_) => Vec::new(),
+            Source::Named(_) | Source::Core(_) => Vec::new(),
             Source::Swarm(swarm) => swarm.features(seed).into_iter().map(str::to_owned).collect(),
         }
     }

@@ -34,6 +34,13 @@ impl Totals {
         self.operations.2 += result.info;
     }
 
+    /// The line that `run` prints for a core.
+    pub(super) fn summary_of_core(&self, name: &str) -> String {
+        let (seeds, operations, failed) = (self.seeds, self.operations.0, self.failed.len());
+        let speed = operations as f64 / (self.cpu_nanos as f64 / 1e9).max(1e-9);
+        format!("{name}: {seeds} seeds, {operations} operations, {speed:.0} per core-second; {failed} failed")
+    }
+
     /// The line that `run` prints for a scenario.
     pub(super) fn summary(&self, name: &str) -> String {
         let (ok, fail, info) = self.operations;

@@ -3,7 +3,8 @@
 //! A broker panic aborts the process (see `main`), as in production. The parent knows which scenario the
 //! worker was running.
 
-use super::one::{self, CountedResult, SeedResult, panicked};
+use super::input::Input;
+use super::one::{CountedResult, SeedResult, panicked};
 use sim_harness::harness::Main;
 use sim_scenario::scenario::Scenario;
 use std::collections::VecDeque;
@@ -25,8 +26,7 @@ const STDERR_LINES_MAX: usize = 12;
 pub fn serve(broker: Main) -> Result<(), String> {
     for line in std::io::stdin().lines() {
         let line = line.map_err(|e| e.to_string())?;
-        let scenario = Scenario::from_json(&line)?;
-        let ran = one::run(&scenario, broker, None);
+        let ran = Input::from_line(&line)?.run(broker);
         let mut out = std::io::stdout().lock();
         let text = serde_json::to_string(&ran).expect("a result is plain data");
         writeln!(out, "{text}").and_then(|()| out.flush()).map_err(|e| e.to_string())?;
@@ -67,17 +67,16 @@ impl Worker {
 
     /// Runs a scenario in the worker. A crash or timeout of the worker becomes a violation.
     pub fn run_with_timeout(&mut self, scenario: &Scenario, timeout: Duration) -> Result<SeedResult, String> {
-        Ok(self.run_counted(scenario, timeout)?.result)
+        Ok(self.run_counted(&scenario.clone().into(), timeout)?.result)
     }
 
     /// Like [`Worker::run_with_timeout`], with the counts of the run.
-    pub fn run_counted(&mut self, scenario: &Scenario, timeout: Duration) -> Result<CountedResult, String> {
+    pub(super) fn run_counted(&mut self, input: &Input, timeout: Duration) -> Result<CountedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
             None => Process::start(if self.fresh { "." } else { "/" })?,
         };
-        // JSON escapes the line breaks in strings. A compact format would compile the serializer again.
-        let line = scenario.to_json().replace('\n', "");
+        let line = input.to_line();
         let sent = writeln!(process.stdin, "{line}").and_then(|()| process.stdin.flush());
         let result = match sent {
             Ok(()) => process.results.recv_timeout(timeout),
@@ -100,7 +99,7 @@ impl Worker {
         };
         process.end();
         let violations = vec![panicked(what)];
-        Ok(SeedResult { violations, ..SeedResult::empty(scenario.name.clone(), scenario.seed) }.into())
+        Ok(SeedResult { violations, ..input.empty_result() }.into())
     }
 }
 

@@ -3,6 +3,8 @@
 use super::corpus::Corpus;
 use crate::runner::all;
 use crate::runner::arguments::HuntArguments;
+use crate::runner::cores::Core;
+use crate::runner::input::Input;
 use crate::runner::one::CountedResult;
 use crate::runner::source::{self, Source};
 use crate::runner::worker::{SEED_MAX, Worker};
@@ -11,10 +13,12 @@ use sim_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 // Shares of the processor time, relative to their sum.
-const SWARM_SHARE: f64 = 55.0;
+const SWARM_SHARE: f64 = 52.0;
 const VARIATIONS_SHARE: f64 = 10.0;
 /// The named scenarios divide it by their weights.
-const NAMED_SHARE: f64 = 35.0;
+const NAMED_SHARE: f64 = 28.0;
+/// The cores divide it equally.
+const CORES_SHARE: f64 = 10.0;
 
 /// Maps the seeds of a hunt to runs.
 pub(super) trait HuntSource: Send + Sync {
@@ -30,21 +34,21 @@ pub(super) struct Run {
 }
 
 impl Run {
-    fn of(scenario: Scenario, features: Vec<String>) -> Result<Run, String> {
-        let counted = CountedResult { features, ..Worker::fresh().run_counted(&scenario, SEED_MAX)? };
-        Ok(Run { counted, scenario: Some(scenario) })
+    fn of(input: Input, features: Vec<String>) -> Result<Run, String> {
+        let counted = CountedResult { features, ..Worker::fresh().run_counted(&input, SEED_MAX)? };
+        Ok(Run { counted, scenario: input.scenario().cloned() })
     }
 }
 
 impl HuntSource for Source {
     fn run(&self, seed: u64) -> Result<Option<Run>, String> {
-        Run::of(self.sample(seed)?, self.features(seed)).map(Some)
+        Run::of(self.input(seed)?, self.features(seed)).map(Some)
     }
 }
 
 impl HuntSource for Corpus {
     fn run(&self, seed: u64) -> Result<Option<Run>, String> {
-        self.variation(seed).map(|(scenario, features)| Run::of(scenario, features)).transpose()
+        self.variation(seed).map(|(scenario, features)| Run::of(scenario.into(), features)).transpose()
     }
 }
 
@@ -74,9 +78,13 @@ impl Sources {
             let mut swarm = source::swarm()?;
             arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
             arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
-            sources.description.insert_str(0, "the swarm and ");
+            sources.description.insert_str(0, "the swarm, the cores and ");
             sources.all.push((Arc::new(Source::Swarm(swarm)), SWARM_SHARE));
             sources.all.push((corpus.clone(), VARIATIONS_SHARE));
+            let share = CORES_SHARE / Core::all().count() as f64;
+            for core in Core::all() {
+                sources.all.push((Arc::new(Source::Core(core)), share));
+            }
         }
         let total: f64 = named.iter().map(|it| f64::from(it.hunt_weight.get())).sum();
         for distribution in named {
