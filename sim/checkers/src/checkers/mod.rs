@@ -54,7 +54,7 @@ pub use support::allowed_starts::Stored;
 pub use crate::deprecated::checkers::*;
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
 #[cfg(test)]
-use list::with_events;
+use list::{with_events, without_events};
 use model::{Offset, PartitionKey, TopicId};
 use runtime::{Event, OfflineReason};
 use std::collections::BTreeMap;
