@@ -3,7 +3,7 @@
 use super::*;
 use crate::fixture::Fixture;
 use crate::topics::create_topics::ReplicaAssignment;
-use crate::{ElectLeaders, ElectionKind};
+use crate::{AlterConfigs, AlteredConfig, AlteredResource, ElectLeaders, ElectionKind, ResourceKind};
 use model::PartitionIndex;
 use proptest::prelude::*;
 
@@ -28,6 +28,18 @@ fn restart_all(mut fixture: Fixture, back: &[i32]) -> Fixture {
     [1, 2, 3].into_iter().for_each(|id| _ = fixture.register(id));
     back.iter().for_each(|id| fixture.unfence(*id));
     fixture
+}
+
+fn set_unclean_election(fixture: &mut Fixture, is_enabled: bool) {
+    let configs = vec![AlteredConfig {
+        name: "unclean.leader.election.enable".into(),
+        operation: AlteredConfig::SET,
+        value: Some(is_enabled.to_string()),
+    }];
+    let resources = vec![AlteredResource { kind: ResourceKind::Topic.code(), name: "t".into(), configs }];
+    let request = AlterConfigs { resources, replaces: false, validate_only: false };
+    let decision = fixture.controller.alter_configs(&request).unwrap();
+    fixture.append(decision).remove(0).unwrap();
 }
 
 fn leader(fixture: &Fixture) -> Option<i32> {
@@ -97,18 +109,24 @@ fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
 
 #[test]
 fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
-    let can_elect = |min_isr, incomplete: &[i32]| {
-        let configs = [("min.insync.replicas", min_isr)];
-        let mut recovery = restart_all(fixture(&configs), &[1, 2, 3]).controller.recoveries().remove(0);
+    let can_elect = |min_isr, unclean, incomplete: &[i32]| {
+        let mut fixture = restart_all(fixture(&[("min.insync.replicas", min_isr)]), &[1, 2, 3]);
+        // If it were enabled during the restart, the first broker to return would lead without a comparison.
+        set_unclean_election(&mut fixture, unclean);
+        let mut recovery = fixture.controller.recoveries().remove(0);
         for id in incomplete {
             recovery.record_incomplete(BrokerId(*id), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
         }
         respond(&mut recovery, [Some(&[0, 0]); 3]);
+        let decision = fixture.controller.recover(std::slice::from_ref(&recovery)).unwrap();
+        fixture.append(decision);
+        assert_eq!(leader(&fixture), recovery.can_elect().then_some(1));
         recovery.can_elect()
     };
-    assert!(!can_elect("1", &[3]));
-    assert!(can_elect("2", &[3]));
-    assert!(!can_elect("2", &[2, 3]));
+    assert!(!can_elect("1", false, &[3]));
+    assert!(can_elect("1", true, &[3]));
+    assert!(can_elect("2", false, &[3]));
+    assert!(!can_elect("2", false, &[2, 3]));
 }
 
 #[test]
