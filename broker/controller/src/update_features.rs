@@ -146,8 +146,8 @@ fn rejection_reason(image: &ClusterImage, update: &FeatureUpdate, settings: &Set
     Some(why.to_owned())
 }
 
-/// The records for enabling the ELR. Offline brokers leave the ISR, and join the ELR of leaderless
-/// partitions.
+/// The records for enabling the ELR. Offline brokers leave the ISR, and the ISR of a leaderless partition
+/// becomes its ELR.
 fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     if !image.overrides(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
@@ -168,7 +168,9 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
     let is_online = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.fenced);
     for topic in image.topics() {
         for (index, partition) in &topic.partitions {
-            let (online, offline): (Vec<_>, Vec<_>) = partition.isr.iter().copied().partition(is_online);
+            // The last member of a leaderless ISR may be unfenced, for example in controlled shutdown.
+            let (online, offline): (Vec<_>, Vec<_>) =
+                partition.isr.iter().copied().partition(|id| partition.leader.is_some() && is_online(id));
             if offline.is_empty() {
                 continue;
             }

@@ -4,6 +4,7 @@ use super::*;
 use crate::LeaderRecovery;
 use crate::fixture::Fixture;
 use crate::image::topic::Partition;
+use crate::{AlterPartition, AlterPartitions, ReassignPartitions, ReassignedPartition};
 use model::PartitionIndex;
 use std::collections::BTreeSet;
 
@@ -170,6 +171,60 @@ fn enabling_elr_moves_last_isr_member_to_elr() {
     assert_eq!(state(&fixture).0, None);
     fixture.unfence(2);
     assert_eq!(state(&fixture), (Some(2), vec![2], vec![]));
+}
+
+#[test]
+fn broker_that_lost_records_leaves_an_elr_that_outlives_the_feature() {
+    let mut fixture = fixture();
+    fixture.fence(1);
+    disable_elr(&mut fixture);
+    assert_eq!(state(&fixture), (Some(2), vec![2], vec![1]));
+    fixture.register(1);
+    fixture.unfence(1);
+    fixture.fence(2);
+    assert_eq!(state(&fixture), (None, vec![2], vec![]));
+}
+
+#[test]
+fn enabling_elr_during_a_controlled_shutdown_records_the_last_leader() {
+    let mut fixture = fixture();
+    disable_elr(&mut fixture);
+    fixture.fence(1);
+    fixture.shut_down(2);
+    enable_elr(&mut fixture);
+    fixture.register(2);
+    assert_eq!(state(&fixture), (None, vec![], vec![]));
+    assert_eq!(partition(&fixture).last_known_elr, [BrokerId(2)]);
+}
+
+#[test]
+fn cancelled_reassignment_keeps_the_members_of_an_elr_that_outlives_the_feature() {
+    let reassign = |fixture: &mut Fixture, replicas: Option<Vec<i32>>| {
+        let topics = vec![("t".to_owned(), vec![ReassignedPartition { index: 0, replicas }])];
+        let request = ReassignPartitions { topics, allow_factor_change: true };
+        let decision = fixture.controller.reassign_partitions(&request).unwrap();
+        fixture.append(decision).remove(0).1.remove(0).1.unwrap();
+    };
+    let mut fixture = fixture();
+    fixture.register(3);
+    reassign(&mut fixture, Some(vec![1]));
+    reassign(&mut fixture, Some(vec![2, 3]));
+    let request = AlterPartition {
+        key: fixture.image().topic_named("t").unwrap().key(PartitionIndex(0)),
+        leader_epoch: partition(&fixture).leader_epoch,
+        partition_epoch: partition(&fixture).partition_epoch,
+        isr: [1, 2].map(|id| (BrokerId(id), Some(fixture.epoch_of(id)))).into(),
+        recovery: LeaderRecovery::Recovered,
+    };
+    let request =
+        AlterPartitions { leader: BrokerId(1), epoch: fixture.epoch_of(1), partitions: vec![request] };
+    let decision = fixture.controller.alter_partitions(&request).unwrap();
+    fixture.append(decision);
+    fixture.fence(1);
+    disable_elr(&mut fixture);
+    assert_eq!(state(&fixture), (Some(2), vec![2], vec![1]));
+    reassign(&mut fixture, None);
+    assert_eq!(state(&fixture), (None, vec![1], vec![]));
 }
 
 /// The last leader may have lost records, but no other replica is eligible.

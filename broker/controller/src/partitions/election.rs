@@ -39,12 +39,11 @@ pub(crate) enum Event {
 pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -> Vec<MetadataRecord> {
     let mut rules = ElectionRulesCache::new(image, settings);
     let affected: Vec<PartitionKey> = match event {
-        Event::UnavailableWithLoss(broker) if rules.elr => {
+        // An ELR may remain after the feature was disabled.
+        Event::UnavailableWithLoss(broker) => {
             image.partitions_in_sync_on(broker).chain(image.partitions_eligible_on(broker)).collect()
         }
-        Event::Unavailable(broker) | Event::UnavailableWithLoss(broker) => {
-            image.partitions_in_sync_on(broker).collect()
-        }
+        Event::Unavailable(broker) => image.partitions_in_sync_on(broker).collect(),
         Event::Available(_) => image.partitions_without_leader().collect(),
         Event::ConfigsChanged => {
             let affected = image.partitions_without_leader().chain(image.partitions_with_eligible());

@@ -136,10 +136,14 @@ pub(crate) fn change(
         }
     }
     if !rules.elr {
-        elr.clear();
         if isr.is_empty() {
-            isr.clone_from(&partition.isr);
+            isr.extend(partition.isr.iter().filter(|id| assignment.replicas.contains(id)));
         }
+        // A cancelled reassignment can remove the whole ISR, if the remaining ELR has enough copies.
+        if isr.is_empty() {
+            isr.clone_from(&elr);
+        }
+        elr.clear();
     }
     let Assignment { replicas, directories, removing, adding } = assignment;
     let last_known = last_known(partition, leader, &replicas, &elr).filter(|_| rules.elr);
