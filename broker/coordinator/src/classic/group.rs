@@ -15,7 +15,8 @@
 //!
 //! A generation is persisted when its assignments are known (`sync.rs`), and when it is empty. A new
 //! coordinator therefore resumes the last generation that had assignments, as a stable group. Members of a
-//! later, unfinished generation have to rejoin.
+//! later, unfinished generation have to rejoin. Only a downgrade persists members whose assignments are
+//! incomplete. That record names no leader, and the group resumes it with a rebalance.
 
 use super::members::{JoinParameters, Member, Members};
 use crate::kind::GroupKind;
@@ -156,12 +157,15 @@ impl Group {
             return;
         }
         let first = self.members.iter().next().map(|(id, _)| id.clone());
+        let is_incomplete = value.leader.is_none();
         self.leader = value.leader.filter(|id| self.members.get(id).is_some()).or(first);
         self.protocol = Some(protocol);
         self.state = State::Stable;
         if self.members.len() > context.settings.size_max {
             // `group.max.size` was lowered. The members that rejoin last are rejected.
             self.report(RebalanceCause::TooLarge, "", context);
+            self.prepare(context);
+        } else if is_incomplete {
             self.prepare(context);
         }
     }

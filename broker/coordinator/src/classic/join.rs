@@ -3,7 +3,8 @@
 //! A new dynamic member first only gets an ID, and becomes a member when it joins again with that ID
 //! (KIP-394). Otherwise clients that time out and retry would fill the group with abandoned members. A static
 //! member that returns without its member ID replaces its previous self (KIP-345). A stable group does not
-//! rebalance for that, even if the subscription has changed. Kafka's classic protocol does the same.
+//! rebalance for that, even if the subscription has changed. Kafka's classic protocol does the same. Unlike
+//! Kafka's, the group does rebalance if the previous self had yet to revoke partitions.
 
 use super::group::{Group, State};
 use super::members::{JoinParameters, Member, millis};
@@ -209,6 +210,7 @@ impl Group {
         }
         // Unless the group is stable, the leader may be computing assignments for the old ID.
         let stays = matches!(self.state, State::Stable)
+            && !self.awaits_revocation(old)
             && self.protocol.as_ref() == Some(&self.members.select_protocol());
         if !(stays && self.rewrite(old, &id, context)) {
             self.report(RebalanceCause::Replaced, &id, context);

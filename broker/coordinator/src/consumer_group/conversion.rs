@@ -120,14 +120,10 @@ impl Group {
     pub(crate) fn downgrade_if_classic(&mut self, context: &mut StepContext) {
         let GroupKind::Consumer(group) = &mut self.kind else { return };
         let Some(generation) = group.as_generation(context) else { return };
-        let is_stable = group.state_name() == "Stable";
         group.tombstone(context);
         self.kind = GroupKind::Classic;
         self.append(GroupRecord::Group(self.key(), Some(generation)), context);
         self.resume(context);
-        if !is_stable && !self.members.is_empty() {
-            self.rebalance(context);
-        }
     }
 }
 
@@ -166,7 +162,8 @@ impl ConsumerGroup {
                 .map(|(_, member)| member.current.epoch)
                 .fold(FIRST_EPOCH, i32::max),
             protocol: Some(protocol.clone()),
-            leader: Some(leader.clone()),
+            // Without a leader, every coordinator that loads the record starts a rebalance.
+            leader: (self.state_name() == "Stable").then(|| leader.clone()),
             current_state_timestamp: context.wall.0,
             members: members.collect::<Option<_>>()?,
         };

@@ -67,6 +67,30 @@ fn cooperative_member_keeps_partitions_through_upgrade_and_downgrade() {
 }
 
 #[test]
+fn rebalance_after_a_downgrade_survives_a_failover() {
+    for leaves in [true, false] {
+        let mut fixture = Fixture::new();
+        let id = classic_group(&mut fixture, classic_join("", &[]), classic_assignment(vec![0, 1, 2, 3]));
+        fixture.step(join("new"));
+        assert_eq!(rejoin(&mut fixture, classic_join(&id, &[])), (2, vec![0, 1]));
+        fixture.advance(Duration::from_secs(40));
+        assert_eq!(alive(&mut fixture, &id, 2), Ok(()));
+        if leaves {
+            fixture.step(beat("new", LEAVE_EPOCH));
+        } else {
+            fixture.advance(Duration::from_secs(6));
+        }
+        assert_eq!(fixture.describe(), None);
+        fixture.compact();
+        fixture.fail_over();
+        assert_eq!(alive(&mut fixture, &id, 2), Err(GroupError::RebalanceInProgress));
+        assert_eq!(rejoin(&mut fixture, classic_join(&id, &[])).0, 3);
+        fixture.fail_over();
+        assert_eq!(alive(&mut fixture, &id, 3), Ok(()));
+    }
+}
+
+#[test]
 fn upgrade_waits_for_a_cooperative_member_to_revoke() {
     let mut fixture = Fixture::new();
     let id = classic_group(&mut fixture, classic_join("", &[0, 1, 2, 3]), classic_assignment(vec![0, 1]));
@@ -86,6 +110,16 @@ fn static_member_changes_its_protocol_without_a_rebalance() {
     assert_eq!(fixture.step(with_instance(join("new"))), (1, Some(vec![0, 1, 2, 3])));
     assert_eq!(rejoin(&mut fixture, static_join()), (1, vec![0, 1, 2, 3]));
     assert_eq!(fixture.describe(), None);
+}
+
+#[test]
+fn restart_of_a_static_member_rebalances_only_if_it_had_partitions_to_revoke() {
+    for (assigned, generation) in [(vec![0, 1, 2], 1), (vec![0], 2)] {
+        let mut fixture = Fixture::new();
+        let static_join = |owned: &[i32]| Join { instance: Some("i".into()), ..classic_join("", owned) };
+        classic_group(&mut fixture, static_join(&[0, 1]), classic_assignment(assigned));
+        assert_eq!(rejoin(&mut fixture, static_join(&[])).0, generation);
+    }
 }
 
 #[test]
