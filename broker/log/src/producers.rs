@@ -14,10 +14,13 @@
 
 mod encoding;
 pub(crate) mod files;
+mod in_memory;
 mod marker;
 mod producer;
 pub(crate) mod replay;
 
+#[doc(hidden)]
+pub use in_memory::InMemoryProducerState;
 pub(crate) use marker::Marker;
 pub use marker::MarkerError;
 pub use producer::{Admission, BATCHES_MAX, BatchMetadata, Producer, ProducerStateError};

@@ -76,7 +76,7 @@ impl UnstableHistory {
     }
 
     /// The first offset of the oldest transaction whose marker is at or above `offset`.
-    fn first_ended_from(&self, offset: Offset) -> Option<Offset> {
+    pub(crate) fn first_ended_from(&self, offset: Offset) -> Option<Offset> {
         Some(self.ended.get(self.ended.partition_point(|ended| ended.marker < offset))?.first)
     }
 }

@@ -11,6 +11,7 @@ mod driver;
 mod controller;
 mod groups;
 mod log;
+mod producers;
 mod raft;
 mod registry;
 mod replica;
@@ -22,12 +23,23 @@ use driver::Plan;
 
 /// The number of operations between two audits in [`run`].
 const AUDIT_INTERVAL: usize = 128;
+/// One seed in this many has an audit after each operation, and fewer operations by the same factor.
+const AUDITED_SEED_INTERVAL: u64 = 32;
 
 struct Core {
     name: &'static str,
     /// The number of operations that take about 0.1 CPU seconds.
     operations: u64,
     run: fn(Plan) -> CoreRun,
+}
+
+impl Core {
+    fn plan<'a>(&self, seed: u64) -> Plan<'a> {
+        match seed % AUDITED_SEED_INTERVAL {
+            0 => Plan::new(seed, self.operations / AUDITED_SEED_INTERVAL, 1),
+            _ => Plan::new(seed, self.operations, AUDIT_INTERVAL),
+        }
+    }
 }
 
 macro_rules! cores {
@@ -50,6 +62,7 @@ cores! {
     "share_partition": share_partition::Model, 50_000;
     "share_state": share_state::ShareCoordinator, 80_000;
     "transactions": transactions::TransactionCoordinator, 60_000;
+    "producers": producers::Partition, 100_000;
     "registry": registry::SchemaRegistry, 4_000;
     "controller": controller::Node, 10_000;
     "raft": raft::Cluster, 40_000;
@@ -73,14 +86,14 @@ pub struct CoreRun {
 /// If `name` is not in [`NAMES`].
 pub fn run(name: &str, seed: u64) -> CoreRun {
     let core = find(name);
-    (core.run)(Plan::new(seed, core.operations, AUDIT_INTERVAL))
+    (core.run)(core.plan(seed))
 }
 
 /// Like [`run`], and passes each setup and operation to `line` before it is applied. This shows the cause of
 /// a panic that aborts the process.
 pub fn trace(name: &str, seed: u64, line: &mut dyn FnMut(&str)) -> CoreRun {
     let core = find(name);
-    (core.run)(Plan { trace: Some(line), ..Plan::new(seed, core.operations, AUDIT_INTERVAL) })
+    (core.run)(Plan { trace: Some(line), ..core.plan(seed) })
 }
 
 fn find(name: &str) -> &'static Core {

@@ -21,7 +21,14 @@ fn every_kind_of_operation_takes_effect_and_no_check_fails() {
 #[test]
 fn the_audit_passes_after_every_operation() {
     for core in CORES {
-        assert_passes(core, (core.run)(Plan::new(4, core.operations / 8, 1)));
+        let operations = match core.name {
+            "raft" | "replica" => 250_000,
+            "group_requests" => 30_000,
+            "classic_groups" | "controller" | "transactions" | "share_partition" => 20_000,
+            "offsets" | "share_state" | "producers" => 8_000,
+            _ => 4_000,
+        };
+        assert_passes(core, (core.run)(Plan::new(4, operations, 1)));
     }
 }
 

@@ -171,7 +171,7 @@ impl<R> Log<R> {
         self.batch_start(from + (to - from) * usize::from(percent) / 100)
     }
 
-    fn batch_start(&self, offset: usize) -> usize {
+    pub(crate) fn batch_start(&self, offset: usize) -> usize {
         self.history.get(offset).map_or(offset, |entry| entry.base_offset)
     }
 

@@ -7,7 +7,7 @@
 
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
-use crate::log::{Header, Log, LogChange, LogEvent};
+use crate::log::{Entry, Header, Log, LogChange, LogEvent};
 use proptest::prelude::*;
 use proptest::sample::select;
 
@@ -46,6 +46,13 @@ pub(crate) enum Operation {
         version: i32,
         normalize: bool,
         is_delayed: bool,
+    },
+    /// Soft-deletes a version, and imports a record in its place.
+    Overwrite {
+        subject: &'static str,
+        fields: &'static str,
+        id: i32,
+        version: i32,
     },
     Finish(usize),
     Send(Request),
@@ -115,11 +122,39 @@ fn schema(registry: &mut Registry, subject: &str, version: i32) -> Checked<Box<S
     }
 }
 
-fn mode(registry: &mut Registry, subject: &str) -> Checked<Mode> {
-    match read(registry, Request::GetMode { subject: Some(subject.into()), default_to_global: true }) {
-        Ok(Response::Mode(Some(mode))) => Ok(mode),
-        other => fail!("the mode of {subject} is {other:?}"),
+fn mode(registry: &mut Registry, scope: &str, inherits: bool) -> Option<Mode> {
+    match read(registry, Request::GetMode { subject: Some(scope.into()), default_to_global: inherits }) {
+        Ok(Response::Mode(mode)) => mode,
+        _ => None,
     }
+}
+
+fn level(registry: &mut Registry, scope: &str, inherits: bool) -> Option<Level> {
+    match read(registry, Request::GetConfig { subject: Some(scope.into()), default_to_global: inherits }) {
+        Ok(Response::Config(config)) => config.compatibility_level,
+        _ => None,
+    }
+}
+
+fn context_of(subject: &str) -> &'static str {
+    if subject.starts_with(":.c:") { ":.c:" } else { "" }
+}
+
+/// Checks that a new version repeats no live one of its subject, and has an id that its schema already has in
+/// the context.
+fn check_shared_id(before: &mut Registry, subject: &str, new: &SchemaInfo) -> Checked {
+    let mut ids = Vec::new();
+    for other in SUBJECTS[1..].iter().filter(|other| context_of(other) == context_of(subject)) {
+        for version in versions(before, other) {
+            let old = schema(before, other, version.abs())?;
+            if (&old.schema, &old.references) == (&new.schema, &new.references) {
+                ensure!(*other != subject || version < 0, "{new:?} repeats version {version}");
+                ids.push(old.id);
+            }
+        }
+    }
+    ensure!(ids.is_empty() || ids.contains(&new.id), "{new:?} has none of the ids {ids:?}");
+    Ok(())
 }
 
 impl SchemaRegistry {
@@ -160,7 +195,7 @@ impl SchemaRegistry {
                 ensure!(input.id.is_none_or(|id| id == info.id), "an import gets the id {}", info.id);
                 if writes {
                     ensure_eq!(
-                        mode(&mut before, &subject)?,
+                        mode(&mut before, &subject, true).required()?,
                         input.id.map_or(Mode::ReadWrite, |_| Mode::Import)
                     );
                 }
@@ -171,7 +206,29 @@ impl SchemaRegistry {
                         "an incompatible version is accepted"
                     );
                 }
+                if writes && input.id.is_none() {
+                    check_shared_id(&mut before, &subject, &info)?;
+                } else if writes && versions(&mut before, &subject).contains(&-version) {
+                    // The next write would reserve the old id, and so hide that this one has not.
+                    self.check_compacted()?;
+                }
                 self.check_id(&subject, *info)?;
+            }
+            (Request::SetMode { subject: Some(scope), mode: Some(set), .. }, Ok(_)) => {
+                ensure_eq!(mode(&mut self.registry, &scope, false), Some(set))
+            }
+            (Request::SetConfig { subject: Some(scope), .. }, Ok(Response::Config(set))) => {
+                ensure_eq!(level(&mut self.registry, &scope, false), set.compatibility_level)
+            }
+            (Request::DeleteMode { subject: Some(scope), .. }, Ok(_)) => {
+                ensure_eq!(
+                    mode(&mut self.registry, &scope, false),
+                    scope.is_empty().then_some(Mode::ReadWrite)
+                )
+            }
+            (Request::DeleteConfig { subject: Some(scope) }, Ok(_)) => {
+                let default = scope.is_empty().then_some(self.settings.default_level);
+                ensure_eq!(level(&mut self.registry, &scope, false), default)
             }
             (Request::Register { subject, schema, .. }, Err(Error::Incompatible(..))) if subject != "u" => {
                 let text = schema.schema.required()?;
@@ -200,7 +257,7 @@ impl SchemaRegistry {
         version: Option<i32>,
         permanent: bool,
     ) -> Checked {
-        ensure!(mode(before, subject)? != Mode::ReadOnly, "a read-only subject changes");
+        ensure!(mode(before, subject, true).required()? != Mode::ReadOnly, "a read-only subject changes");
         let (mut expected, mut count) = (Vec::new(), before.schema_count());
         for old in versions(before, subject) {
             match (version.is_none_or(|version| version == old.abs()), permanent) {
@@ -216,9 +273,7 @@ impl SchemaRegistry {
 
     fn is_compatible(&self, registry: &mut Registry, subject: &str, text: &str) -> Checked<bool> {
         let fields = |text: &str| self.texts.iter().find(|it| it.1 == text).map(|it| *it.0).required();
-        let request = Request::GetConfig { subject: Some(subject.into()), default_to_global: true };
-        let Ok(Response::Config(config)) = read(registry, request) else { fail!("{subject} has no config") };
-        let (level, new) = (config.compatibility_level.required()?.to_string(), fields(text)?);
+        let (level, new) = (level(registry, subject, true).required()?.to_string(), fields(text)?);
         let needs = |direction| level.starts_with(direction) || level.starts_with("FULL");
         let count = if level.ends_with("TRANSITIVE") { usize::MAX } else { 1 };
         for version in versions(registry, subject).into_iter().rev().filter(|it| *it > 0).take(count) {
@@ -247,9 +302,23 @@ impl SchemaRegistry {
         Ok(())
     }
 
+    /// Checks that the last value of each key restores the registry.
+    fn check_compacted(&self) -> Checked {
+        let last: BTreeMap<_, _> = self.log.stored().map(|it| (&it.record.0[..], it.offset)).collect();
+        let kept =
+            self.log.stored().filter(|it| it.record.1.is_some() && last[&it.record.0[..]] == it.offset);
+        let loaded = self.replay(kept)?;
+        ensure_eq!(self.registry.durable_state(), loaded.durable_state(), "compaction changes the registry");
+        Ok(())
+    }
+
     fn load(&self) -> Checked<Registry> {
+        self.replay(self.log.stored())
+    }
+
+    fn replay<'a>(&self, entries: impl Iterator<Item = &'a Entry<Record>>) -> Checked<Registry> {
         let mut registry = Registry::new(self.settings);
-        for entry in self.log.stored() {
+        for entry in entries {
             let (key, value) = &entry.record;
             registry.replay(entry.offset as i64, NOW, Some(key), value.as_deref()).required()?;
         }
@@ -284,6 +353,8 @@ impl Machine for SchemaRegistry {
             3 => (target(), 1..3, flag, delay).prop_map(|(subject, version, normalize, is_delayed)| {
                 Refer { subject, version, normalize, is_delayed }
             }),
+            1 => (target(), select(FIELDS), 1..12, 1..3)
+                .prop_map(|(subject, fields, id, version)| Overwrite { subject, fields, id, version }),
             4 => (0..4usize).prop_map(Finish),
             8 => (subject(), 0..4, flag).prop_map(|(subject, number, permanent)| {
                 let version = if number == 0 { Version::Latest } else { Version::Number(number) };
@@ -340,6 +411,17 @@ impl Machine for SchemaRegistry {
                     is_delayed,
                 )
             }
+            Operation::Overwrite { subject, fields, id, version } => {
+                let set_mode = |mode| Request::SetMode { subject: Some(subject.into()), mode, force: true };
+                let (imported, version) = (Some((id, version)), Version::Number(version));
+                self.start(set_mode(Some(Mode::Import)), false)?;
+                self.start(
+                    Request::DeleteVersion { subject: subject.into(), version, permanent: false },
+                    false,
+                )?;
+                self.apply(Operation::Register { subject, fields, imported, is_delayed: false })?;
+                self.start(set_mode(None), false)
+            }
             Operation::Finish(_) if self.delayed.is_empty() => Ok(()),
             Operation::Finish(at) => {
                 let (started, request, step) = self.delayed.remove(at % self.delayed.len());
@@ -363,6 +445,11 @@ impl Machine for SchemaRegistry {
 
     fn audit(&mut self) -> Checked {
         for subject in &SUBJECTS[1..] {
+            let (registry, scopes) = (&mut self.registry, [*subject, context_of(subject)]);
+            let nearest = scopes.iter().find_map(|scope| mode(registry, scope, false));
+            ensure_eq!(mode(registry, subject, true), nearest.or(Some(Mode::ReadWrite)));
+            let nearest = scopes.iter().find_map(|scope| level(registry, scope, false));
+            ensure_eq!(level(registry, subject, true), nearest.or(Some(self.settings.default_level)));
             for version in versions(&mut self.registry, subject) {
                 let info = schema(&mut self.registry, subject, version.abs())?;
                 self.check_id(subject, *info)?;

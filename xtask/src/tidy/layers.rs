@@ -141,6 +141,7 @@ const LAYERS: &[Layer] = &[
         &[
             "tidemark-controller",
             "tidemark-coordinator",
+            "tidemark-log",
             "tidemark-model",
             "tidemark-raft",
             "tidemark-records",

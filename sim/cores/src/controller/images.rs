@@ -1,5 +1,6 @@
 //! Checks of two successive images, and of snapshots.
 
+use super::features::has_elr;
 use super::node::cluster_id;
 use crate::check::{Checked, Required};
 use controller::*;
@@ -34,10 +35,14 @@ pub(super) fn check_changes(older: &ClusterImage, newer: &ClusterImage) -> Check
     Ok(())
 }
 
-pub(super) fn allows_unclean_election(image: &ClusterImage, topic: &str) -> bool {
+/// A topic's own value of a config, or else the cluster's.
+fn config<'a>(image: &'a ClusterImage, topic: &str, name: &str) -> Option<&'a str> {
     let resources = [ConfigResource::topic(topic), ConfigResource::cluster()];
-    let value = resources.iter().find_map(|it| image.overrides(it).get("unclean.leader.election.enable"));
-    value.is_some_and(|value| &**value == "true")
+    resources.iter().find_map(|it| image.overrides(it).get(name)).map(|value| &**value)
+}
+
+pub(super) fn allows_unclean_election(image: &ClusterImage, topic: &str) -> bool {
+    config(image, topic, "unclean.leader.election.enable") == Some("true")
 }
 
 /// Checks the epochs, the elections and the ELRs of one decision.
@@ -50,10 +55,19 @@ pub(super) fn check_partition_changes(
         let Some(after) = after else { continue };
         after.assert_invariants();
         for id in after.isr.iter().filter(|id| before.as_ref().is_none_or(|it| !it.isr.contains(id))) {
+            // Without the ELR feature, a leaderless partition keeps its candidates in the ISR.
+            let was_candidate =
+                |it: &Partition| it.elr.contains(id) || (it.elr.is_empty() && it.last_known_elr.contains(id));
+            let is_kept =
+                after.leader.is_none() && !has_elr(newer) && before.as_deref().is_some_and(was_candidate);
             ensure!(
-                newer.broker(*id).is_some_and(|it| it.is_active()),
+                is_kept || newer.broker(*id).is_some_and(|it| it.is_active()),
                 "the inactive broker {id} joins {after:?}"
             );
+        }
+        if after.leader.is_some() && !after.elr.is_empty() {
+            let min_isr = config(newer, &topic, "min.insync.replicas").unwrap_or("1").parse().required()?;
+            ensure!(after.isr.len() < min_isr, "the leader can commit without the ELR: {after:?}");
         }
         let Some(before) = before else { continue };
         ensure!(before.partition_epoch < after.partition_epoch);

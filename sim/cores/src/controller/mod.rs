@@ -1,6 +1,7 @@
 //! The controller: each request has its specified effect, and the images match the log and its snapshots
 //! through commits, resignations and restarts.
 
+mod features;
 mod images;
 mod node;
 mod partitions;
@@ -80,6 +81,9 @@ pub(crate) enum Step {
         unclean: bool,
     },
     Recover,
+    Features(UpdateFeatures),
+    /// Sends a request with `validate_only`, and then without it.
+    Validated(Box<Step>),
     Security(&'static str, security::Change),
     Log(LogEvent),
 }
@@ -90,6 +94,10 @@ const NAMES: [&str; 6] = ["a", "b.c", "b_c", "d", "e.f", "__consumer_offsets"];
 fn steps() -> Kinds<Step> {
     let broker = BROKERS;
     let name = 0..NAMES.len();
+    let validated = |step: BoxedStrategy<Step>| {
+        (step, prop::bool::weighted(0.2))
+            .prop_map(|(step, is)| if is { Step::Validated(step.into()) } else { step })
+    };
     kinds![
         3 => (broker.clone(), any::<bool>(), 0..3u8)
             .prop_map(|(id, lossless, rack)| Step::Register { id, lossless, rack: rack.checked_sub(1) }),
@@ -103,15 +111,16 @@ fn steps() -> Kinds<Step> {
         1 => broker.clone().prop_map(Step::Contact),
         1 => broker.clone().prop_map(Step::FoundDead),
         2 => (0..12u64).prop_map(Step::AdvanceTime),
-        4 => (name.clone(), -1..5i32, -1..4i16, any::<u64>(), any::<bool>())
+        4 => validated((name.clone(), -1..5i32, -1..4i16, any::<u64>(), any::<bool>())
             .prop_map(|(name, partitions, factor, start, unclean)| {
                 Step::Create { name, partitions, factor, start, unclean }
-            }),
+            }).boxed()),
         1 => (name.clone(), prop::collection::vec(1..6i32, 0..4)).prop_map(|(name, brokers)| {
             Step::Assign { name, brokers }
         }),
         1 => name.clone().prop_map(Step::Remove),
-        1 => (name, 0..8i32, any::<u64>()).prop_map(|(name, count, start)| Step::Grow { name, count, start }),
+        1 => validated((name, 0..8i32, any::<u64>())
+            .prop_map(|(name, count, start)| Step::Grow { name, count, start }).boxed()),
         1 => broker.clone().prop_map(Step::Unregister),
         1 => broker.prop_map(Step::ProducerIds),
         1 => any::<bool>().prop_map(|unclean| Step::Elect { unclean }),
@@ -120,8 +129,8 @@ fn steps() -> Kinds<Step> {
         2 => (0..NAMES.len(), 1..5i32).prop_map(|(name, id)| Step::Lose { name, id }),
         2 => (0..NAMES.len(), prop::option::weighted(0.8, prop::collection::vec(1..6i32, 1..4)))
             .prop_map(|(name, brokers)| Step::Reassign { name, brokers }),
-        2 => (prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
-            .prop_map(|(name, min_isr, unclean)| Step::Configure { name, min_isr, unclean }),
+        2 => validated((prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
+            .prop_map(|(name, min_isr, unclean)| Step::Configure { name, min_isr, unclean }).boxed()),
         3 => Just(Step::Recover),
     ]
 }
@@ -132,12 +141,22 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
     let registered = |node: &Node, id: &i32| node.image().broker(BrokerId(*id)).is_some();
     match step {
         Step::Log(event) => node.change_log(*event)?,
+        Step::Features(request) => features::apply(node, request)?,
+        Step::Validated(step) => {
+            node.validates_first = true;
+            apply(node, step)?;
+            node.validates_first = false;
+        }
         Step::Security(user, change) => security::apply(node, user, *change)?,
         Step::Register { id, lossless, rack } => {
             let restarts = *lossless && registered(node, id);
             let epoch = node.register(*id, restarts, *rack)?;
             let eligible = node.image().partitions_eligible_on(BrokerId(*id)).count();
             ensure!(restarts || eligible == 0, "a broker that may have lost records is in no ELR");
+            for it in node.image().topics().flat_map(|topic| topic.partitions.values()) {
+                let may_stay = it.leader.is_none() && !features::has_elr(node.image());
+                ensure!(may_stay || !it.isr.contains(&BrokerId(*id)), "a new incarnation is in {it:?}");
+            }
             let broker = node.image().broker(BrokerId(*id)).required()?;
             ensure!(broker.fenced && broker.epoch == epoch);
             ensure_eq!(led_by(node, *id), 0, "a new incarnation leads nothing");
@@ -213,9 +232,10 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
                 start: *start,
             };
             let before = node.image().clone();
-            let request = CreatePartitions { topics: vec![more], validate_only: false };
-            let decision =
-                node.controller.create_partitions(&request, &mut Permits::unlimited()).required()?;
+            let decision = node.decide(|controller, validate_only| {
+                let request = CreatePartitions { topics: vec![more.clone()], validate_only };
+                controller.create_partitions(&request, &mut Permits::unlimited())
+            })?;
             match node.append(decision)?.remove(0).1 {
                 Ok(()) => {
                     let topic = node.image().topic_named(NAMES[*name]).required()?;
@@ -331,7 +351,7 @@ impl Machine for Node {
     }
 
     fn operations() -> Kinds<Step> {
-        LogEvent::added_to([steps(), security::changes()].concat(), 10, Step::Log)
+        LogEvent::added_to([steps(), security::changes(), features::updates()].concat(), 10, Step::Log)
     }
 
     fn create(setup: Setup) -> Checked<Node> {
@@ -344,10 +364,12 @@ impl Machine for Node {
     }
 
     fn apply(&mut self, step: Step) -> Checked {
+        self.partial_images.clear();
         apply(self, &step)
     }
 
     fn audit(&mut self) -> Checked {
+        self.partial_images.iter().for_each(ClusterImage::assert_invariants);
         self.image().assert_invariants();
         images::restore(self.image())?;
         self.check_published()

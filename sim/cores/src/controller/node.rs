@@ -22,6 +22,11 @@ pub(crate) struct Node {
     pub(super) now: Instant,
     /// The time of each broker's last contact, or of the controller's election if that is later.
     pub(super) contacts: BTreeMap<i32, Instant>,
+    /// The contents after the last security request, unless records may have been lost since.
+    pub(super) security: Option<super::security::Contents>,
+    pub(super) validates_first: bool,
+    /// The images between the batches of the last operation.
+    pub(super) partial_images: Vec<ClusterImage>,
     /// The committed image at the last audit.
     published: ClusterImage,
     /// The maximum size of a batch, for decisions that can be split.
@@ -40,6 +45,9 @@ impl Node {
             snapshot: empty.clone(),
             now: Instant(0),
             contacts: BTreeMap::new(),
+            security: None,
+            validates_first: false,
+            partial_images: Vec::new(),
             published: empty,
             batch_max,
             epoch: LeaderEpoch(0),
@@ -68,6 +76,20 @@ impl Node {
         self.image().broker(BrokerId(id)).map_or(BrokerEpoch(-1), |broker| broker.epoch)
     }
 
+    /// Handles a request, whose argument is `validate_only`. That must give the same reply and no records.
+    pub(super) fn decide<T: PartialEq + std::fmt::Debug>(
+        &self,
+        request: impl Fn(&Controller, bool) -> Result<Decision<T>, ApiError>,
+    ) -> Checked<Decision<T>> {
+        let decision = request(&self.controller, false).required()?;
+        if self.validates_first {
+            let validated = request(&self.controller, true).required()?;
+            ensure_eq!(validated.reply, decision.reply);
+            ensure_eq!(validated.records, []);
+        }
+        Ok(decision)
+    }
+
     pub(super) fn append<T>(&mut self, decision: Decision<T>) -> Checked<T> {
         self.append_batches(&mut decision.batches(self.batch_max), false)?;
         Ok(decision.reply)
@@ -86,7 +108,10 @@ impl Node {
     ) -> Checked {
         let mut before = None;
         for batch in batches {
-            before.get_or_insert_with(|| self.image().clone());
+            match before {
+                None => before = Some(self.image().clone()),
+                Some(_) => self.partial_images.push(self.image().clone()),
+            }
             let base_offset = self.log.end();
             self.controller.appended(self.end(), batch).required()?;
             for record in batch {
@@ -101,7 +126,10 @@ impl Node {
     pub(super) fn change_log(&mut self, event: LogEvent) -> Checked {
         match self.log.apply(event) {
             LogChange::Committed(_) => {
-                self.controller.committed_to(Offset(self.log.committed as i64));
+                // A high watermark inside a batch does not commit that batch.
+                let is_inside = self.log.end() > self.log.committed
+                    && self.log.batch_start(self.log.committed + 1) == self.log.committed;
+                self.controller.committed_to(Offset(self.log.committed as i64 + i64::from(is_inside)));
                 ensure_eq!(self.controller.committed().end().0, self.log.committed as i64);
             }
             LogChange::Compacted if self.controller.committed().transaction().is_some() => {}
@@ -118,6 +146,7 @@ impl Node {
                 } else {
                     let committed = self.controller.committed().clone();
                     self.controller.resigned();
+                    self.security = None;
                     ensure_eq!(self.image(), &committed, "resigning keeps uncommitted changes");
                 }
                 self.lead()?;
@@ -193,6 +222,11 @@ impl Node {
     pub(super) fn heartbeat(&mut self, request: Heartbeat) -> Checked<HeartbeatReply> {
         self.contacts.insert(request.id.0, self.now);
         let decision = self.controller.heartbeat(self.now, &request).required()?;
+        let is_behind = request.metadata_offset.0 < request.epoch.0;
+        ensure!(
+            !is_behind || decision.reply.fenced || !self.image().broker(request.id).required()?.fenced,
+            "a broker is unfenced before it has applied its registration"
+        );
         self.append(decision)
     }
 
@@ -218,10 +252,12 @@ impl Node {
 
 /// Replays the rest of the log, in other batches than those of the leader.
 fn follow(controller: &mut Controller, log: &Log<Option<MetadataRecord>>) -> Checked {
+    let batch_max = if log.end().is_multiple_of(4) { 1 } else { usize::MAX };
     for run in log.history[controller.committed().end().0 as usize..].split(|entry| entry.record.is_none()) {
-        let Some(first) = run.first() else { continue };
-        let records: Vec<_> = run.iter().filter_map(|entry| entry.record.clone()).collect();
-        controller.follow(Offset(first.offset as i64), &records).required()?;
+        for batch in run.chunks(batch_max) {
+            let records: Vec<_> = batch.iter().filter_map(|entry| entry.record.clone()).collect();
+            controller.follow(Offset(batch[0].offset as i64), &records).required()?;
+        }
     }
     controller.follow_to(Offset(log.end() as i64));
     Ok(())

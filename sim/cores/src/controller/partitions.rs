@@ -117,8 +117,13 @@ pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, uncle
     let named = name.map_or("", |name| NAMES[name]);
     let resource = AlteredResource { kind, name: named.to_owned(), configs };
     let before = node.image().clone();
-    let request = AlterConfigs { resources: vec![resource], replaces: false, validate_only: false };
-    let decision = node.controller.alter_configs(&request).required()?;
+    let decision = node.decide(|controller, validate_only| {
+        controller.alter_configs(&AlterConfigs {
+            resources: vec![resource.clone()],
+            replaces: false,
+            validate_only,
+        })
+    })?;
     let outcome = node.append(decision)?.remove(0);
     ensure_eq!(outcome.is_ok(), name.is_none() || before.topic_named(named).is_some(), "{outcome:?}");
     if let Some(topic) = node.image().topic_named(named) {
@@ -147,9 +152,11 @@ pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, uncle
 
 pub(super) fn create(node: &mut Node, topic: NewTopic) -> Checked {
     let before = node.image().clone();
-    let request = CreateTopics { topics: vec![topic.clone()], validate_only: false };
-    let outcomes =
-        node.append(node.controller.create_topics(&request, &mut Permits::unlimited()).required()?)?;
+    let decision = node.decide(|controller, validate_only| {
+        let request = CreateTopics { topics: vec![topic.clone()], validate_only };
+        controller.create_topics(&request, &mut Permits::unlimited())
+    })?;
+    let outcomes = node.append(decision)?;
     match &outcomes[0].1 {
         Ok(created) => {
             let made = node.image().topic_named(&topic.name).required()?;

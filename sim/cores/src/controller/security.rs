@@ -71,7 +71,7 @@ pub(super) fn changes() -> Kinds<super::Step> {
 }
 
 #[derive(Debug, PartialEq)]
-struct Contents {
+pub(super) struct Contents {
     acls: BTreeSet<AclBinding>,
     /// The iterations of each user and mechanism.
     credentials: BTreeMap<(String, i8), u32>,
@@ -97,8 +97,8 @@ impl Contents {
 }
 
 pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Checked {
-    let (mut expected, principal, now) =
-        (Contents::of(node.image()), KafkaPrincipal::user(user), wall(node.now).0);
+    let mut expected = node.security.take().unwrap_or_else(|| Contents::of(node.image()));
+    let (principal, now) = (KafkaPrincipal::user(user), wall(node.now).0);
     match change {
         Change::CreateAcl { name, is_prefix, allows } => {
             let acl = AclBinding {
@@ -200,5 +200,6 @@ pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Chec
     }
     ensure_eq!(Contents::of(node.image()), expected);
     ensure_eq!(node.image().acls().len(), expected.acls.len(), "an ACL is stored twice");
+    node.security = Some(expected);
     Ok(())
 }

@@ -65,6 +65,11 @@ pub(super) enum Described {
 }
 
 impl Described {
+    pub(super) fn has_exactly<'a>(&self, mut clients: impl Iterator<Item = &'a Member> + Clone) -> bool {
+        let members = self.members();
+        members.len() == clients.clone().count() && clients.all(|it| members.contains(&&it.member))
+    }
+
     pub(super) fn members(&self) -> Vec<&String> {
         match self {
             Described::Missing => Vec::new(),
@@ -82,9 +87,14 @@ pub(super) struct Broker {
     /// The settings and the memory limit for the next load.
     pub(super) settings: Settings,
     pub(super) metadata_bytes_max: usize,
+    /// Whether each record outside a transaction is its own batch, so that a failover can keep any prefix.
+    pub(super) splits_batches: bool,
     pub(super) cluster: Arc<Cluster>,
     /// A marker has no record.
     pub(super) log: Log<Option<GroupRecord>>,
+    /// A coordinator that has replayed the committed records below this offset. Each load continues from a
+    /// copy.
+    replayed: Option<(usize, Groups)>,
     pub(super) now: Instant,
     pub(super) loaded_at: Instant,
     pub(super) grace_until: Instant,
@@ -129,8 +139,10 @@ impl Broker {
             config,
             settings,
             metadata_bytes_max: 1 << 30,
+            splits_batches: false,
             cluster: Arc::new(cluster),
             log: Log::new(),
+            replayed: None,
             now,
             loaded_at: now,
             grace_until: now,
@@ -225,7 +237,7 @@ impl Broker {
         let end = self.log.end();
         match self.log.apply(event) {
             LogChange::Committed(records) => self.groups.committed(records),
-            LogChange::Compacted => {}
+            LogChange::Compacted => self.replayed = None,
             LogChange::NewLeader => {
                 let (loaded, effects) = self.load()?;
                 if end == self.log.end() && effects.records.is_empty() {
@@ -244,11 +256,8 @@ impl Broker {
         self.perform(effects)
     }
 
-    pub(super) fn load(&self) -> Checked<(Groups, Effects)> {
-        let mut groups = Groups::new(self.settings.clone());
-        groups.set_cluster(self.cluster.clone());
-        groups.limit_metadata(self.metadata_bytes_max, 0);
-        for entry in self.log.stored() {
+    fn replay(&self, groups: &mut Groups, offsets: std::ops::Range<usize>) -> Checked {
+        for entry in self.log.stored().filter(|entry| offsets.contains(&entry.offset)) {
             let is_committed = entry.offset < self.log.high_watermark;
             match (&entry.header, &entry.record) {
                 (&Header::Marker { producer, commits }, _) => {
@@ -262,6 +271,18 @@ impl Broker {
                 (_, record) => groups.replay_uncommitted(record.as_ref().required()?),
             }
         }
+        Ok(())
+    }
+
+    pub(super) fn load(&mut self) -> Checked<(Groups, Effects)> {
+        let end = self.log.high_watermark;
+        let replayed = self.replayed.take().filter(|(offset, _)| (1..=end).contains(offset));
+        let (start, mut groups) = replayed.unwrap_or_else(|| (0, Groups::new(self.settings.clone())));
+        groups.set_cluster(self.cluster.clone());
+        groups.limit_metadata(self.metadata_bytes_max, 0);
+        self.replay(&mut groups, start..end)?;
+        self.replayed = Some((end, groups.clone()));
+        self.replay(&mut groups, end..self.log.end())?;
         ensure_eq!(groups.unreadable_records(), 0);
         let effects = groups.loaded(self.now, wall(self.now));
         // Only a classic group may start a rebalance, for example if it exceeds `group.max.size`.
@@ -274,8 +295,9 @@ impl Broker {
 
     /// Appends a batch, as a later coordinator will decode it.
     pub(super) fn append(&mut self, records: &[GroupRecord], transaction: Option<ProducerId>) -> Checked {
-        let base_offset = self.log.end();
+        let (start, splits) = (self.log.end(), self.splits_batches && transaction.is_none());
         for record in records {
+            let base_offset = if splits { self.log.end() } else { start };
             let (key, value) = record.encode().required()?;
             let header = Header::Keyed { key: key.clone(), is_tombstone: value.is_none(), transaction };
             self.log.append_to_batch(base_offset, header, Some(GroupRecord::decode(key, value).required()?));

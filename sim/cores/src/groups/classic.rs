@@ -11,7 +11,7 @@ use super::offsets::CommitFields;
 use super::requests::{ClientConfig, decode_assignment};
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
-use coordinator::GroupRequest;
+use coordinator::{GroupRequest, Member};
 use model::time::Duration;
 use proptest::prelude::*;
 use records::group::GroupRecord;
@@ -23,8 +23,6 @@ const STATIC: usize = 2;
 const PARTITIONS: i32 = 5;
 /// Less than the shortest session timeout and rebalance timeout.
 const POLL_INTERVAL: Duration = Duration::from_secs(4);
-/// The longest session timeout plus the longest rebalance timeout.
-const SETTLE_TIME: Duration = Duration::from_secs(90);
 const REBALANCE_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug)]
@@ -53,15 +51,30 @@ pub(crate) struct ClassicGroup {
     broker: Broker,
     cooperative: bool,
     consumers: [Option<Consumer>; CONSUMERS],
-    requests: Vec<GroupRequest>,
+    requests: Vec<Sent>,
+    /// The longest session timeout that a consumer has had.
+    session_timeout_s: u64,
+}
+
+#[derive(Clone)]
+enum Sent {
+    Request(GroupRequest),
+    Commit(Member, CommitFields),
 }
 
 impl ClassicGroup {
+    fn commit(&mut self, sender: Member, fields: CommitFields) -> Checked {
+        let is_stale = (0..self.broker.latest_generation).contains(&sender.generation);
+        let result = self.broker.commit(sender, fields)?;
+        ensure!(!is_stale || result.is_err(), "a member of an earlier generation commits");
+        Ok(())
+    }
+
     fn poll(&mut self, at: usize) -> Checked {
         let Some(consumer) = &mut self.consumers[at] else { return Ok(()) };
         match consumer.poll(&mut self.broker, PARTITIONS)? {
             Polled::Nothing => {}
-            Polled::Sent(request) => self.requests.push(request),
+            Polled::Sent(request) => self.requests.push(Sent::Request(request)),
             Polled::Assigned => {
                 let is_committed =
                     self.broker.log.history[..self.broker.log.committed].iter().rev().any(|entry| {
@@ -91,7 +104,7 @@ impl ClassicGroup {
     /// Runs all consumers without faults until the group is stable.
     fn settle(&mut self) -> Checked {
         let commits_at_once = self.broker.config.commits_at_once;
-        let until = self.broker.now + SETTLE_TIME + POLL_INTERVAL;
+        let until = self.broker.now + Duration::from_secs(self.session_timeout_s) + REBALANCE_TIMEOUT_MAX;
         self.broker.end_faults()?;
         loop {
             let phases = |it: &Self| it.consumers.each_ref().map(|it| it.as_ref().map(|it| it.phase));
@@ -142,8 +155,14 @@ impl Machine for ClassicGroup {
 
     fn create(setup: Setup) -> Checked<Self> {
         let (broker, cooperative) = (Broker::new(setup.broker)?, setup.cooperative);
-        let mut it =
-            ClassicGroup { broker, cooperative, consumers: Default::default(), requests: Vec::new() };
+        let mut it = ClassicGroup {
+            broker,
+            cooperative,
+            consumers: Default::default(),
+            requests: Vec::new(),
+            session_timeout_s: 0,
+        };
+        it.broker.splits_batches = true;
         (0..3).try_for_each(|at| it.apply(Step::Start(at, setup.client)))?;
         if setup.starts_stable {
             it.settle()?;
@@ -156,25 +175,25 @@ impl Machine for ClassicGroup {
             Step::Poll(at) => self.poll(at)?,
             Step::Crash(at) => self.consumers[at] = None,
             Step::Start(at, config) => {
+                self.session_timeout_s = self.session_timeout_s.max(config.session_timeout_s);
                 let instance = (at < STATIC).then(|| format!("instance-{at}"));
                 self.consumers[at].get_or_insert_with(|| Consumer::new(instance, self.cooperative, config));
             }
             Step::Leave(at) => {
                 let Some(request) = self.consumers[at].take().map(Consumer::leave) else { return Ok(()) };
                 self.broker.call(request.clone())?;
-                self.requests.push(request);
+                self.requests.push(Sent::Request(request));
             }
             Step::Commit(at, fields) => {
                 let Some(Consumer { identity, .. }) = &self.consumers[at] else { return Ok(()) };
-                let is_stale = (0..self.broker.latest_generation).contains(&identity.generation);
-                let result = self.broker.commit(identity.clone(), fields)?;
-                ensure!(!is_stale || result.is_err(), "a member of an earlier generation commits");
+                self.requests.push(Sent::Commit(identity.clone(), fields));
+                self.commit(identity.clone(), fields)?;
             }
-            Step::Duplicate(age) => {
-                if let Some(request) = self.requests.iter().nth_back(age) {
-                    self.broker.send(request.clone())?;
-                }
-            }
+            Step::Duplicate(age) => match self.requests.iter().nth_back(age).cloned() {
+                Some(Sent::Request(request)) => _ = self.broker.send(request)?,
+                Some(Sent::Commit(sender, fields)) => self.commit(sender, fields)?,
+                None => {}
+            },
             Step::Broker(event) => self.broker.apply(event)?,
         }
         Ok(())

@@ -23,6 +23,8 @@ pub(super) struct Consumer {
     pub(super) phase: Phase,
     config: ClientConfig,
     cooperative: bool,
+    /// The number of partitions that it has assigned, if it is the leader.
+    assigned_count: Option<i32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -48,7 +50,14 @@ impl Consumer {
         let identity = Member { group: GROUP.into(), member: String::new(), instance, generation: -1 };
         // The log stores only the selected assignor, so a new coordinator rejects a consumer that lacks it.
         let config = ClientConfig { assignor: Some("range"), topics: &TOPICS[..1], ..config };
-        Consumer { identity, owned: BTreeSet::new(), phase: Phase::Unjoined, config, cooperative }
+        Consumer {
+            identity,
+            owned: BTreeSet::new(),
+            phase: Phase::Unjoined,
+            config,
+            cooperative,
+            assigned_count: None,
+        }
     }
 
     /// Takes the next step of the protocol. As the leader, it assigns this many `partitions`.
@@ -58,6 +67,9 @@ impl Consumer {
             Phase::Unjoined => GroupRequest::Join(
                 self.config.join(self.identity.clone(), self.owned.iter().copied().collect()),
             ),
+            Phase::Consuming if self.assigned_count.is_some_and(|count| count != partitions) => {
+                return self.on_error(GroupError::RebalanceInProgress);
+            }
             Phase::Consuming => {
                 let request = GroupRequest::Heartbeat(self.identity.clone());
                 let token = broker.send(request.clone())?;
@@ -122,6 +134,7 @@ impl Consumer {
     fn sync(&mut self, joined: Joined, partitions: i32) -> Sync {
         (self.identity.member, self.identity.generation) = (joined.member, joined.generation);
         let members = if joined.skip_assignment { Vec::new() } else { joined.members };
+        self.assigned_count = (!members.is_empty()).then_some(partitions);
         let mut owners = Vec::new();
         for (at, (.., metadata)) in (0..).zip(&members) {
             let owned =

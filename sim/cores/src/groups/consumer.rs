@@ -7,11 +7,12 @@ use super::broker::{Broker, BrokerConfig, Described};
 use super::classic_consumer::{Consumer, Phase, Polled};
 use super::cluster::TOPICS;
 use super::events::Event;
-use super::membership::{Action, Membership, PAUSE, ROUNDS_MAX, apply_event, check_exclusive};
+use super::membership::{Action, Membership, PAUSE, Round, apply_event, check_exclusive, converges};
 use super::requests::{ClientConfig, GROUP, regex_matches};
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
-use coordinator::consumer_group::{ConsumerRequest, ConsumerResponse, GroupDescription, Heartbeat};
+use crate::log::LogEvent;
+use coordinator::consumer_group::{ConsumerRequest, ConsumerResponse, Heartbeat};
 use coordinator::{GroupRequest, GroupResponse};
 use model::{PartitionIndex, PartitionKey};
 use proptest::prelude::*;
@@ -25,6 +26,8 @@ pub(crate) struct Setup {
     clients: usize,
     classic_clients: usize,
     cooperative: bool,
+    /// Whether the case ends with a failover after all clients of the consumer protocol have left.
+    ends_classic: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -92,10 +95,11 @@ impl ConsumerGroup {
             }
             Action::Configure(config) => client.configure(config),
             Action::Commit(age, fields) => {
-                let key = PartitionKey {
-                    topic: broker.cluster.id(fields.topic),
-                    index: PartitionIndex(fields.partition),
+                let key = |(topic, index)| PartitionKey {
+                    topic: broker.cluster.id(topic),
+                    index: PartitionIndex(index),
                 };
+                let keys = Vec::from_iter(fields.partitions().map(key));
                 let members = if let Described::Consumer(group) = broker.describe()? {
                     group.members
                 } else {
@@ -106,7 +110,8 @@ impl ConsumerGroup {
                     broker,
                     age,
                     fields,
-                    member.map(|it| (it.epoch, it.assigned.contains(&key))),
+                    &keys,
+                    member.map(|it| (it.epoch, keys.iter().all(|key| it.assigned.contains(key)))),
                 )?;
             }
         }
@@ -148,19 +153,32 @@ impl ConsumerGroup {
         check_exclusive(&mut self.broker, claims)
     }
 
-    fn has_converged(&mut self) -> Checked<bool> {
+    fn round(&mut self) -> Checked<Round> {
+        for at in 0..self.clients.len() + self.classic.len() {
+            [Action::POLL, Action::Revoke, Action::POLL]
+                .into_iter()
+                .try_for_each(|it| self.apply(Step::Client(at, it)))?;
+        }
+        let group = self.broker.describe()?;
         let cluster = &self.broker.cluster;
         let partitions =
             |topics: &[&str]| BTreeSet::from_iter(topics.iter().flat_map(|it| cluster.partitions(it)));
         let mut subscribed = partitions(&TOPICS[..self.classic.len().min(1)]);
         subscribed.extend(self.clients.iter().flat_map(|it| partitions(it.config.topics)));
         let owned = claims(&self.broker, &self.clients, &self.classic).into_iter().map(|(key, _)| key);
-        let count = self.clients.len() + self.classic.len();
-        let is_stable = |it: &GroupDescription| (it.state, it.members.len()) == ("Stable", count);
-        Ok(BTreeSet::from_iter(owned) == subscribed
+        let is_stable = match &group {
+            Described::Consumer(it) => it.state == "Stable" && !self.clients.is_empty(),
+            Described::Classic(it) => it.state == "Stable",
+            _ => false,
+        };
+        let is_assigned = is_stable
+            && BTreeSet::from_iter(owned) == subscribed
             && self.clients.iter().all(|it| it.owned.is_subset(&partitions(it.config.topics)))
-            && self.classic.iter().all(|it| it.phase == Phase::Consuming)
-            && matches!(self.broker.describe()?, Described::Consumer(it) if is_stable(&it)))
+            && self.classic.iter().all(|it| it.phase == Phase::Consuming);
+        let classic = self.classic.iter().map(|it| &it.identity);
+        let has_its_members = group.has_exactly(self.clients.iter().map(|it| &it.identity).chain(classic));
+        self.apply(Step::Broker(PAUSE))?;
+        Ok(Round { has_its_members, is_assigned })
     }
 }
 
@@ -186,13 +204,14 @@ impl Machine for ConsumerGroup {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (BrokerConfig::strategy(), ClientConfig::strategy(), 1..4usize, 0..3usize, any::<bool>())
-            .prop_map(|(broker, client, clients, classic_clients, cooperative)| Setup {
+        (BrokerConfig::strategy(), ClientConfig::strategy(), 1..4usize, 0..3usize, any::<[bool; 2]>())
+            .prop_map(|(broker, client, clients, classic_clients, [cooperative, ends_classic])| Setup {
                 broker,
                 client,
                 clients,
                 classic_clients,
                 cooperative,
+                ends_classic: ends_classic && classic_clients > 0,
             })
             .boxed()
     }
@@ -222,7 +241,7 @@ impl Machine for ConsumerGroup {
             {
                 Ok(())
             }
-            Step::Broker(event) => apply_event(&mut self.broker, &self.clients, event),
+            Step::Broker(event) => apply_event(&mut self.broker, &mut self.clients, event),
         }
     }
 
@@ -233,16 +252,13 @@ impl Machine for ConsumerGroup {
 
     fn finish(&mut self) -> Checked {
         self.broker.end_faults()?;
-        for _ in 0..ROUNDS_MAX {
-            for at in 0..self.clients.len() + self.classic.len() {
-                [Action::POLL, Action::Revoke, Action::POLL]
-                    .into_iter()
-                    .try_for_each(|it| self.apply(Step::Client(at, it)))?;
-            }
-            if self.has_converged()? {
-                return self.broker.finish();
-            }
-            self.apply(Step::Broker(PAUSE))?;
+        if self.setup.ends_classic {
+            (0..self.clients.len()).try_for_each(|at| self.act(at, Action::Stop { leaves: true }))?;
+            self.clients.clear();
+            self.broker.change_log(LogEvent::Reload { lag: 0 })?;
+        }
+        if converges(10, || self.round())? {
+            return self.broker.finish();
         }
         fail!(
             "the group does not converge: {:?}\n{:?}\n{:?}",

@@ -14,7 +14,7 @@ use coordinator::{GroupError, GroupRequest, GroupResponse, Member, Token};
 use model::Instant;
 use model::time::Duration;
 use proptest::prelude::*;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 pub(super) const CLIENTS: usize = 5;
@@ -78,6 +78,10 @@ pub(super) struct Membership<T> {
     may_revoke_since: Option<Instant>,
     /// The shortest rebalance timeout that the client has had.
     rebalance_timeout_s: u64,
+    /// Whether a timeout has removed the member. Nothing else may make it unknown.
+    has_timed_out: bool,
+    /// For each partition or task, the client's epoch before it last got it.
+    lacked_in: BTreeMap<T, i32>,
 }
 
 impl<T: Ord + Clone + Debug> Membership<T> {
@@ -98,6 +102,8 @@ impl<T: Ord + Clone + Debug> Membership<T> {
             last_sent: broker.now,
             may_revoke_since: None,
             rebalance_timeout_s: config.rebalance_timeout_s,
+            has_timed_out: false,
+            lacked_in: BTreeMap::new(),
         }
     }
 
@@ -142,14 +148,19 @@ impl<T: Ord + Clone + Debug> Membership<T> {
                     epoch >= self.identity.generation.max(1),
                     "the member epoch {epoch} follows {self:?}"
                 );
-                self.identity.generation = epoch;
+                let previous = std::mem::replace(&mut self.identity.generation, epoch);
                 if let Some(assignment) = assignment {
+                    self.lacked_in
+                        .extend(assignment.difference(&self.owned).map(|it| (it.clone(), previous)));
                     self.owned.extend(assignment.iter().cloned());
                     self.assigned = assignment;
                 }
                 self.may_revoke_since.take_if(|_| reported.is_subset(&self.assigned));
             }
-            Err(GroupError::UnknownMemberId | GroupError::GroupIdNotFound) if !joins => {
+            Err(GroupError::UnknownMemberId | GroupError::GroupIdNotFound)
+                if !joins && self.has_timed_out =>
+            {
+                (self.has_timed_out, self.lacked_in) = Default::default();
                 (self.identity.generation, self.assigned, self.owned) = Default::default();
                 self.sends_all = true;
             }
@@ -162,27 +173,30 @@ impl<T: Ord + Clone + Debug> Membership<T> {
         Ok(())
     }
 
-    /// Commits an offset. `member` is the client's epoch at the coordinator, and whether it may own the
-    /// partition.
+    /// Commits offsets for `keys`. `member` is the client's epoch at the coordinator, and whether it may own
+    /// them all.
     pub(super) fn commit(
         &self,
         broker: &mut Broker,
         age: i32,
         fields: CommitFields,
+        keys: &[T],
         member: Option<(i32, bool)>,
     ) -> Checked {
         let generation = (self.identity.generation - age).max(0);
         let result = broker.commit(Member { generation, ..self.identity.clone() }, fields)?;
+        let lacked = |key| self.lacked_in.get(key).is_some_and(|epoch| generation < *epoch);
         match member {
             Some((epoch, _)) if generation == epoch => ensure_eq!(result.is_ok(), !fields.is_classic),
             // The result depends on the epoch in which the member got the partition (KIP-1251).
-            Some((epoch, true)) if generation < epoch => {}
+            Some((epoch, true)) if generation < epoch && !keys.iter().any(lacked) => {}
             _ => ensure!(result.is_err(), "epoch {generation} commits for {member:?}"),
         }
         Ok(())
     }
 
-    fn check_session(&self, broker: &Broker, is_member: bool) -> Checked {
+    fn check_session(&mut self, broker: &Broker, is_member: bool) -> Checked {
+        self.has_timed_out |= !is_member;
         let has_passed = |since: Instant, seconds| {
             broker.now - since.max(broker.loaded_at) >= Duration::from_secs(seconds)
         };
@@ -198,17 +212,25 @@ impl<T: Ord + Clone + Debug> Membership<T> {
 /// Applies an event, and checks the sessions if time passes.
 pub(super) fn apply_event<T: Ord + Clone + Debug>(
     broker: &mut Broker,
-    clients: &[Membership<T>],
+    clients: &mut [Membership<T>],
     event: Event,
 ) -> Checked {
-    if !matches!(event, Event::Wait { .. } | Event::Skip { .. }) {
+    let until = match event {
+        Event::Wait { ms } => broker.now + Duration::from_millis(ms),
+        Event::Skip { seconds } => broker.now + Duration::from_secs(seconds),
+        _ => return broker.apply(event),
+    };
+    // Without a tick the members stay, which is correct unless a session ends.
+    let session = Duration::from_secs(broker.config.session_timeout_s);
+    if broker.groups.next_deadline() > Some(until) && clients.iter().all(|it| until < it.last_sent + session)
+    {
         return broker.apply(event);
     }
     let (end, before) = (broker.log.end(), broker.describe()?);
     broker.apply(event)?;
     let after: &Described = if end == broker.log.end() { &before } else { &broker.describe()? };
     let (before, after) = (before.members(), after.members());
-    let mut members = clients.iter().filter(|it| before.contains(&&it.identity.member));
+    let mut members = clients.iter_mut().filter(|it| before.contains(&&it.identity.member));
     members.try_for_each(|it| it.check_session(broker, after.contains(&&it.identity.member)))
 }
 
@@ -230,4 +252,26 @@ pub(super) fn check_exclusive<T: Ord + Debug>(broker: &mut Broker, mut claims: V
 /// The pause between two rounds of heartbeats without faults, and the most rounds that a group may need to
 /// become stable. They cover the session of a stopped member and a classic rebalance.
 pub(super) const PAUSE: Event = Event::Wait { ms: 5000 };
-pub(super) const ROUNDS_MAX: usize = 30;
+const ROUNDS_MAX: usize = 30;
+
+/// The state of a group after a round of heartbeats.
+pub(super) struct Round {
+    /// Whether the members are exactly the running clients.
+    pub(super) has_its_members: bool,
+    pub(super) is_assigned: bool,
+}
+
+/// Whether the assignment is complete in two successive rounds. Once the group has its members, the first of
+/// them must be among the next `rounds_max`.
+pub(super) fn converges(rounds_max: usize, mut round: impl FnMut() -> Checked<Round>) -> Checked<bool> {
+    let (mut incomplete, mut complete) = (0, 0);
+    for _ in 0..ROUNDS_MAX {
+        let Round { has_its_members, is_assigned } = round()?;
+        complete = if has_its_members && is_assigned { complete + 1 } else { 0 };
+        incomplete += usize::from(has_its_members && !is_assigned);
+        if complete == 2 || incomplete == rounds_max {
+            break;
+        }
+    }
+    Ok(complete == 2)
+}

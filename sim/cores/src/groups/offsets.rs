@@ -19,30 +19,34 @@ pub(super) const METADATA_BYTES_MAX: usize = 8;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommitFields {
-    pub(super) topic: &'static str,
-    pub(super) partition: i32,
+    /// The topic, the partition and the bytes of metadata of each offset. A partition may repeat.
+    offsets: [Option<(&'static str, i32, usize)>; 3],
     /// The producer of a TxnOffsetCommit request.
     pub(super) transaction: Option<i64>,
     /// Whether the version is below 9.
     pub(super) is_classic: bool,
     retention_ms: Option<i64>,
     leader_epoch: i32,
-    metadata_bytes: usize,
 }
 
 impl CommitFields {
     pub(super) fn strategy() -> BoxedStrategy<CommitFields> {
-        (0..4usize, 0..PARTITIONS, 0..8i64, 0..200i64, -1..4, 0..METADATA_BYTES_MAX + 2)
-            .prop_map(|(topic, partition, kind, retention_s, leader_epoch, metadata_bytes)| CommitFields {
-                topic: TOPICS[topic / 3],
-                partition,
+        const CHOICES: usize = 4 * PARTITIONS as usize;
+        let code = || 0..CHOICES * (METADATA_BYTES_MAX + 2);
+        let offset = |code: usize| (TOPICS[code % 4 / 3], (code % CHOICES / 4) as i32, code / CHOICES);
+        ([code(), code(), code()], 0..8usize, 0..8i64, 0..200i64, -1..4)
+            .prop_map(move |(codes, count, kind, retention_s, leader_epoch)| CommitFields {
+                offsets: [0, 1, 2].map(|at| (at <= count.saturating_sub(5)).then(|| offset(codes[at]))),
                 transaction: (kind >= 5).then_some(kind % PRODUCERS),
                 is_classic: matches!(kind, 3 | 4),
                 retention_ms: (kind == 4).then_some(retention_s * 1000),
                 leader_epoch,
-                metadata_bytes,
             })
             .boxed()
+    }
+
+    pub(super) fn partitions(&self) -> impl Iterator<Item = (&'static str, i32)> {
+        self.offsets.iter().flatten().map(|(topic, partition, _)| (*topic, *partition))
     }
 }
 
@@ -68,9 +72,12 @@ struct Stored<'a> {
 }
 
 impl<'a> Stored<'a> {
-    fn read(log: &'a [Entry<Option<GroupRecord>>], key: Key) -> Stored<'a> {
+    fn read(
+        log: impl IntoIterator<Item = &'a Entry<Option<GroupRecord>>, IntoIter: DoubleEndedIterator>,
+        key: Key,
+    ) -> Stored<'a> {
         let (mut stored, mut outcomes) = (Stored::default(), [None; PRODUCERS as usize]);
-        for entry in log.iter().rev() {
+        for entry in log.into_iter().rev() {
             match (&entry.header, &entry.record) {
                 (Header::Marker { producer, commits }, _) => outcomes[producer.0 as usize] = Some(*commits),
                 (Header::Keyed { transaction, .. }, Some(GroupRecord::Offset(found, value)))
@@ -99,37 +106,48 @@ impl<'a> Stored<'a> {
 }
 
 impl Broker {
-    /// Commits a new offset, and checks its record. Returns the result of the check of the sender.
+    /// Commits new offsets, and checks their records. Returns the result of the check of the sender.
     pub(super) fn commit(&mut self, sender: Member, fields: CommitFields) -> Checked<Result<(), GroupError>> {
-        let CommitFields { topic, partition, retention_ms, leader_epoch, .. } = fields;
-        self.requests += 1;
-        let (start, now, topic_id) = (self.log.end(), wall(self.now), self.cluster.id(topic));
-        // The record version with an expiry timestamp has no leader epoch or topic ID.
-        let value = OffsetCommitValue {
-            offset: self.requests as i64,
-            leader_epoch: retention_ms.map_or(leader_epoch, |_| -1),
-            metadata: "m".repeat(fields.metadata_bytes),
-            commit_timestamp: now.0,
-            expire_timestamp: retention_ms.map_or(-1, |ms| now.0 + ms),
-            topic_id: retention_ms.map_or(topic_id.0, |_| Uuid::ZERO),
-        };
-        let offsets = vec![CommitOffset {
-            topic: topic.into(),
-            topic_id,
-            partition: PartitionIndex(partition),
-            offset: Offset(value.offset),
-            epoch: LeaderEpoch(leader_epoch),
-            metadata: value.metadata.clone(),
-        }];
+        let CommitFields { retention_ms, leader_epoch, .. } = fields;
         let Member { group, member, instance, generation } = sender;
-        let key = OffsetCommitKey { group: group.clone(), topic: topic.into(), partition };
+        let (start, now) = (self.log.end(), wall(self.now));
+        let (mut offsets, mut expected) = (Vec::new(), Vec::new());
+        for (topic, partition, metadata_bytes) in fields.offsets.into_iter().flatten() {
+            self.requests += 1;
+            let topic_id = self.cluster.id(topic);
+            // The record version with an expiry timestamp has no leader epoch or topic ID.
+            let value = OffsetCommitValue {
+                offset: self.requests as i64,
+                leader_epoch: retention_ms.map_or(leader_epoch, |_| -1),
+                metadata: "m".repeat(metadata_bytes),
+                commit_timestamp: now.0,
+                expire_timestamp: retention_ms.map_or(-1, |ms| now.0 + ms),
+                topic_id: retention_ms.map_or(topic_id.0, |_| Uuid::ZERO),
+            };
+            offsets.push(CommitOffset {
+                topic: topic.into(),
+                topic_id,
+                partition: PartitionIndex(partition),
+                offset: Offset(value.offset),
+                epoch: LeaderEpoch(leader_epoch),
+                metadata: value.metadata.clone(),
+            });
+            let key = OffsetCommitKey { group: group.clone(), topic: topic.into(), partition };
+            expected.push(match metadata_bytes {
+                0..=METADATA_BYTES_MAX => Ok(GroupRecord::Offset(key, Some(value))),
+                _ => Err(GroupError::OffsetMetadataTooLarge),
+            });
+        }
         let commit = Commit { group, member, instance, generation, retention_ms, offsets };
         let response = match fields.transaction.map(ProducerId) {
             Some(producer) => {
                 let decision = self.groups.decide_txn_commit(producer, &commit, now);
                 self.append(&decision.records, Some(producer))?;
-                if !decision.records.is_empty() {
-                    self.groups.replay_pending(producer, key.clone(), value.clone(), false);
+                for record in decision.records {
+                    let GroupRecord::Offset(key, Some(value)) = record else {
+                        fail!("a commit writes {record:?}")
+                    };
+                    self.groups.replay_pending(producer, key, value, false);
                 }
                 GroupResponse::Committed(decision.results)
             }
@@ -137,19 +155,20 @@ impl Broker {
             None => self.call(GroupRequest::Commit(commit))?,
         };
         let GroupResponse::Committed(results) = response else { fail!("OffsetCommit gets {response:?}") };
-        let result = *results.first().required()?;
-        let expected = result.is_ok().then_some(GroupRecord::Offset(key, Some(value)));
+        let rejection =
+            results.first().required()?.err().filter(|it| *it != GroupError::OffsetMetadataTooLarge);
+        if let Some(error) = rejection {
+            expected.fill(Err(error));
+        }
+        let errors = expected.iter().map(|it| it.as_ref().err());
+        ensure!(results.iter().map(|it| it.as_ref().err()).eq(errors), "OffsetCommit gets {results:?}");
         let written = || self.log.history[start..].iter().flat_map(|entry| &entry.record);
         ensure!(
-            written().eq(&expected),
+            written().eq(expected.iter().flatten()),
             "the log has {:?} instead of {expected:?}",
             Vec::from_iter(written())
         );
-        if let Ok(()) | Err(GroupError::OffsetMetadataTooLarge) = result {
-            ensure_eq!(result.is_ok(), fields.metadata_bytes <= METADATA_BYTES_MAX);
-            return Ok(Ok(()));
-        }
-        Ok(result)
+        Ok(rejection.map_or(Ok(()), Err))
     }
 
     pub(super) fn write_marker(&mut self, producer: ProducerId, commits: bool) {
@@ -271,16 +290,20 @@ impl Broker {
     /// others.
     pub(super) fn check_fetches(&mut self) -> Checked {
         let log = &self.log;
-        let inherited = &log.history[log.high_watermark.min(log.inherited)..log.inherited];
+        let inherited = log.high_watermark..log.inherited;
         for group in GROUPS {
             let keys = || keys().filter(|key| key.0 == group);
-            let at = |end| Vec::from_iter(keys().map(|key| (key, Stored::read(&log.history[..end], key))));
-            let (latest, committed, exposed) =
-                (at(log.end()), at(log.committed), at(log.committed.max(log.inherited)));
-            let may_wait = inherited.iter().any(|entry| match &entry.record {
+            let relevant = Vec::from_iter(log.history.iter().filter(|entry| match &entry.record {
                 Some(GroupRecord::Offset(key, _)) => key.group == group,
                 other => other.is_none(),
-            });
+            }));
+            let at = |end| {
+                let before = &relevant[..relevant.partition_point(|entry| entry.offset < end)];
+                Vec::from_iter(keys().map(|key| (key, Stored::read(before.iter().copied(), key))))
+            };
+            let (latest, committed, exposed) =
+                (at(log.end()), at(log.committed), at(log.committed.max(log.inherited)));
+            let may_wait = relevant.iter().any(|entry| inherited.contains(&entry.offset));
             for (stable, names_topics) in [(true, true), (false, true), (false, false)] {
                 let id = |topic| if names_topics { self.cluster.id(topic) } else { TopicId::default() };
                 let named =

@@ -8,7 +8,7 @@
 use super::broker::{Broker, BrokerConfig, Described};
 use super::cluster::TOPICS;
 use super::events::Event;
-use super::membership::{Action, CLIENTS, Membership, PAUSE, ROUNDS_MAX, apply_event};
+use super::membership::{Action, CLIENTS, Membership, PAUSE, Round, apply_event, converges};
 use super::requests::{ClientConfig, GROUP};
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
@@ -192,7 +192,7 @@ impl Machine for ShareGroup {
             }
             // The commit could create a classic group with the share group's ID.
             Step::Broker(Event::Commit(GROUP, _)) => {}
-            Step::Broker(event) => apply_event(broker, &self.clients, event)?,
+            Step::Broker(event) => apply_event(broker, &mut self.clients, event)?,
         }
         Ok(())
     }
@@ -203,15 +203,19 @@ impl Machine for ShareGroup {
 
     fn finish(&mut self) -> Checked {
         self.broker.end_faults()?;
-        for _ in 0..ROUNDS_MAX {
+        let round = || {
             (0..self.clients.len()).try_for_each(|at| self.poll(at, false))?;
             std::mem::take(&mut self.initializations)
                 .into_iter()
                 .try_for_each(|work| self.perform(work, -1))?;
-            if self.has_converged() {
-                return self.broker.finish();
-            }
+            let (is_assigned, group) = (self.has_converged(), self.broker.describe()?);
+            let has_its_members = group.has_exactly(self.clients.iter().map(|it| &it.identity));
             self.apply(Step::Broker(PAUSE))?;
+            Ok(Round { has_its_members, is_assigned })
+        };
+        // Three rounds may pass before the coordinator repeats an abandoned initialization.
+        if converges(5, round)? {
+            return self.broker.finish();
         }
         fail!("the group does not converge: {:?}\n{:?}", self.broker.describe()?, self.clients)
     }

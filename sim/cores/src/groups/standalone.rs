@@ -23,7 +23,9 @@ impl Machine for Standalone {
     }
 
     fn create(config: BrokerConfig) -> Checked<Self> {
-        Broker::new(config).map(Standalone)
+        let mut broker = Broker::new(config)?;
+        broker.splits_batches = true;
+        Ok(Standalone(broker))
     }
 
     fn apply(&mut self, event: Event) -> Checked {

@@ -6,7 +6,7 @@
 use super::broker::{Broker, BrokerConfig, Described};
 use super::cluster::TOPICS;
 use super::events::Event;
-use super::membership::{Action, CLIENTS, Membership, PAUSE, ROUNDS_MAX, apply_event, check_exclusive};
+use super::membership::{Action, CLIENTS, Membership, PAUSE, Round, apply_event, check_exclusive, converges};
 use super::requests::ClientConfig;
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
@@ -80,14 +80,15 @@ impl StreamsGroup {
                 } else {
                     Vec::new()
                 };
-                let task = TaskId {
-                    subtopology: if fields.topic == TOPICS[0] { "0" } else { "1" }.into(),
-                    partition: fields.partition,
+                let task = |(topic, partition)| {
+                    let subtopology = if topic == TOPICS[0] { "0" } else { "1" }.into();
+                    (Role::Active, TaskId { subtopology, partition })
                 };
+                let tasks = Vec::from_iter(fields.partitions().map(task));
                 let (own, others): (Vec<_>, Vec<_>) =
                     members.iter().partition(|it| it.member == client.identity.member);
-                let may_own = !others.iter().any(|it| it.assigned.contains(&(Role::Active, task.clone())));
-                client.commit(broker, age, fields, own.first().map(|it| (it.epoch, may_own)))?;
+                let may_own = !others.iter().any(|it| tasks.iter().any(|task| it.assigned.contains(task)));
+                client.commit(broker, age, fields, &tasks, own.first().map(|it| (it.epoch, may_own)))?;
             }
         }
         Ok(())
@@ -138,7 +139,7 @@ impl Machine for StreamsGroup {
                     .change_cluster(|it| it.configure("group.streams.num.standby.replicas", count as u64));
                 Ok(())
             }
-            Step::Broker(event) => apply_event(&mut self.broker, &self.clients, event),
+            Step::Broker(event) => apply_event(&mut self.broker, &mut self.clients, event),
         }
     }
 
@@ -155,18 +156,26 @@ impl Machine for StreamsGroup {
             0 => ("NotReady", [0, 0]),
             _ => ("Stable", [stateful + stateless, stateful * standbys]),
         };
-        for _ in 0..ROUNDS_MAX {
+        for at in 0..self.clients.len() {
+            if !self.clients[at].is_ready(&self.broker) {
+                self.act(at, Action::POLL)?;
+            }
+        }
+        let round = || {
             for at in 0..self.clients.len() {
                 self.act(at, Action::POLL)?;
                 self.act(at, Action::Revoke)?;
             }
             let count = |role| self.clients.iter().flat_map(|it| &it.owned).filter(|it| it.0 == role).count();
-            if [Role::Active, Role::Standby].map(count) == tasks
-                && matches!(self.broker.describe()?, Described::Streams(it) if it.state == state)
-            {
-                return self.broker.finish();
-            }
+            let group = self.broker.describe()?;
+            let is_assigned = [Role::Active, Role::Standby].map(count) == tasks
+                && matches!(&group, Described::Streams(it) if it.state == state);
+            let has_its_members = group.has_exactly(self.clients.iter().map(|it| &it.identity));
             self.apply(Step::Broker(PAUSE))?;
+            Ok(Round { has_its_members, is_assigned })
+        };
+        if converges(5, round)? {
+            return self.broker.finish();
         }
         fail!("the group does not converge: {:?}\n{:?}", self.broker.describe()?, self.clients)
     }
