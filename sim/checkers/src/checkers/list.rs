@@ -35,8 +35,8 @@ impl Checkers {
         Checkers::of_clients(false)
     }
 
-    /// The checkers of client operations. `calm` is whether every live broker is always reachable.
-    fn of_clients(calm: bool) -> Checkers {
+    /// The checkers of client operations. `has_events` is whether they also get broker events.
+    fn of_clients(has_events: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![
             without_events(acked_durable::AckedDurable::default()),
             without_events(tombstones::Tombstones::default()),
@@ -49,7 +49,7 @@ impl Checkers {
             without_events(truncation_detection::TruncationDetection::default()),
             without_events(owners::Owners::default()),
             without_events(skipped_records::SkippedRecords::default()),
-            without_events(committed_offsets::CommittedOffsets::new(calm)),
+            without_events(committed_offsets::CommittedOffsets::new(has_events)),
             with_events(definite_error::DefiniteError::default()),
             without_events(configs::Configs::default()),
         ]);
@@ -60,7 +60,7 @@ impl Checkers {
     /// The checkers of client operations, plus those that inspect broker events and disks.
     pub fn of_simulation(expected: &Expected) -> Checkers {
         let Expected { budget, voters, calm, sound } = *expected;
-        let mut all = Checkers::of_clients(calm);
+        let mut all = Checkers::of_clients(true);
         all.context.starts = AllowedStarts::default();
         all.checkers.extend([
             with_events(acked_synced::AckedSynced::default()),
@@ -122,6 +122,8 @@ impl Checkers {
             without_events(admin::admin_responses::AdminResponses),
             without_events(admin::group_descriptions::GroupDescriptions),
             without_events(admin::racks::Racks),
+            without_events(admin::share_reads::ShareReads),
+            without_events(admin::offset_writes::OffsetWrites::default()),
             without_events(registry::schema_ids::SchemaIds::default()),
             without_events(registry::subject_versions::SubjectVersions::default()),
             without_events(membership::one_owner::OneOwner::default()),

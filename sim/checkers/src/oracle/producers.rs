@@ -8,7 +8,7 @@
 use records::batch::{BatchHeader, crc32c};
 use std::collections::BTreeMap;
 
-/// The default `producer.id.expiration.ms`, which no scenario changes.
+/// The default `producer.id.expiration.ms`, which no scenario lowers.
 pub const EXPIRATION_MS: i64 = 86_400_000;
 const ENTRIES_AT: usize = 10;
 const ENTRY_LEN: usize = 46;

@@ -31,6 +31,14 @@ impl Run {
         }
     }
 
+    /// A broker reads a throttled connection again even if its client has stopped meanwhile.
+    pub(super) async fn wait_for_throttled_requests(&self) {
+        let until = || self.recorder.conditions(|run| run.faults.throttled_until());
+        while self.world.now_nanos() < until() {
+            self.world.sleep_until(until()).await;
+        }
+    }
+
     /// Call it when all brokers are registered.
     pub(super) async fn check_racks(&self) -> Result<(), PhaseFailed> {
         if self.scenario.settings().racks == 0 {

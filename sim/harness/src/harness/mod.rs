@@ -213,6 +213,7 @@ impl Run {
         self.prepare_transactions().await?;
         self.start_share_group().await?;
         self.chaos(timed).await;
+        self.wait_for_throttled_requests().await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
         self.check_voters(1).await?;

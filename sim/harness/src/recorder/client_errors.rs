@@ -8,9 +8,11 @@ use model::TopicId;
 use protocol::{ApiKey, ErrorCode, RequestHeader};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::error_causes::{ErrorResponse, RequestFields, Topic};
+use sim_checkers::checkers::support::conditions::MS;
 use sim_checkers::checkers::{Audited, Seen};
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::runtime::{NodeHandle, NodeId};
+use sim_scenario::scenario::settings::{AdminTask, RunSettings};
 use sim_scenario::scenario::{ClientKind, ClientSpec};
 use std::collections::BTreeMap;
 
@@ -59,7 +61,17 @@ impl Inner {
                     if let Some(sent) = sent
                         && let Some((began, request)) = pending.remove(&(connection, sent.number))
                     {
-                        for error in errors(broker, &request, sent.version, frame) {
+                        let (errors, throttle_ms) = errors(broker, &request, sent.version, frame);
+                        let run = self.checkers.conditions();
+                        // The auditor of quotas expects its own throttle times.
+                        if throttle_ms > 0
+                            && RunSettings::of(&run.configs)
+                                .administrators
+                                .contains_key(&AdminTask::AlterQuotas)
+                        {
+                            run.faults.throttled(at_nanos, at_nanos + throttle_ms * MS);
+                        }
+                        for error in errors {
                             let what = Observation::Error(error);
                             self.checkers.observe(at_nanos, &Seen::Audited(&Audited { client, began, what }));
                         }
@@ -95,8 +107,9 @@ fn request_fields(frame: Bytes) -> Option<RequestFields> {
     (visited.is_ok() && has_response).then_some(request)
 }
 
-/// An error belongs to the partition whose index precedes it.
-fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> Vec<ErrorResponse> {
+/// The errors and the throttle time of a response. An error belongs to the partition whose index precedes it.
+fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> (Vec<ErrorResponse>, u64) {
+    let mut throttle_ms = 0;
     let (mut errors, mut topic, mut index) = (Vec::new(), None, None);
     // In these responses, the index follows the error code.
     let has_index = !matches!(
@@ -109,6 +122,7 @@ fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> V
             (topic, index) = (Some(Topic::Name(text(name))), None)
         }
         ("topic_id", Scalar::Uuid(id)) if has_index => (topic, index) = (Some(Topic::Id(TopicId(id))), None),
+        ("throttle_time_ms", Scalar::Integer(ms)) => throttle_ms = ms.unsigned_abs(),
         ("index" | "partition_index", Scalar::Integer(found)) => index = Some(found as i32),
         (_, Scalar::ErrorCode(code)) if code != 0 => {
             let (code, partition) = (ErrorCode::from_code(code), topic.clone().zip(index));
@@ -116,5 +130,5 @@ fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> V
         }
         _ => {}
     });
-    errors
+    (errors, throttle_ms)
 }

@@ -58,8 +58,10 @@ async fn create_commit_delete(
             .await;
         commit(client, &mut session, non_member, topic).await;
     }
+    // Without this topic's ID, the client could mistake it for the next one at a lagging coordinator.
+    let knows_id = !own.is_empty();
     old_ids.append(&mut own);
     let Some(mut session) = Session::open(client).await else { return false };
     delete(client, &mut session, &topic.name).await;
-    !client.may_vanish(&topic.name)
+    knows_id && !client.may_vanish(&topic.name)
 }

@@ -67,6 +67,8 @@ const SENTENCES: &[(&str, &str)] = &[
     ("cluster_recovery", "The cluster did not recover in time after all faults had healed."),
     ("quorum_epochs", "An epoch or the high watermark of the metadata quorum went back."),
     ("quotas", "A quota throttled a client too little or for too long."),
+    ("offset_writes", "A group returned an offset that its commits, transactions and deletions rule out."),
+    ("share_reads", "A share group got other records than a consumer of the same log."),
     ("racks", "A replica was placed, or a consumer redirected, without regard to the brokers' racks."),
     ("read_cycles", "Transactions read each other's records."),
     ("replayed_state", "The controller or a coordinator has a state that its successor would not load."),

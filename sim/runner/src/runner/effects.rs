@@ -15,6 +15,8 @@ const LINE_WIDTH: usize = 110;
 /// The requests that clients send in order to get an error, as `KIND` or `KIND/API`.
 const MEANT_TO_FAIL: &[&str] = &[
     "auditor.rejections",
+    // For a broker that never existed. The harness unregisters a real one.
+    "administrators/UnregisterBroker",
     // Any error but a denial shows that a request was authorized.
     "auditor.restricted_user",
     // Only fenced members and members that have left send it.

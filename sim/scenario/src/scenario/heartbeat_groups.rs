@@ -44,7 +44,8 @@ impl Group {
         }
     }
 
-    fn topic_prefix(self) -> String {
+    /// The start of the names of the group's topics.
+    pub fn topic_prefix(self) -> String {
         format!("{}-", self.id().replace(':', "-"))
     }
 

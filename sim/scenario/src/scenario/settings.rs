@@ -27,10 +27,13 @@ pub enum AdminTask {
     ElectLeaders,
     DeleteOffsets,
     Describe,
+    AlterQuotas,
+    CommitOffsets,
+    ShareReads,
 }
 
 impl AdminTask {
-    const ALL: [AdminTask; 7] = [
+    const ALL: [AdminTask; 10] = [
         AdminTask::AddPartitions,
         AdminTask::DeleteRecords,
         AdminTask::Reassign,
@@ -38,6 +41,9 @@ impl AdminTask {
         AdminTask::ElectLeaders,
         AdminTask::DeleteOffsets,
         AdminTask::Describe,
+        AdminTask::AlterQuotas,
+        AdminTask::CommitOffsets,
+        AdminTask::ShareReads,
     ];
 
     /// The task's key without the prefix, which is also the name of its client.
@@ -50,6 +56,9 @@ impl AdminTask {
             AdminTask::ElectLeaders => "admin.elect.leaders",
             AdminTask::DeleteOffsets => "admin.delete.offsets",
             AdminTask::Describe => "admin.describe",
+            AdminTask::AlterQuotas => "admin.alter.quotas",
+            AdminTask::CommitOffsets => "admin.commit.offsets",
+            AdminTask::ShareReads => "admin.share.reads",
         }
     }
 }

@@ -52,6 +52,9 @@ struct Feature {
     /// Features without which this one is dropped. Its fragment overrides theirs.
     #[serde(default)]
     needs: Vec<String>,
+    /// Features that this one acts on. It is dropped unless the seed has one of them.
+    #[serde(default)]
+    needs_any: Vec<String>,
     /// Features that cannot be combined with this one. The seed decides which of the two is dropped.
     #[serde(default)]
     excludes: Vec<String>,
@@ -77,7 +80,7 @@ impl Swarm {
             if feature.percent > 100 {
                 return Err(format!("feature {name} has a percent above 100"));
             }
-            let mut others = feature.needs.iter().chain(&feature.excludes);
+            let mut others = feature.needs.iter().chain(&feature.needs_any).chain(&feature.excludes);
             if let Some(unknown) = others.find(|other| !swarm.features.contains_key(*other)) {
                 return Err(format!("feature {name} refers to the unknown feature {unknown}"));
             }

@@ -106,3 +106,12 @@ fn feature_that_wins_conflicts_keeps_its_rate() {
     assert!((900..1100).contains(&five), "{five}");
     assert!(parse(&format!("wins_conflicts = ['typo']\n{FEATURES}")).unwrap_err().contains("typo"));
 }
+
+#[test]
+fn feature_is_selected_only_with_one_of_its_targets() {
+    let swarm =
+        parse(&format!("{FEATURES}\n[feature.f]\npercent = 100\nneeds_any = ['five', 'crash']")).unwrap();
+    for names in (0..100).map(|seed| swarm.features(seed)) {
+        assert_eq!(names.contains(&"f"), names.contains(&"five") || names.contains(&"crash"), "{names:?}");
+    }
+}

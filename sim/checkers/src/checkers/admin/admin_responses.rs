@@ -28,6 +28,8 @@ pub const MEMBERS: Rule = Rule::new(
     "members",
     "The description of a stable group has each member's assignment and rack, as the member knows them.",
 );
+pub const LOG_DIRS: Rule =
+    Rule::new("log_dirs", "AlterReplicaLogDirs accepts the directory that DescribeLogDirs returns.");
 pub const COMMIT_FIELDS: Rule =
     Rule::new("commit_fields", "OffsetFetch returns the leader epoch and the metadata of the commit.");
 
@@ -44,7 +46,7 @@ impl Checker for AdminResponses {
     }
 
     fn rules(&self) -> &'static [Rule] {
-        &[NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, COMMIT_FIELDS]
+        &[NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, LOG_DIRS, COMMIT_FIELDS]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {

@@ -1,9 +1,10 @@
-//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe. Their
-//! rules hold for any state that a node has ever had, so no fault suspends them.
+//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe.
 
 pub mod admin_responses;
 pub mod group_descriptions;
+pub mod offset_writes;
 pub(crate) mod racks;
+pub mod share_reads;
 
 use super::audits::{Audited, Observation};
 use super::{Rule, Seen, TopicPartition};
@@ -14,6 +15,9 @@ pub enum Observed {
     /// A response was compared with a rule of [`admin_responses`]. The text describes a difference.
     Compared(Rule, Option<String>),
     Group(group_descriptions::Description),
+    ShareRead(share_reads::ShareRead),
+    /// A request for the offsets of this group has ended.
+    Offsets(String, offset_writes::Step),
     /// A response lists a broker with this rack.
     Rack(i32, Option<String>),
     /// The controller chose the replicas of a partition while all of `brokers` were registered.

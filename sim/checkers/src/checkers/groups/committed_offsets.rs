@@ -4,8 +4,8 @@
 //! Commits and offset fetches are ordered by generation where possible, because the coordinator assigns
 //! generations: a member's commit precedes every commit and fetch of another member in a later generation.
 //! Within a generation, and for non-members, they are ordered by time. A partitioned coordinator may serve
-//! stale offsets to non-members until it learns that it was replaced, so their fetches must be current only
-//! in scenarios where every live broker is reachable.
+//! stale offsets to non-members until it learns that it was replaced, so their fetches must be current unless
+//! a replaced coordinator has acted meanwhile. A history without broker events cannot rule that out.
 //!
 //! Auto-commit commits the consumer's position. In a compacted topic, that may be beyond the last record that
 //! the history knows of, after batches without records. After a reset it may be the log start offset.
@@ -16,6 +16,7 @@
 use super::incarnations::{Generation, Incarnations};
 use super::{CommitResult, Observed, observed};
 use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Reply};
 use std::collections::BTreeMap;
@@ -50,6 +51,8 @@ struct OffsetFetch<'a> {
     group: &'a str,
     client: &'a str,
     is_member: bool,
+    /// Whether only the latest coordinator can have responded.
+    is_current: bool,
     generation: Option<Generation>,
     started: u64,
 }
@@ -57,22 +60,21 @@ struct OffsetFetch<'a> {
 /// The state of the `committed_offsets` checker.
 #[derive(Default)]
 pub struct CommittedOffsets {
-    /// Whether non-members must also receive the latest offset.
-    calm: bool,
+    /// Whether the checkers get the events that show a replaced coordinator.
+    knows_leaders: bool,
     /// Commits by group and partition. Rejected commits are removed.
     commits: BTreeMap<(String, TopicPartition), Vec<Commit>>,
-    /// Start times of in-flight offset fetches, by operation ID.
-    fetch_starts: BTreeMap<u64, u64>,
+    /// Logical and true start times of in-flight offset fetches, by operation ID.
+    fetch_starts: BTreeMap<u64, (u64, u64)>,
     /// By group: the deletions of one offset or of all. Rejected deletions are removed.
     deletions: BTreeMap<String, Vec<(Option<TopicPartition>, Commit)>>,
     incarnations: Incarnations,
 }
 
 impl CommittedOffsets {
-    /// Creates a checker. `calm` is whether the scenario is
-    /// [calm](sim_scenario::scenario::Scenario::is_calm).
-    pub fn new(calm: bool) -> CommittedOffsets {
-        CommittedOffsets { calm, ..CommittedOffsets::default() }
+    /// Creates a checker for a simulation, or without `knows_leaders` for a history alone.
+    pub fn new(knows_leaders: bool) -> CommittedOffsets {
+        CommittedOffsets { knows_leaders, ..CommittedOffsets::default() }
     }
 }
 
@@ -95,7 +97,7 @@ impl Checker for CommittedOffsets {
             Seen::Invoked(operation) => match &operation.call {
                 Call::CommitOffsets { .. } => self.begin(operation),
                 Call::FetchOffsets { .. } => {
-                    _ = self.fetch_starts.insert(operation.id, self.incarnations.clock)
+                    _ = self.fetch_starts.insert(operation.id, (self.incarnations.clock, context.now))
                 }
                 _ => {}
             },
@@ -103,10 +105,11 @@ impl Checker for CommittedOffsets {
                 (Call::CommitOffsets { .. }, outcome) => self.end(operation, *outcome),
                 (Call::DeleteTopic { topic }, Outcome::Ok(_)) => self.remove_topic(topic),
                 (Call::FetchOffsets { group, generation }, outcome) => {
-                    let started = self.fetch_starts.remove(&operation.id).unwrap_or_default();
+                    let (started, sent) = self.fetch_starts.remove(&operation.id).unwrap_or_default();
                     let (client, is_member) = (&operation.client, *generation >= 0);
                     let generation = self.incarnations.of_next_assignment(group, client, *generation);
-                    let fetch = OffsetFetch { group, client, is_member, generation, started };
+                    let is_current = self.knows_leaders && !context.had_replaced_leader(OFFSETS_TOPIC, sent);
+                    let fetch = OffsetFetch { group, client, is_member, is_current, generation, started };
                     if let Outcome::Ok(Reply::Offsets { offsets }) = outcome {
                         for (topic, partition, offset) in offsets {
                             let place = (topic.clone(), *partition);
@@ -229,7 +232,7 @@ impl CommittedOffsets {
     fn precedes(&self, commit: &Commit, fetch: &OffsetFetch<'_>) -> bool {
         let Some(at) = commit.acknowledged else { return false };
         match commit.generation.zip(fetch.generation) {
-            _ if !fetch.is_member => self.calm && at < fetch.started,
+            _ if !fetch.is_member => fetch.is_current && at < fetch.started,
             Some((committed_in, fetched_in)) => committed_in < fetched_in,
             None => at < self.incarnations.read_back_at,
         }

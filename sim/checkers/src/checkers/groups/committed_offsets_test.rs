@@ -1,6 +1,7 @@
 //! Tests that `committed_offsets` requires offset fetches to return the group's latest commit.
 
 use crate::checkers::support::history_builder::{HistoryBuilder, commit, committed};
+use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::history::{Call, Reply, Step};
 
 fn done() -> Step {
@@ -49,15 +50,15 @@ fn rejected_commit_must_not_be_returned() {
 }
 
 #[test]
-fn non_members_may_get_stale_offsets_if_coordinator_can_be_partitioned() {
-    let builder = HistoryBuilder::topic_in_scenario(true, false).acked(1, &[1, 2], 0).group_reads(
-        "m1",
-        1,
-        -1,
-        &[(0, 1), (1, 2)],
-    );
-    let both = builder.done("m1", commit(1, 1), done()).done("m1", commit(1, 2), done());
-    both.done_by("tool", committed(-1, 1)).done_by("m2", committed(2, 2)).assert_violations(&[]);
+fn only_a_replaced_coordinator_may_return_stale_offsets_to_non_members() {
+    let both = || {
+        let elected = HistoryBuilder::topic_in_scenario(true, false).elected(OFFSETS_TOPIC, 1, 1);
+        let read = elected.acked(1, &[1, 2], 0).group_reads("m1", 1, -1, &[(0, 1), (1, 2)]);
+        read.done("m1", commit(1, 1), done()).done("m1", commit(1, 2), done())
+    };
+    both().done_by("tool", committed(-1, 1)).assert_violations(&["committed_offsets"]);
+    let replaced = both().elected(OFFSETS_TOPIC, 2, 2);
+    replaced.done_by("tool", committed(-1, 1)).done_by("m2", committed(2, 2)).assert_violations(&[]);
 }
 
 #[test]

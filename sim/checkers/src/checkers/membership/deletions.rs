@@ -1,35 +1,85 @@
-//! Tracks when the offset expiry check may have deleted a group, whose epochs then start again.
+//! Tracks when DeleteGroups or the offset expiry check may have deleted a group, whose epochs then start
+//! again.
 //!
-//! The check deletes only a group without members and without offsets. Each group has its own topics, so a
-//! topic identifies its group.
+//! The check deletes only a group without members and without offsets, as after OffsetDelete. Each group has
+//! its own topics, so a topic identifies its group.
 
+use super::{CommitResult, Deletion};
 use crate::checkers::Context;
-use crate::checkers::support::conditions::MS;
+use crate::checkers::support::conditions::{MS, SLACK_MS};
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use std::collections::BTreeMap;
-use std::ops::Range;
 
-/// By topic: the latest period in which its group is known to have an offset.
+const RETENTION_MINUTES: &str = "offsets.retention.minutes";
+
 #[derive(Default)]
-pub(super) struct Deletions(BTreeMap<String, Range<u64>>);
+pub(super) struct Deletions {
+    /// By topic: the commits since which its group has had an offset.
+    commits: BTreeMap<String, Commits>,
+    in_flight: Option<Deletion>,
+    /// The requests that were not rejected, each with the time of its end.
+    ended: Vec<(Deletion, CommitResult, u64)>,
+}
 
-/// `offsets.retention.minutes`, in nanoseconds.
-pub(super) fn retention(context: &Context) -> u64 {
-    context.conditions.config("offsets.retention.minutes", 10_080).saturating_mul(60_000 * MS)
+#[derive(Clone, Copy)]
+struct Commits {
+    first_sent: u64,
+    first_acknowledged: u64,
+    last_sent: u64,
+}
+
+/// Whether `offsets.retention.minutes` may have passed for a commit that was sent at `sent`. No clock fault
+/// reaches the default.
+pub(crate) fn may_have_expired(sent: u64, context: &Context) -> bool {
+    let conditions = &context.conditions;
+    let retention = conditions.config(RETENTION_MINUTES, 10_080).saturating_mul(60_000 * MS);
+    context.now + MS - sent >= retention
+        || conditions.configs.contains_key(RETENTION_MINUTES) && conditions.wall_clock_wrong_since(sent)
 }
 
 impl Deletions {
+    pub(super) fn begin(&mut self, deletion: &Deletion) {
+        self.in_flight = Some(deletion.clone());
+    }
+
+    pub(super) fn end(&mut self, result: CommitResult, now: u64) {
+        let deletion = self.in_flight.take().filter(|_| result != CommitResult::Rejected);
+        self.ended.extend(deletion.map(|it| (it, result, now)));
+    }
+
     /// Records that the group of a topic has acknowledged a commit that was sent at `sent`.
     pub(super) fn committed(&mut self, topic: &str, sent: u64, context: &Context) {
-        let kept = self.0.entry(topic.to_owned()).or_default();
-        let start = if kept.contains(&context.now) { kept.start } else { context.now };
-        *kept = start..sent.saturating_add(retention(context));
+        let first = Commits { first_sent: sent, first_acknowledged: context.now, last_sent: sent };
+        let commits = Commits { last_sent: sent, ..self.kept_commits(topic, context).unwrap_or(first) };
+        self.commits.insert(topic.to_owned(), commits);
     }
 
     /// Whether responses since `time` may come from two groups of the same name.
     pub(super) fn is_possible(&self, topic: &str, time: u64, context: &Context) -> bool {
+        // A replaced coordinator may have the group as it was at any earlier time.
+        let time = if context.had_replaced_leader(OFFSETS_TOPIC, time) { 0 } else { time };
+        let in_flight = self.in_flight.as_ref().filter(|it| topic.starts_with(&it.topic_prefix));
+        let has_offset = in_flight.is_none()
+            && self.kept_commits(topic, context).is_some_and(|it| it.first_acknowledged <= time);
         let interval_ms = context.conditions.config("offsets.retention.check.interval.ms", 600_000);
-        let has_offset = self.0.get(topic).is_some_and(|kept| kept.start <= time && context.now < kept.end);
-        context.now / MS >= interval_ms && (!has_offset || context.had_replaced_leader(OFFSETS_TOPIC, time))
+        context.now / MS >= interval_ms && !has_offset
+            || self.ended_since(topic, time, context).chain(in_flight).any(|it| it.partition.is_none())
+    }
+
+    /// The commits of a topic's group, unless it may have lost its offsets since the first of them.
+    fn kept_commits(&self, topic: &str, context: &Context) -> Option<Commits> {
+        self.commits.get(topic).copied().filter(|it| {
+            !may_have_expired(it.last_sent, context)
+                && self.ended_since(topic, it.first_sent, context).next().is_none()
+        })
+    }
+
+    /// The ended requests for a topic's group that may have taken effect since `time`.
+    fn ended_since(&self, topic: &str, time: u64, context: &Context) -> impl Iterator<Item = &Deletion> {
+        self.ended.iter().filter_map(move |(deletion, result, at)| {
+            let may_be_late = *result == CommitResult::Unknown
+                && (time <= at + SLACK_MS * MS || context.conditions.faults.may_delay(*at, time));
+            (topic.starts_with(&deletion.topic_prefix) && (time <= *at || may_be_late)).then_some(deletion)
+        })
     }
 }

@@ -1,24 +1,30 @@
 //! Invariant I91: a consumer or streams group keeps its latest acknowledged commit, or a later
 //! one with an unknown outcome. It never has a rejected one.
 
-use super::deletions::retention;
-use super::{CommitResult, Observed, Partition, observed};
+use super::deletions::may_have_expired;
+use super::{CommitResult, Deletion, Observed, Partition, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use std::collections::BTreeMap;
 
 const LATEST_COMMIT: Rule = Rule::new(
     "latest_commit",
     "Until it expires, a group keeps its latest acknowledged commit, or a later one with an unknown \
-     outcome. It never has a rejected one.",
+     outcome. It never has a rejected or a deleted one.",
 );
 
 /// The state of the `member_commits` checker.
 #[derive(Default)]
 pub(crate) struct MemberCommits {
-    /// The offsets that each partition may have, each with the time of its acknowledgement if it got one.
-    possible: BTreeMap<Partition, Vec<(i64, Option<u64>)>>,
-    /// When the latest acknowledged commit of each partition was sent.
-    committed_at: BTreeMap<Partition, u64>,
+    /// The commits of each partition, and the deletions. None was rejected.
+    commits: BTreeMap<Partition, Vec<Write>>,
+    deletions: Vec<(Deletion, Write)>,
+}
+
+/// A commit, or with the offset -1 a deletion.
+struct Write {
+    offset: i64,
+    sent: u64,
+    acknowledged: Option<u64>,
 }
 
 impl Checker for MemberCommits {
@@ -35,26 +41,21 @@ impl Checker for MemberCommits {
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        match observed(seen) {
-            Some((_, sent, Observed::Commit { partition, offset, result, .. })) => {
-                let possible = self.of(partition);
-                match result {
-                    CommitResult::Acknowledged => {
-                        possible.retain(|(_, acknowledged)| acknowledged.is_none_or(|at| at > sent));
-                        possible.push((*offset, Some(context.now)));
-                        self.committed_at.insert(partition.clone(), sent);
-                    }
-                    CommitResult::Unknown => possible.push((*offset, None)),
-                    CommitResult::Rejected => {}
-                }
+        let Some((_, sent, observed)) = observed(seen) else { return };
+        let write = |offset, result| {
+            let acknowledged = (result == CommitResult::Acknowledged).then_some(context.now);
+            (result != CommitResult::Rejected).then_some(Write { offset, sent, acknowledged })
+        };
+        match observed {
+            Observed::Commit { partition, offset, result, .. } => {
+                self.commits.entry(partition.clone()).or_default().extend(write(*offset, *result));
             }
-            Some((_, _, Observed::Fetched { partition, offset })) => {
-                let may_have_expired = |sent: &u64| context.now - sent >= retention(context);
-                if *offset == -1 && self.committed_at.get(partition).is_some_and(may_have_expired) {
-                    return;
-                }
+            Observed::Deleted(deletion, result) => {
+                self.deletions.extend(write(-1, *result).map(|it| (deletion.clone(), it)));
+            }
+            Observed::Fetched { partition, offset } => {
                 report.evaluated(LATEST_COMMIT);
-                let possible: Vec<i64> = self.of(partition).iter().map(|(offset, _)| *offset).collect();
+                let possible = self.possible(partition, context);
                 if !possible.contains(offset) {
                     report.violation(format!(
                         "{partition:?} has the offset {offset} instead of one of {possible:?}"
@@ -67,7 +68,16 @@ impl Checker for MemberCommits {
 }
 
 impl MemberCommits {
-    fn of(&mut self, partition: &Partition) -> &mut Vec<(i64, Option<u64>)> {
-        self.possible.entry(partition.clone()).or_insert_with(|| vec![(-1, Some(0))])
+    /// The offsets that a partition may have.
+    fn possible(&self, partition: &Partition, context: &Context) -> Vec<i64> {
+        let deletions = self.deletions.iter().filter(|(it, _)| {
+            partition.0.starts_with(&it.topic_prefix)
+                && it.partition.as_ref().is_none_or(|only| only == partition)
+        });
+        let writes = self.commits.get(partition).into_iter().flatten().chain(deletions.map(|(_, it)| it));
+        let last_sent = writes.clone().filter(|it| it.acknowledged.is_some()).map(|it| it.sent).max();
+        let latest = writes.filter(|it| it.acknowledged.is_none() || it.acknowledged > last_sent);
+        let may_have_none = last_sent.is_none_or(|sent| may_have_expired(sent, context));
+        latest.map(|it| it.offset).chain(may_have_none.then_some(-1)).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! The checkers of the groups whose coordinator assigns through heartbeats.
 
-mod deletions;
+pub(super) mod deletions;
 pub(crate) mod member_commits;
 pub(crate) mod one_owner;
 
@@ -29,8 +29,20 @@ pub enum Observed {
     Invalid(String),
     /// An OffsetCommit has ended. Each has an offset of its own.
     Commit { epoch: i32, partition: Partition, offset: i64, result: CommitResult },
+    /// An administrator is about to send a deletion. Only one is in flight at a time.
+    Deleting(Deletion),
+    /// That request has ended.
+    Deleted(Deletion, CommitResult),
     /// The healthy cluster has returned a committed offset, or -1.
     Fetched { partition: Partition, offset: i64 },
+}
+
+/// OffsetDelete for a partition, or with `None` DeleteGroups.
+#[derive(Clone, Debug)]
+pub struct Deletion {
+    /// The start of the names of the group's topics.
+    pub topic_prefix: String,
+    pub partition: Option<Partition>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -29,6 +29,12 @@ fn commit(epoch: i32, offset: i64, result: CommitResult) -> Steps {
     vec![("a", Observed::Commit { epoch, partition: ("t".into(), 0), offset, result })]
 }
 
+/// An administrator deletes the offset of a partition, or the group.
+fn delete(index: Option<i32>, result: CommitResult) -> Steps {
+    let deletion = Deletion { topic_prefix: "t".into(), partition: index.map(|index| ("t".into(), index)) };
+    vec![("admin", Observed::Deleting(deletion.clone())), ("admin", Observed::Deleted(deletion, result))]
+}
+
 /// Checks steps that follow the assignment of the partitions 0 and 1 to member `a` in epoch 1.
 #[track_caller]
 fn check(steps: &[Steps], violations: &[&str]) {
@@ -120,6 +126,10 @@ fn epochs_restart_only_in_a_group_without_offsets() {
     };
     let repeated = || [heartbeat("a", &[0, 1], 2, &[0, 1]), heartbeat("b", &[], 2, &[1])].concat();
     check_after(expiring(), &[repeated()], &[]);
+    let deleted = |result| [commit(1, 7, Acknowledged), delete(Some(0), result)].concat();
+    check_after(expiring(), &[deleted(Acknowledged), repeated()], &[]);
+    check_after(expiring(), &[deleted(Rejected), repeated()], &TWO_OWNERS);
+    check_after(expiring(), &[deleted(Acknowledged), commit(1, 8, Acknowledged), repeated()], &TWO_OWNERS);
     check_after(expiring(), &[commit(1, 7, Acknowledged), repeated()], &TWO_OWNERS);
     check_after(expiring(), &[repeated(), commit(2, 7, Acknowledged)], &TWO_OWNERS);
 }
@@ -131,4 +141,22 @@ fn during_faults_only_a_replaced_coordinator_may_fence_a_healthy_member() {
     check_after(faulty(), &fenced, &TWO_OWNERS);
     check_after(faulty().power_lost().elected(OFFSETS_TOPIC, 2, 2), &fenced, &TWO_OWNERS);
     check_after(faulty().elected(OFFSETS_TOPIC, 2, 2), &fenced, &[]);
+}
+
+#[test]
+fn epochs_restart_once_after_the_deletion_of_the_group() {
+    let joins = |member| heartbeat(member, &[], 1, &[1]);
+    check(&[delete(None, Acknowledged), joins("b")], &[]);
+    check(&[delete(None, Acknowledged), joins("b"), joins("c")], &TWO_OWNERS);
+    check(&[delete(None, Rejected), joins("b")], &TWO_OWNERS);
+    check(&[delete(Some(0), Acknowledged), joins("b")], &TWO_OWNERS);
+}
+
+#[test]
+fn deleted_offset_does_not_return() {
+    for (index, is_deleted) in [(None, true), (Some(0), true), (Some(1), false)] {
+        let fetched = vec![("b", Observed::Fetched { partition: ("t".into(), 0), offset: 7 })];
+        let steps = [commit(1, 7, Acknowledged), delete(index, Acknowledged), fetched];
+        check(&steps, if is_deleted { &["member_commits"] } else { &[] });
+    }
 }

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const ONE_PER_EPOCH: Rule = Rule::new(
     "one_per_epoch",
     "In one epoch, a partition or task is assigned to one member. The epochs start again if the group \
-     converts without members, or is deleted without members and offsets.",
+     converts without members, or is deleted on request or without members and offsets.",
 );
 const RELEASED_FIRST: Rule = Rule::new(
     "released_first",
@@ -156,6 +156,8 @@ impl Checker for OneOwner {
                     .into_iter()
                     .for_each(|it| report.violation(it));
             }
+            Observed::Deleting(deletion) => self.deletions.begin(deletion),
+            Observed::Deleted(_, result) => self.deletions.end(*result, context.now),
             Observed::Commit { .. } | Observed::Fetched { .. } => {}
         }
     }

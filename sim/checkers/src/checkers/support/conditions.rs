@@ -32,6 +32,8 @@ pub struct Conditions {
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
     pub faults: Faults,
+    /// The epoch in which each broker has last started.
+    pub broker_epochs: BTreeMap<i32, i64>,
     /// The nodes that have served clients. A node that is only a controller does not report its start.
     brokers: BTreeSet<i32>,
     /// The time of the last leader change of any partition.
@@ -74,7 +76,8 @@ impl Conditions {
             Seen::Note(Note::Starting { broker }) if !self.brokers.contains(broker) => {
                 self.faults.heal(&down(broker), now)
             }
-            Seen::Event { broker, event: Event::Started { .. } } => {
+            Seen::Event { broker, event: Event::Started { epoch, .. } } => {
+                self.broker_epochs.insert(*broker, epoch.0);
                 self.brokers.insert(*broker);
                 self.faults.heal(&down(broker), now);
             }

@@ -8,6 +8,8 @@ use sim_scenario::scenario::{Action, ClockFault, DiskFault, LinkFault};
 
 /// Time in which a cluster recovers from a fault that has healed.
 pub(crate) const RECOVERY_MS: u64 = 10_000;
+/// The name of the fault that a throttled connection is.
+const THROTTLING: &str = "throttling";
 /// The longest operation of a healthy disk.
 const DISK_OPERATION_MS_MAX: u64 = 80;
 
@@ -98,6 +100,23 @@ impl Faults {
                 );
             }
         }
+    }
+
+    /// Records that a quota keeps a broker from reading a connection until the time `until`.
+    pub fn throttled(&mut self, now: u64, until: u64) {
+        let end = Some(until + SLACK_MS * MS);
+        match self.0.iter_mut().rfind(|it| it.name == THROTTLING).filter(|last| last.end() >= now) {
+            Some(last) => last.end = last.end.max(end),
+            None => {
+                let (name, kind) = (THROTTLING.to_owned(), FaultKind::Delay);
+                self.0.push(Effect { name, kind, broker: None, start: now, recovery_ms: SLACK_MS, end });
+            }
+        }
+    }
+
+    /// The time by which the brokers have handled the requests that quotas have delayed so far.
+    pub fn throttled_until(&self) -> u64 {
+        self.0.iter().rfind(|it| it.name == THROTTLING).map_or(0, Effect::end)
     }
 
     /// Ends all effects, because the harness has seen the cluster recover.

@@ -45,16 +45,16 @@ pub(super) async fn run(mut client: Client, number: u32) {
         let assumptions =
             Assumptions { same_coordinators: true, timeout_ms: Some(SESSION_MS), ..Default::default() };
         let round = Round::assuming(&client, assumptions);
-        let Some(member) = consumer(&mut client, &group).await else { continue };
+        let topic = client.name.clone();
+        let Some(member) = consumer(&mut client, &group, topic).await else { continue };
         let _ = Audit { client: &mut client, round, group, member }.run(expires).await;
     }
 }
 
-/// A member that subscribes to the auditor's topic.
-async fn consumer(client: &mut Client, group: &str) -> Option<Member> {
+/// A member that subscribes to one topic.
+pub(super) async fn consumer(client: &mut Client, group: &str, topic: String) -> Option<Member> {
     let mut member = Member::connect(client, group, SESSION_MS, LONG_MS).await?;
-    let subscription =
-        ConsumerProtocolSubscription { topics: vec![client.name.clone()], ..Default::default() };
+    let subscription = ConsumerProtocolSubscription { topics: vec![topic], ..Default::default() };
     member.join.protocol_type = "consumer".into();
     member.join.protocols[0].metadata = consumer_protocol::encode(&subscription).ok()?;
     Some(member)
@@ -111,7 +111,8 @@ impl Audit<'_> {
 
     /// A new process of a static member takes over its assignment, and the old one is fenced.
     async fn replace_static_member(&mut self) -> Option<()> {
-        let mut old = consumer(self.client, &self.group).await?;
+        let topic = self.client.name.clone();
+        let mut old = consumer(self.client, &self.group, topic).await?;
         old.join.group_instance_id = self.member.join.group_instance_id.clone();
         std::mem::swap(&mut old, &mut self.member);
         let found = code_of(self.member.join_and_sync().await)?;

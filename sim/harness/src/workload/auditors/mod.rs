@@ -31,6 +31,7 @@ pub(crate) use voter_changes::settle_voters;
 
 use super::{Client, Session, code};
 use bytes::Bytes;
+use client::Connection;
 use client::single::{self, Topic};
 use model::{PartitionIndex, Timestamp};
 use protocol::Request;
@@ -40,6 +41,7 @@ use protocol::messages::produce::ProduceRequest;
 use records::batch::BatchBuilder;
 use sim_checkers::checkers::audits::{Audited, Observation};
 use sim_checkers::history::{COMPACTED, Call, Reply, Value};
+use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::{Audit, Group};
 
 /// Request timeout, in milliseconds.
@@ -103,6 +105,14 @@ async fn call<Q: Request>(
 ) -> Option<Q::Response> {
     let version = session.version::<Q>().max(version_min);
     session.connection.call(version, request, client.after_ms(REQUEST_MS)).await.ok()
+}
+
+/// Connects to the controller listener of a node.
+async fn connect_to_controller(client: &Client, node: i32) -> Option<Connection<SimRuntime>> {
+    let (_, addr) = client.nodes().into_iter().find(|(id, _)| *id == node)?;
+    let (host, security, deadline) =
+        (addr.ip().to_string(), client.security().await, client.after_ms(REQUEST_MS));
+    Connection::open_secured(&client.runtime, addr, &host, &client.name, &security, deadline).await.ok()
 }
 
 /// Opens a session with a partition's leader, as far as the metadata is current.

@@ -1,6 +1,6 @@
 //! An auditor that obtains producer IDs and abandons them after at most one batch, in a topic of its own.
 //!
-//! The batch's timestamp is current, or an hour to either side of the default `producer.id.expiration.ms`. So
+//! The batch's timestamp is current, or an hour to either side of `producer.id.expiration.ms`. So
 //! some producers expire within a run, and those of other clients do not. The auditor resends batches of
 //! producers that have not expired, which the leader must recognize as duplicates.
 
@@ -17,10 +17,13 @@ use sim_checkers::history::Value;
 use sim_checkers::oracle::producers::EXPIRATION_MS;
 
 const HOUR_MS: i64 = 3_600_000;
-const AGES_MS: [i64; 3] = [0, EXPIRATION_MS - HOUR_MS, EXPIRATION_MS + HOUR_MS];
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let name = client.name.clone();
+    let expiration_ms =
+        client.recorder().conditions(|run| run.config("producer.id.expiration.ms", EXPIRATION_MS as u64))
+            as i64;
+    let ages_ms = [0, expiration_ms - HOUR_MS, expiration_ms + HOUR_MS];
     let mut value = Value { client: number, counter: 0 };
     // The acknowledged batches of producers that must not expire.
     let mut written: Vec<(Value, Bytes)> = Vec::new();
@@ -32,10 +35,10 @@ pub(super) async fn run(mut client: Client, number: u32) {
             (0, Some((value, batch))) => _ = produce(&client, &mut session, (&topic, 0), value, batch).await,
             _ => {
                 value.counter += 1;
-                let age_ms = AGES_MS[client.stream.index(AGES_MS.len())];
+                let age_ms = ages_ms[client.stream.index(ages_ms.len())];
                 let builder = BatchBuilder::produced().producer(ProducerId(id), 0, 0);
                 let batch = batch_of(builder, &topic, value, 0, client.runtime.wall_ms() - age_ms);
-                let (began, expired) = (client.true_now(), age_ms > EXPIRATION_MS);
+                let (began, expired) = (client.true_now(), age_ms > expiration_ms);
                 if produce(&client, &mut session, (&topic, 0), value, batch.clone()).await.is_some() {
                     client.observed(began, Observation::ProducerWrote { id, expired });
                     written.extend((!expired).then_some((value, batch)));

@@ -1,13 +1,14 @@
 //! The operator of a dynamic quorum (KIP-853). It adds observers and removes voters, also the leader, and
 //! does not wait until the quorum is healthy.
 
-use super::{Client, REQUEST_MS, Session, call};
+use super::{Client, REQUEST_MS, Session, call, connect_to_controller};
 use crate::workload::code;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
 };
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
+use protocol::messages::update_raft_voter::{self, KRaftVersionFeature, UpdateRaftVoterRequest};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::{Replica, Voters, list};
 use sim_checkers::checkers::quorum::voter_sets::Observed;
@@ -22,6 +23,8 @@ const RETRY_MS: u64 = 300;
 
 /// A DescribeQuorum response.
 struct Quorum {
+    leader: i32,
+    epoch: i32,
     voters: Voters,
     /// The observers that are controllers. One may be listed with the ID of a directory that was replaced.
     spares: Vec<Replica>,
@@ -38,6 +41,9 @@ pub(super) async fn run(mut client: Client, number: u32) {
     while !client.over() {
         client.next_operation().await;
         let Some((mut session, quorum)) = describe(&mut client).await else { continue };
+        if client.settings().varies_requests && client.stream.chance(300_000) {
+            update(&mut client, &quorum).await;
+        }
         // Later changes rely on a description that is out of date, so they also test the leader's checks.
         for _ in 0..client.stream.between(1, 3) {
             let adds = client.stream.chance(550_000);
@@ -109,11 +115,37 @@ async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
     let key = |replica: &ReplicaState| (replica.replica_id, replica.replica_directory_id);
     let (voters, controllers) = (state.current_voters.iter(), controllers(client));
     let quorum = Quorum {
+        leader: state.leader_id,
+        epoch: state.leader_epoch,
         voters: voters.clone().map(key).collect(),
         spares: state.observers.iter().map(key).filter(|(id, _)| controllers.contains(id)).collect(),
         lagging: voters.filter(|voter| voter.log_end_offset < state.high_watermark).map(key).collect(),
     };
     Some((session, quorum))
+}
+
+/// Gives a voter a second listener, to which no node connects. The leader writes a new voter set, and does
+/// not wait for its commit.
+async fn update(client: &mut Client, quorum: &Quorum) -> Option<()> {
+    let (voter_id, voter_directory_id) = **client.stream.pick(&Vec::from_iter(&quorum.voters))?;
+    let (_, node) = client.nodes().into_iter().find(|(id, _)| *id == voter_id)?;
+    let mut listeners = [("CONTROLLER", CONTROLLER_PORT), ("UNUSED", client.stream.between(1, 1_000) as u16)]
+        .map(|(name, port)| update_raft_voter::Listener {
+            name: name.into(),
+            host: node.ip().to_string(),
+            port,
+        });
+    client.stream.shuffle(&mut listeners);
+    let request = UpdateRaftVoterRequest {
+        cluster_id: None,
+        current_leader_epoch: quorum.epoch,
+        voter_id,
+        voter_directory_id,
+        listeners: listeners.into(),
+        k_raft_version_feature: KRaftVersionFeature { min_supported_version: 0, max_supported_version: 1 },
+    };
+    let mut connection = connect_to_controller(client, quorum.leader).await?;
+    connection.call(0, &request, client.after_ms(REQUEST_MS)).await.ok().map(drop)
 }
 
 /// Adds or removes a voter, and returns whether that succeeded. `waits` is whether the response to an

@@ -19,7 +19,7 @@ pub(super) const EARLIEST: i64 = -2;
 const FOLLOWERS_FROM: i16 = 11;
 const ISOLATION_FROM: i16 = 2;
 /// The keys of the markers: version 0, and the type.
-const ABORT_KEY: [u8; 4] = [0, 0, 0, 0];
+pub(in crate::workload) const ABORT_KEY: [u8; 4] = [0, 0, 0, 0];
 const COMMIT_KEY: [u8; 4] = [0, 0, 0, 1];
 
 /// A successful fetch.

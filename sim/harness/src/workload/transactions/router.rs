@@ -173,7 +173,7 @@ impl Router {
     }
 
     /// Adds the responses before the first error, and returns that error. Returns `None` without a response.
-    pub(super) async fn attempt<Q: Api>(
+    pub(in crate::workload) async fn attempt<Q: Api>(
         &mut self,
         client: &mut Client,
         target: &Target,

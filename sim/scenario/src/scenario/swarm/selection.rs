@@ -33,13 +33,16 @@ impl Swarm {
         let drawn: BTreeMap<&str, u64> = self.features.iter().filter_map(draw).collect();
         let is_forced = |name: &str| self.features[name].percent == 100;
         let mut by_priority: Vec<&str> = drawn.keys().copied().collect();
-        by_priority.sort_by_key(|name| (!is_forced(name), !self.wins_conflicts.contains(*name), drawn[name]));
+        let has_targets = |name: &str| !self.features[name].needs_any.is_empty();
+        by_priority.sort_by_key(|name| {
+            (has_targets(name), !is_forced(name), !self.wins_conflicts.contains(*name), drawn[name])
+        });
 
         let mut stream = Stream::new(seed, "swarm/small seed");
         let has_workloads = self.features.values().any(|it| it.percent > 0 && it.role() == Role::Workload);
         let is_small = has_workloads && stream.chance(SMALL_PERCENT * PERCENT);
         let mut selection = Selection { swarm: self, names: Vec::new() };
-        for name in by_priority {
+        for &name in &by_priority {
             let applies = !is_small
                 || is_forced(name)
                 || self.wins_conflicts.contains(name)
@@ -50,6 +53,11 @@ impl Swarm {
         }
         if is_small {
             selection.complete_small_seed(&mut stream);
+            for name in by_priority.into_iter().filter(|name| has_targets(name) && is_forced(name)) {
+                if selection.fits(name, |need| drawn.contains_key(need)) {
+                    selection.add(name);
+                }
+            }
         }
         let mut names = selection.names;
         names.sort_by_cached_key(|name| (self.depth(name, 0), drawn.get(name).copied(), *name));
@@ -75,7 +83,11 @@ impl<'a> Selection<'a> {
         let added = self.swarm.with_needs(name);
         added.iter().all(|name| {
             let mut others = self.names.iter().chain(&added);
-            is_available(name) && !others.any(|other| excludes(name, other) || excludes(other, name))
+            let targets = &self.swarm.features[*name].needs_any;
+            let has_target = targets.is_empty() || targets.iter().any(|it| self.names.contains(&it.as_str()));
+            has_target
+                && is_available(name)
+                && !others.any(|other| excludes(name, other) || excludes(other, name))
         })
     }
 
@@ -129,7 +141,11 @@ impl<'a> Selection<'a> {
         if self.names.contains(&name) || !self.fits(name, is_available) {
             return 0;
         }
-        let is_variant = features[name].needs.iter().any(|need| features[need].role() == Role::Workload);
+        let is_variant = features[name]
+            .needs
+            .iter()
+            .chain(&features[name].needs_any)
+            .any(|need| features[need].role() == Role::Workload);
         features[name].percent * if is_variant { VARIANT_WEIGHT } else { 1 }
     }
 }

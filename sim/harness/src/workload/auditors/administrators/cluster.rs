@@ -1,7 +1,6 @@
 //! The administrators' requests for nodes, at the listeners of brokers and of controllers.
 
-use super::super::{Client, REQUEST_MS, Session, call};
-use client::Connection;
+use super::super::{Client, REQUEST_MS, Session, call, connect_to_controller};
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
@@ -74,18 +73,17 @@ pub(super) async fn describe_brokers(client: &mut Client, session: &mut Session)
     Some(())
 }
 
-/// Sends requests to the controller listener of a random node, if it has one.
+/// Sends requests to the controller listener of a random node, if it has one, and of the active controller.
 pub(super) async fn query_controller(client: &mut Client) -> Option<()> {
-    let (nodes, security, deadline) = (client.nodes(), client.security().await, client.after_ms(REQUEST_MS));
-    let (_, addr) = *client.stream.pick(&nodes)?;
-    let host = addr.ip().to_string();
-    let opening = Connection::open_secured(&client.runtime, addr, &host, &client.name, &security, deadline);
-    let mut connection = opening.await.ok()?;
+    let (nodes, deadline) = (client.nodes(), client.after_ms(REQUEST_MS));
+    let (id, _) = *client.stream.pick(&nodes)?;
+    let mut connection = connect_to_controller(client, id).await?;
     let version = if client.random_flag() { ENDPOINT_TYPE_FROM } else { FENCED_FROM };
     let request = random_request(client, version, CONTROLLERS);
     let response = connection.call(version, &request, deadline).await.ok()?;
     verify_nodes(client, CONTROLLERS, &request, &response);
 
+    let mut connection = connect_to_controller(client, response.controller_id).await?;
     let broker_id = *client.stream.pick(&client.context.ids)?;
     let request = AssignReplicasToDirsRequest { broker_id, broker_epoch: i64::MAX, directories: Vec::new() };
     let code = connection.call(0, &request, deadline).await.ok()?.error_code;
@@ -93,7 +91,13 @@ pub(super) async fn query_controller(client: &mut Client) -> Option<()> {
     if code != ErrorCode::BrokerIdNotRegistered as i16 {
         expect_from_controller(client, "AssignReplicasToDirs", code, ErrorCode::StaleBrokerEpoch);
     }
-    Some(())
+    // Without directories, the request changes nothing in the right epoch either.
+    let broker_epoch = client.recorder().conditions(|run| run.broker_epochs.get(&broker_id).copied())?;
+    connection
+        .call(0, &AssignReplicasToDirsRequest { broker_epoch, ..request }, deadline)
+        .await
+        .ok()
+        .map(drop)
 }
 
 /// Compares an error code, unless it says that no active controller has handled the request.

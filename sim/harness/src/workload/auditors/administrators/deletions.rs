@@ -10,7 +10,7 @@ use protocol::messages::offset_delete::{
 };
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::groups::Observed;
-use sim_checkers::checkers::membership::{self, CommitResult, Partition};
+use sim_checkers::checkers::membership::{self, CommitResult, Deletion, Partition};
 use sim_scenario::scenario::Group;
 use std::sync::Arc;
 
@@ -28,26 +28,37 @@ async fn delete_in_classic_group(client: &mut Client, group: &str) -> Option<()>
     let (partition, began) = (client.any_partition().filter(|_| client.random_flag()), client.true_now());
     let report = |observed| client.observed(began, Observation::ClassicGroup(observed));
     report(Observed::Deleting { group: group.into(), partition: partition.clone() });
-    let code = match partition {
-        Some(partition) => delete_offset(client, &mut session, group, partition).await,
-        None => {
-            let request = DeleteGroupsRequest { groups_names: vec![group.into()] };
-            call(client, &mut session, 0, &request).await.and_then(|it| Some(it.results.first()?.error_code))
-        }
-    };
-    report(Observed::Deleted { group: group.into(), result: result_of(code) });
+    let result = send(client, &mut session, group, partition).await;
+    report(Observed::Deleted { group: group.into(), result });
     Some(())
 }
 
-/// For the checkers, the deletion is a commit of -1 that no epoch fences.
 async fn delete_in_heartbeat_group(client: &mut Client, group: Group) -> Option<()> {
     Arc::make_mut(&mut client.context.topics).retain(|topic| group.owns(&topic.name));
     let mut session = coordinators::session(client, group.id()).await?;
-    let (partition, began) = (client.any_partition()?, client.true_now());
-    let result = result_of(delete_offset(client, &mut session, group.id(), partition.clone()).await);
-    let commit = membership::Observed::Commit { epoch: i32::MAX, partition, offset: -1, result };
-    client.observed(began, Observation::Membership(client.name.clone(), commit));
+    let (partition, began) = (client.any_partition().filter(|_| client.random_flag()), client.true_now());
+    let report = |observed| client.observed(began, Observation::Membership(client.name.clone(), observed));
+    let deletion = Deletion { topic_prefix: group.topic_prefix(), partition: partition.clone() };
+    report(membership::Observed::Deleting(deletion.clone()));
+    let result = send(client, &mut session, group.id(), partition).await;
+    report(membership::Observed::Deleted(deletion, result));
     Some(())
+}
+
+/// Sends OffsetDelete for a partition, or with `None` DeleteGroups.
+pub(super) async fn send(
+    client: &Client,
+    session: &mut Session,
+    group: &str,
+    partition: Option<Partition>,
+) -> CommitResult {
+    result_of(match partition {
+        Some(partition) => delete_offset(client, session, group, partition).await,
+        None => {
+            let request = DeleteGroupsRequest { groups_names: vec![group.into()] };
+            call(client, session, 0, &request).await.and_then(|it| Some(it.results.first()?.error_code))
+        }
+    })
 }
 
 async fn delete_offset(
@@ -65,12 +76,17 @@ async fn delete_offset(
     }
 }
 
-fn result_of(code: Option<i16>) -> CommitResult {
+/// What the error code of a deletion or a commit says about its effect.
+pub(super) fn result_of(code: Option<i16>) -> CommitResult {
     match code.map(ErrorCode::from_code) {
         Some(ErrorCode::None) => CommitResult::Acknowledged,
         Some(
             ErrorCode::NonEmptyGroup
             | ErrorCode::GroupIdNotFound
+            | ErrorCode::UnknownMemberId
+            | ErrorCode::StaleMemberEpoch
+            | ErrorCode::IllegalGeneration
+            | ErrorCode::UnsupportedVersion
             | ErrorCode::GroupSubscribedToTopic
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::CoordinatorLoadInProgress,

@@ -1,11 +1,16 @@
-//! The administrators. Unlike the auditors, they have no topics or groups of their own: they change and
-//! describe those of all other clients, and the coordinators' internal topics.
+//! The administrators. Unlike the auditors, they have no topics of their own: they change, read and describe
+//! the topics, groups and quotas of all other clients, and the coordinators' internal topics.
 
 mod appends;
 mod cluster;
 mod deletions;
+mod filters;
 mod groups;
+mod offset_member;
+mod offset_writer;
+mod quotas;
 mod racks;
+mod share_reader;
 mod targets;
 mod topics;
 
@@ -17,6 +22,7 @@ pub(crate) use targets::Targets;
 use super::{Client, Session};
 use crate::workload::{ClientContext, QuietPeriod, reassigner, record_deleter};
 use appends::Appender;
+use offset_writer::OffsetWriter;
 use runtime::Runtime;
 use sim_checkers::checkers::Rule;
 use sim_checkers::checkers::admin::Observed;
@@ -56,6 +62,9 @@ pub(crate) async fn run(targets: Targets, context: ClientContext, runtime: SimRu
 }
 
 async fn repeat(mut client: Client, task: AdminTask, targets: Targets) {
+    if task == AdminTask::CommitOffsets {
+        return OffsetWriter::run(client, &targets).await;
+    }
     let mut appender = Appender::new(ADDED_PRODUCER);
     while !client.over() {
         client.next_operation().await;
@@ -79,20 +88,24 @@ async fn operate(
         AdminTask::AlterConfigs => topics::alter_configs(client, session).await,
         AdminTask::ElectLeaders => topics::elect_leader(client, session).await,
         AdminTask::DeleteOffsets => deletions::delete(client, targets).await,
+        AdminTask::AlterQuotas => quotas::alter(client, session, targets).await,
+        AdminTask::ShareReads => share_reader::read(client, session).await,
+        AdminTask::CommitOffsets => unreachable!("the task has its own loop"),
         AdminTask::Describe => {
             if let Some(group) = client.stream.pick(&targets.heartbeat_groups) {
                 describe_group(client, *group).await;
             }
-            describe(client, session).await
+            describe(client, session).await;
+            filters::query(client, session).await
         }
     }
 }
 
 /// Sends one of the requests that change nothing.
 async fn describe(client: &mut Client, session: &mut Session) -> Option<()> {
-    match client.stream.below(10) {
+    match client.stream.below(11) {
         0 => cluster::describe_brokers(client, session).await,
-        1 => cluster::query_controller(client).await,
+        1 | 10 => cluster::query_controller(client).await,
         2 => cluster::list_config_resources(client, session).await,
         3 => cluster::name_unknown_resources(client, session).await,
         4 => groups::list(client, session).await,

@@ -5,7 +5,7 @@ use protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
 use sim_checkers::history::COMPACTED;
 use sim_scenario::scenario::settings::AdminTask;
 use sim_scenario::scenario::transactions::{KEPT, RETAINED};
-use sim_scenario::scenario::{ClientKind, Group, Scenario, TopicSpec};
+use sim_scenario::scenario::{ClientKind, ClientSpec, Group, Scenario, TopicSpec};
 
 /// The default replication factor of internal topics.
 const INTERNAL_REPLICAS: usize = 3;
@@ -19,10 +19,18 @@ pub(crate) struct Targets {
     secured: Vec<TopicSpec>,
     pub(super) classic_groups: Vec<String>,
     pub(super) heartbeat_groups: Vec<Group>,
+    /// The producers, consumers and group members. They run only in the fault phase.
+    pub(super) clients: Vec<ClientSpec>,
 }
 
 pub(super) fn is_internal(topic: &str) -> bool {
     topic.starts_with('_')
+}
+
+fn moves_records(kind: &ClientKind) -> bool {
+    use ClientKind::{Consumer, Member, Producer, Reader, Repeater, Transactional, Witness, Writer};
+    matches!(kind, Producer { .. } | Writer { .. } | Repeater { .. } | Transactional(_))
+        || matches!(kind, Consumer { .. } | Reader { .. } | Witness { .. } | Member { .. })
 }
 
 impl Targets {
@@ -37,6 +45,7 @@ impl Targets {
         Targets {
             topics: [plain, scenario.transactional_topics(), of_groups.collect(), secured.clone()].concat(),
             secured,
+            clients: scenario.clients.iter().filter(|it| moves_records(&it.kind)).cloned().collect(),
             classic_groups: classic_groups.collect(),
             heartbeat_groups: scenario.heartbeat_groups().collect(),
         }
@@ -74,6 +83,7 @@ impl Targets {
                     || self.secured.iter().any(|spec| spec.name == topic);
                 !is_internal(topic) && !topic.starts_with(COMPACTED) && !is_read_in_full
             }
+            AdminTask::ShareReads => !is_internal(topic),
             _ => true,
         }
     }

@@ -20,6 +20,8 @@ const APPEND_ATTEMPTS: u32 = 5;
 const RETRY_MS: u64 = 20;
 /// The first Metadata version with authorized operations.
 const OPERATIONS_FROM: i16 = 8;
+/// The last one with those of the cluster.
+const CLUSTER_OPERATIONS_TO: i16 = 10;
 
 /// Adds partitions to a topic, and writes to the last one before any group has been assigned it.
 pub(super) async fn add_partitions(
@@ -91,7 +93,8 @@ pub(super) async fn metadata(client: &mut Client, session: &mut Session) -> Opti
         topics: Some(names.iter().map(topic).collect()),
         allow_auto_topic_creation: client.random_flag(),
         include_topic_authorized_operations: client.random_flag(),
-        ..Default::default()
+        include_cluster_authorized_operations: session.version::<MetadataRequest>() <= CLUSTER_OPERATIONS_TO
+            && client.random_flag(),
     };
     let response = call(client, session, OPERATIONS_FROM, &request).await?;
     for topic in response.topics.iter().filter(|topic| topic.error_code == 0) {

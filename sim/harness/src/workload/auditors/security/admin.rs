@@ -12,7 +12,7 @@ use protocol::messages::describe_delegation_token::DescribeDelegationTokenReques
 use protocol::messages::expire_delegation_token::ExpireDelegationTokenRequest;
 use protocol::messages::renew_delegation_token::RenewDelegationTokenRequest;
 use sim_checkers::checkers::security::observed::{Change, Observed};
-use sim_scenario::scenario::security::ADMIN;
+use sim_scenario::scenario::security::{ADMIN, WORKLOAD};
 
 /// The chance of a deletion rises with the number of ACLs, and is certain at this many.
 const ACLS_MAX: u64 = 40;
@@ -21,7 +21,11 @@ const CHANGES_MAX: u64 = 20;
 
 pub(in crate::workload::auditors) async fn run(mut client: Client) {
     client.user = ADMIN;
-    let users = client.restricted_users();
+    let mut users = client.restricted_users();
+    // The other clients log in with PLAIN as a super user, so no change may affect them.
+    if client.settings().varies_requests {
+        users.push((WORKLOAD.into(), "*".into()));
+    }
     while let Some(mut session) = Session::open(&mut client).await {
         for _ in 0..client.stream.between(1, CHANGES_MAX) {
             client.next_operation().await;
@@ -117,6 +121,10 @@ async fn change_token(client: &mut Client, session: &mut Session) -> Option<()> 
     if percent(&mut client.stream, 40) {
         // The checkers take the new expiry time from the metadata log.
         let renew_period_ms = client.stream.between(500, 20_000) as i64;
+        if client.settings().varies_requests && percent(&mut client.stream, 40) {
+            let request = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: renew_period_ms };
+            return call(client, session, 0, &request).await.map(drop);
+        }
         return call(client, session, 0, &RenewDelegationTokenRequest { hmac, renew_period_ms })
             .await
             .map(drop);

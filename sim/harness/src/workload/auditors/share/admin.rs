@@ -16,32 +16,42 @@ use sim_checkers::checkers::membership::Partition;
 use std::collections::BTreeMap;
 
 /// `ConfigResource.Type`.
-const GROUP_RESOURCE: i8 = 32;
+pub(in super::super) const GROUP_RESOURCE: i8 = 32;
 /// The first DescribeShareGroupOffsets version with the lag.
 const LAG_FROM: i16 = 1;
 
 /// Sets the group's `share.auto.offset.reset` and its isolation level.
 pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Result<(), String> {
-    let isolation = if read_committed { "read_committed" } else { "read_uncommitted" };
     let reset = if client.settings().share_starts_at_latest { "latest" } else { "earliest" };
+    while let Some(mut session) = Session::open(client).await {
+        if set_configs(client, &mut session, GROUP.id(), reset, read_committed).await.is_some() {
+            return Ok(());
+        }
+        client.rest_ms(100).await;
+    }
+    Err("its configs cannot be set".into())
+}
+
+/// Makes one attempt to set those configs of any group. Returns `None` on any error.
+pub(in super::super) async fn set_configs(
+    client: &Client,
+    session: &mut Session,
+    group: &str,
+    reset: &str,
+    read_committed: bool,
+) -> Option<()> {
+    let isolation = if read_committed { "read_committed" } else { "read_uncommitted" };
     let configs =
         [("share.auto.offset.reset", reset), ("share.isolation.level", isolation)].map(|(name, value)| {
             AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }
         });
     let resource = AlterConfigsResource {
         resource_type: GROUP_RESOURCE,
-        resource_name: GROUP.id().into(),
+        resource_name: group.into(),
         configs: configs.into(),
     };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    while let Some(mut session) = Session::open(client).await {
-        let response = call(client, &mut session, 0, &request).await;
-        if response.is_some_and(|it| it.responses.iter().any(|result| result.error_code == 0)) {
-            return Ok(());
-        }
-        client.rest_ms(100).await;
-    }
-    Err("its configs cannot be set".into())
+    (call(client, session, 0, &request).await?.responses.first()?.error_code == 0).then_some(())
 }
 
 /// The start offset and the lag of each partition that has state.
@@ -60,12 +70,17 @@ pub(super) async fn describe(client: &mut Client) -> Option<BTreeMap<Partition, 
 }
 
 /// Sets the start offset of a partition. Returns `None` on any error.
-pub(super) async fn reset(client: &mut Client, (topic, index): &Partition, start_offset: i64) -> Option<()> {
-    let mut session = coordinators::session(client, GROUP.id()).await?;
+pub(in super::super) async fn reset(
+    client: &mut Client,
+    group: &str,
+    (topic, index): &Partition,
+    start_offset: i64,
+) -> Option<()> {
+    let mut session = coordinators::session(client, group).await?;
     let partitions =
         vec![alter::AlterShareGroupOffsetsRequestPartition { partition_index: *index, start_offset }];
     let topics = vec![alter::AlterShareGroupOffsetsRequestTopic { topic_name: topic.clone(), partitions }];
-    let request = AlterShareGroupOffsetsRequest { group_id: GROUP.id().into(), topics };
+    let request = AlterShareGroupOffsetsRequest { group_id: group.into(), topics };
     let response = call(client, &mut session, 0, &request).await?;
     (response.responses.first()?.partitions.first()?.error_code == 0).then_some(())
 }

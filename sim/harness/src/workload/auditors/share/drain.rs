@@ -103,7 +103,7 @@ async fn reset(client: &mut Client, logs: &Logs) -> Result<(), String> {
     let altered = (altered, 0);
     let end = logs.get(&altered).map_or(0, |log| log.end);
     let offset = (end - client.stream.between(1, RESET_OFFSETS_MAX) as i64).max(0);
-    while admin::reset(client, &altered, offset).await.is_none() {
+    while admin::reset(client, GROUP.id(), &altered, offset).await.is_none() {
         back_off(client, "its start offsets cannot be reset").await?;
     }
     report(client, client.true_now(), Observed::Reset(altered, offset));

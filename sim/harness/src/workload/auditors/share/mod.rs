@@ -4,7 +4,7 @@
 //! subscription, pauses beyond its locks and its session timeout, leaves or dies, and adds partitions and
 //! topics.
 
-mod admin;
+pub(super) mod admin;
 mod consumer;
 mod drain;
 mod requests;
