@@ -110,7 +110,7 @@ fn binaries(built: Option<&Path>) -> Result<[PathBuf; 3], String> {
     match built {
         Some(folder) => Ok(["tidemark-chaos", "tidemark", "tidemark-sim"].map(|name| folder.join(name))),
         None => {
-            let checker = simulate::build(&cargo::root(), &cargo::target_dir(), "sim", cargo::cores())?;
+            let checker = simulate::build("sim")?;
             Ok([build("tidemark-chaos")?, build("tidemark")?, checker])
         }
     }

@@ -26,6 +26,7 @@ fn invalid_options_are_rejected() {
 #[test]
 fn options_of_another_mode_are_rejected() {
     assert!(parse("--blind a --set x --cpu-seconds 9 --jobs 1 --profile dev --ledger").is_ok());
+    assert!(parse("a --profile replay").is_ok());
     assert!(parse("--check a --set x").is_ok());
     assert!(parse("--plant a --set x").is_ok());
     for words in [
@@ -35,6 +36,7 @@ fn options_of_another_mode_are_rejected() {
         "--cpu-seconds 9",
         "--check --cpu-seconds 9",
         "--check --ledger",
+        "--check --profile sim",
         "--set x",
         "--plant a b",
         "--plant a --unplant a",

@@ -3,7 +3,7 @@
 //! `sim/runner/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
 //! `scenarios/regressions`, which should be committed with the fix.
 
-use crate::{Outcome, cargo, simulate};
+use crate::{Outcome, simulate};
 use std::process::Command;
 
 const USAGE: &str = "usage: cargo xtask shrink SCENARIO --seed S | --file SCENARIO.json
@@ -11,7 +11,7 @@ const USAGE: &str = "usage: cargo xtask shrink SCENARIO --seed S | --file SCENAR
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let args = arguments(args)?;
-    let binary = simulate::build(&cargo::root(), &cargo::target_dir(), "sim", cargo::cores())?;
+    let binary = simulate::build("sim")?;
     let status = Command::new(&binary)
         .arg("shrink")
         .args(&args)

@@ -31,7 +31,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     eprintln!("building the simulator");
     let profile = profile.as_deref().unwrap_or("sim");
-    call(&build(&cargo::root(), &cargo::target_dir(), profile, cargo::cores())?, args)
+    call(&build(profile)?, args)
 }
 
 /// Whether the arguments ask for a single run, which takes less time than an optimized build.
@@ -52,7 +52,7 @@ fn is_outdated(binary: &Path) -> bool {
 
 /// Builds the simulator with the profile that is quickest after an edit.
 pub(crate) fn build_incrementally() -> Result<PathBuf, String> {
-    build(&cargo::root(), &cargo::target_dir(), "replay", cargo::cores())
+    build("replay")
 }
 
 /// Runs the simulator with the arguments of `cargo xtask simulate`.
@@ -92,19 +92,24 @@ fn names_no_scenario(args: &[String]) -> bool {
         .all(|(index, arg)| arg.starts_with('-') || (index > 0 && takes_value(&args[index - 1])))
 }
 
-/// Builds the simulator from the tree at `root` with `cores` jobs, and returns its path.
-pub(crate) fn build(root: &Path, target_dir: &Path, profile: &str, cores: usize) -> Result<PathBuf, String> {
+/// Builds the simulator, and returns its path.
+pub(crate) fn build(profile: &str) -> Result<PathBuf, String> {
+    let target_dir = cargo::target_dir();
     let output = cargo::command(&["build", "--quiet", "--profile", profile, "--package", "tidemark-sim"])
-        .args(["--jobs", &cores.to_string()])
-        .current_dir(root)
-        .env("CARGO_TARGET_DIR", target_dir)
+        .args(["--jobs", &cargo::cores().to_string()])
+        .current_dir(cargo::root())
+        .env("CARGO_TARGET_DIR", &target_dir)
         .output()
         .map_err(|error| format!("cargo: {error}"))?;
     if !output.status.success() {
         return Err(format!("cannot build the simulator:\n{}", String::from_utf8_lossy(&output.stderr)));
     }
-    let folder = if profile == "dev" { "debug" } else { profile };
-    Ok(target_dir.join(folder).join("tidemark-sim"))
+    Ok(binary(&target_dir, profile))
+}
+
+/// Where cargo puts the simulator.
+pub(crate) fn binary(target_dir: &Path, profile: &str) -> PathBuf {
+    target_dir.join(if profile == "dev" { "debug" } else { profile }).join("tidemark-sim")
 }
 
 #[cfg(test)]

@@ -3,13 +3,12 @@
 //! A mutant is found if a seed fails within the limit of processor time, and the same scenario passes without
 //! the mutant.
 
+use super::binaries::{Binaries, Simulator};
 use super::file::{self, BLIND_SET, Keys, Mutant};
-use super::hunt::{Failure, Hunt, Simulator};
-use super::shared_build::SharedBuild;
+use super::hunt::{Failure, Hunt};
 use super::{Options, blind_results, select};
 use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError, mpsc};
 
 const CPU_SECONDS: u32 = 150;
 /// The first seed is fixed, so that scores are comparable. It is not 0, because the targeted mutants'
@@ -27,16 +26,14 @@ pub(super) struct Verdict {
 }
 
 /// What the hunts of one command have in common.
-struct Hunts {
-    /// The shared build.
-    shared: PathBuf,
+struct Hunts<'a> {
+    without_mutant: Simulator<'a>,
     /// Holds a directory of output for each mutant.
     folder: PathBuf,
     cpu_seconds: u32,
     from: u64,
     /// The names of the scenarios, unless the hunts use all of them and the swarm.
     only: Option<String>,
-    jobs: usize,
 }
 
 pub(super) fn run(root: &Path, options: &Options) -> Outcome {
@@ -47,27 +44,14 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
     if selected.is_empty() {
         return Err(format!("{} has no mutants", set.display()));
     }
-    let (profile, folder) =
-        (options.profile.as_deref().unwrap_or("sim"), cargo::target_dir().join("mutants/blind"));
-    let build =
-        SharedBuild::new(root, &folder, &["build", "--package", "tidemark-sim", "--profile", profile])?;
-    let built = build.target().join(if profile == "dev" { "debug" } else { profile }).join("tidemark-sim");
-    let keep_binary = |name: &str| {
-        let path = folder.join(format!("tidemark-sim-{name}"));
-        std::fs::copy(&built, &path).map(|_| path).map_err(|error| format!("{}: {error}", built.display()))
-    };
-
-    // The whole set is planted, so that a later command for other ids needs no new build.
-    println!("building the simulator with {} mutants (profile {profile})", all.len());
-    let mut left_out = build.build(&all.iter().collect::<Vec<_>>())?;
-    left_out.retain(|(mutant, _)| selected.contains(mutant));
+    let (profile, folder) = (options.profile(), cargo::target_dir().join("mutants/blind"));
+    let binaries = Binaries::build(root, &all, profile, &folder)?;
     let hunts = Hunts {
-        shared: keep_binary("shared")?,
+        without_mutant: binaries.without_mutant(),
         folder: folder.join("hunts"),
         cpu_seconds: options.cpu_seconds.map_or(CPU_SECONDS, u32::from),
         from: options.from.unwrap_or(FIRST_SEED),
         only: options.only.clone(),
-        jobs: options.jobs.map_or(cargo::cores(), usize::from),
     };
     hunts.control(&folder.join("control"))?;
 
@@ -84,7 +68,7 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
         cargo::commit()
     );
     let (mut found, mut missed, mut unscored) = (0, Vec::new(), Vec::new());
-    let mut report = |mutant: &Mutant, verdict: Result<Verdict, String>| {
+    let report = |mutant: &Mutant, verdict: Result<Verdict, String>| {
         let verdict = match verdict {
             Ok(verdict) => verdict,
             Err(why) => {
@@ -102,18 +86,7 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
         let result = format!("{} ({conditions})", verdict.text);
         if options.ledger { blind_results::write(&table, &all, mutant, &result) } else { Ok(()) }
     };
-
-    let is_shared = |mutant: &&&Mutant| !left_out.iter().any(|(other, _)| other == *mutant);
-    hunts.run_all(selected.iter().filter(is_shared).map(|mutant| (*mutant, None)).collect(), &mut report)?;
-    let mut alone = Vec::new();
-    for (mutant, reason) in &left_out {
-        println!("building {} on its own: {reason}", mutant.id);
-        match build.build_alone(mutant) {
-            Ok(()) => alone.push((*mutant, Some(keep_binary(&format!("with-{}", mutant.id))?))),
-            Err(why) => report(mutant, Err(why))?,
-        }
-    }
-    hunts.run_all(alone, &mut report)?;
+    binaries.test_each(&selected, options.jobs(), |mutant, with| hunts.run_one(mutant, with), report)?;
 
     println!("blind score: {} ({conditions})", blind_results::score(found, selected.len()));
     if !missed.is_empty() {
@@ -124,14 +97,10 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
     if unscored.is_empty() { Ok(()) } else { Err(format!("no result for {}", unscored.join(", "))) }
 }
 
-impl Hunts {
-    fn without_mutant(&self) -> Simulator<'_> {
-        Simulator { binary: &self.shared, mutant: None }
-    }
-
+impl Hunts<'_> {
     /// Requires a short hunt to pass with the switch off.
     fn control(&self, folder: &Path) -> Outcome {
-        let hunt = self.without_mutant().hunt(
+        let hunt = self.without_mutant.hunt(
             CONTROL_CPU_SECONDS.min(self.cpu_seconds),
             self.from,
             self.only.as_deref(),
@@ -148,32 +117,7 @@ impl Hunts {
         Ok(())
     }
 
-    /// Hunts in parallel. A mutant has its own binary, or else is in the shared one.
-    fn run_all(
-        &self,
-        mutants: Vec<(&Mutant, Option<PathBuf>)>,
-        report: &mut impl FnMut(&Mutant, Result<Verdict, String>) -> Outcome,
-    ) -> Outcome {
-        let queue = Mutex::new(mutants.into_iter());
-        let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-        std::thread::scope(|scope| {
-            let (verdicts, receiver) = mpsc::channel();
-            for verdicts in vec![verdicts; self.jobs] {
-                scope.spawn(move || {
-                    while let Some((mutant, binary)) = next() {
-                        let verdict = self.run_one(mutant, binary.as_deref().unwrap_or(&self.shared));
-                        if verdicts.send((mutant, verdict)).is_err() {
-                            return;
-                        }
-                    }
-                });
-            }
-            receiver.into_iter().try_for_each(|(mutant, verdict)| report(mutant, verdict))
-        })
-    }
-
-    fn run_one(&self, mutant: &Mutant, binary: &Path) -> Result<Verdict, String> {
-        let simulator = Simulator { binary, mutant: Some(&mutant.id) };
+    fn run_one(&self, mutant: &Mutant, simulator: Simulator<'_>) -> Result<Verdict, String> {
         let hunt = simulator.hunt(
             self.cpu_seconds,
             self.from,
@@ -181,7 +125,7 @@ impl Hunts {
             &self.folder.join(&mutant.id),
         )?;
         if let Some(failure) = &hunt.failure
-            && !self.without_mutant().passes(&failure.scenario)?
+            && !self.without_mutant.passes(&failure.input)?
         {
             return Err(format!("this seed also fails without the mutant: {}", describe(failure)));
         }

@@ -2,7 +2,7 @@
 //!
 //! Only the first result measures the simulator on a bug that its authors had not seen.
 
-use super::file::{BLIND_SET, Mutant};
+use super::file::{BLIND_SET, Mutant, UNSEEN_SET};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -15,10 +15,10 @@ Each row has the first and the latest hunt for a [mutant](../../docs/simulator/m
 A later run never changes the first result.
 ";
 
-/// The table of a set. Another set than the blind one may already have a `RESULTS.md` of targeted runs.
+/// The table of a set. Another set than a blind one may already have a `RESULTS.md` of targeted runs.
 pub(super) fn path(root: &Path, set: &Path) -> PathBuf {
-    let is_blind_set = set.canonicalize().ok() == root.join(BLIND_SET).canonicalize().ok();
-    set.join(if is_blind_set { "RESULTS.md" } else { "BLIND.md" })
+    let is_set = |name| set.canonicalize().ok() == root.join(name).canonicalize().ok();
+    set.join(if is_set(BLIND_SET) || is_set(UNSEEN_SET) { "RESULTS.md" } else { "BLIND.md" })
 }
 
 /// Records the result of one of `all` mutants. It starts with `found` or `missed`.

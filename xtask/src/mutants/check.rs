@@ -9,7 +9,7 @@ use std::path::Path;
 pub(super) fn run(root: &Path, all: &[Mutant], options: &Options) -> Outcome {
     let mut mutants = select(all, &options.ids)?;
     mutants.retain(|mutant| mutant.not_applicable.is_none());
-    let jobs = options.jobs.map_or(cargo::cores(), usize::from).to_string();
+    let jobs = options.jobs().to_string();
     let arguments = ["check", "--package", "tidemark-sim", "--jobs", &jobs];
     let build = SharedBuild::new(root, &cargo::target_dir().join("mutants/check"), &arguments)?;
     let left_out = build.build(&mutants)?;

@@ -4,13 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Makes `to` a copy of what git tracks, or would track, in `from`.
-pub(crate) fn refresh(from: &Path, to: &Path) -> Result<(), String> {
-    refresh_edited(from, to, &BTreeMap::new())
-}
-
-/// Like [`refresh`], but the files in `edited` get the given text.
-pub(super) fn refresh_edited(from: &Path, to: &Path, edited: &BTreeMap<&str, &str>) -> Result<(), String> {
+/// Makes `to` a copy of what git tracks, or would track, in `from`. The files in `edited` get the given text.
+pub(super) fn refresh(from: &Path, to: &Path, edited: &BTreeMap<&str, &str>) -> Result<(), String> {
     let files = files(from)?;
     for file in &files {
         let text = file.to_str().and_then(|file| edited.get(file));

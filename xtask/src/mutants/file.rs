@@ -1,4 +1,4 @@
-//! Parses the TOML files in `scenarios/mutants` and `scenarios/blind`.
+//! Parses the TOML files of mutants.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,6 +7,10 @@ use std::path::Path;
 pub(crate) const TARGETED_SET: &str = "scenarios/mutants";
 /// The mutants that name neither.
 pub(crate) const BLIND_SET: &str = "scenarios/blind";
+/// More blind mutants, which have a score of their own.
+pub(crate) const UNSEEN_SET: &str = "scenarios/unseen";
+/// The start of a scenario name that selects a machine of `sim/cores`.
+pub(crate) const CORE_PREFIX: &str = "core.";
 
 /// The keys that a file must have, beside those of its edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +38,7 @@ pub(crate) struct Mutant {
     pub(crate) replace: String,
     /// The invariant (or checker) that must fail.
     pub(crate) invariant: String,
-    /// The scenario that exposes it.
+    /// The scenario that exposes it: a file in `scenarios`, `swarm` or `core.NAME`.
     pub(crate) scenario: String,
     /// The maximum number of seeds to try.
     pub(crate) seeds_max: u64,
@@ -72,6 +76,13 @@ pub(crate) fn all(folder: &Path, required: Keys) -> Result<Vec<Mutant>, String> 
             parse(&id, &text, required).map_err(|why| format!("{}: {why}", path.display()))
         })
         .collect()
+}
+
+/// The mutants of all sets in the tree.
+pub(super) fn all_sets(root: &Path) -> Result<Vec<Mutant>, String> {
+    let folders = [TARGETED_SET, BLIND_SET, UNSEEN_SET].map(|set| root.join(set));
+    let sets = folders.iter().filter(|folder| folder.is_dir()).map(|folder| all(folder, Keys::Edit));
+    Ok(sets.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
 /// Parses one mutant.
@@ -121,7 +132,7 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
 }
 
 /// The current name of a checker that may have been renamed.
-fn current_name(checker: String) -> String {
+pub(super) fn current_name(checker: String) -> String {
     let lines = include_str!("../../../sim/checkers/src/checkers/released_names.txt").lines();
     let renamed = lines.filter_map(|line| line.split_once(' ')).find(|(_, released)| *released == checker);
     renamed.map_or(checker, |(current, _)| current.to_string())

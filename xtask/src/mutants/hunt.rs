@@ -1,18 +1,12 @@
-//! Runs one hunt of the simulator on one core, and reads its results.
+//! Runs one hunt of the simulator with one worker, and reads its results.
 
-use super::switch::VARIABLE;
-use serde_json::Value;
+use super::binaries::Simulator;
+use super::file::{CORE_PREFIX, current_name};
+use serde_json::{Value, json};
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
-
-/// A simulator binary, and the position of its switch.
-#[derive(Clone, Copy)]
-pub(super) struct Simulator<'a> {
-    pub(super) binary: &'a Path,
-    pub(super) mutant: Option<&'a str>,
-}
+use std::process::Stdio;
 
 /// The outcome of a hunt.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,21 +19,15 @@ pub(super) struct Hunt {
 /// The seed at which a hunt stopped.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Failure {
-    /// The name of the scenario distribution.
+    /// The name of the scenario distribution or of the core.
     pub(super) name: String,
     pub(super) seed: u64,
     pub(super) checker: String,
-    /// The concrete scenario.
-    pub(super) scenario: Value,
+    /// What a worker needs to repeat the run: the concrete scenario, or the core and its seed.
+    pub(super) input: Value,
 }
 
 impl Simulator<'_> {
-    fn command(self, words: &[&str]) -> Command {
-        let mut command = Command::new(self.binary);
-        command.args(words).env(VARIABLE, self.mutant.unwrap_or_default());
-        command
-    }
-
     /// Hunts for `cpu_seconds`, starting at the seed `from`. `folder` is emptied, and then gets the output
     /// and the failing scenario.
     pub(super) fn hunt(
@@ -96,16 +84,19 @@ impl Simulator<'_> {
         if result["violations"][0].is_null() {
             return Ok(None);
         }
-        let path = kept.join(format!("{name}-{seed}.json"));
-        let text = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-        let scenario =
-            serde_json::from_slice(&text).map_err(|error| format!("{}: {error}", path.display()))?;
-        let checker = failed_checker(result, &scenario);
-        Ok(checker.map(|checker| Failure { name: name.to_string(), seed, checker, scenario }))
+        let input = if name.starts_with(CORE_PREFIX) {
+            json!({ "core": name, "seed": seed })
+        } else {
+            let path = kept.join(format!("{name}-{seed}.json"));
+            let text = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+            serde_json::from_slice(&text).map_err(|error| format!("{}: {error}", path.display()))?
+        };
+        let checker = failed_checker(result, &input).map(current_name);
+        Ok(checker.map(|checker| Failure { name: name.to_string(), seed, checker, input }))
     }
 
-    /// Whether a concrete scenario passes.
-    pub(super) fn passes(self, scenario: &Value) -> Result<bool, String> {
+    /// Whether the run with the input of a [`Failure`] passes.
+    pub(super) fn passes(self, input: &Value) -> Result<bool, String> {
         let failed = |error| format!("{}: {error}", self.binary.display());
         let mut command = self.command(&["worker"]);
         let mut worker = command
@@ -114,11 +105,11 @@ impl Simulator<'_> {
             .stderr(Stdio::null())
             .spawn()
             .map_err(failed)?;
-        let sent = writeln!(worker.stdin.take().expect("piped"), "{scenario}");
+        let sent = writeln!(worker.stdin.take().expect("piped"), "{input}");
         let output = worker.wait_with_output().map_err(failed)?;
         sent.map_err(failed)?;
         let result = serde_json::from_slice(&output.stdout);
-        Ok(result.is_ok_and(|result| failed_checker(&result, scenario).is_none()))
+        Ok(result.is_ok_and(|result| failed_checker(&result, input).is_none()))
     }
 }
 

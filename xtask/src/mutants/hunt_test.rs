@@ -1,7 +1,15 @@
 //! Tests how the results of a hunt are read.
 
 use super::*;
-use serde_json::json;
+
+#[test]
+fn failure_of_a_core_needs_no_kept_file() {
+    let violation = json!({ "invariant": "model", "checker": "model" });
+    let result = json!({ "name": "core.raft", "seed": 5, "violations": [violation] });
+    let failure = Simulator::failure(&result, Path::new("absent")).unwrap().unwrap();
+    assert_eq!(failure.checker, "model");
+    assert_eq!(failure.input.to_string(), r#"{"core":"core.raft","seed":5}"#);
+}
 
 #[test]
 fn expected_violation_is_not_a_failure() {

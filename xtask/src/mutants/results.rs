@@ -2,8 +2,8 @@
 //!
 //! Running a mutant replaces its row, and removes the rows of mutants that no longer exist.
 
-use super::MutantResult;
 use super::file::Mutant;
+use super::targeted::MutantResult;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;

@@ -18,7 +18,7 @@ fn mutant(id: &str) -> Mutant {
 }
 
 fn killed(seeds: &str, regression: Option<bool>) -> MutantResult {
-    MutantResult::Killed { seed: "7".to_string(), seeds: seeds.to_string(), regression }
+    MutantResult::Killed { seed: 7, seeds: seeds.to_string(), regression }
 }
 
 #[test]

@@ -104,7 +104,7 @@ impl SharedBuild {
             files.insert(file, switch::plant(original, &own));
         }
         let edited = files.iter().map(|(file, switched)| (*file, switched.text.as_str())).collect();
-        copy::refresh_edited(&self.root, &self.folder.join("tree"), &edited)?;
+        copy::refresh(&self.root, &self.folder.join("tree"), &edited)?;
         Ok(files)
     }
 
