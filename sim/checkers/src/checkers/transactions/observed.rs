@@ -41,7 +41,7 @@ pub enum Observed {
     Sent { transaction: Option<Name>, place: TopicPartition, values: Vec<Value> },
     /// Records were acknowledged. A duplicate may be acknowledged without an offset.
     Written { values: Vec<Value>, base: Option<i64> },
-    /// A transaction has read its input.
+    /// A transaction has read input. A later report includes the earlier input.
     Processed(Name, Processed),
     /// One attempt of a request is about to be sent.
     Requested(Name, Unsequenced),

@@ -68,9 +68,42 @@ impl Pipeline {
             client.rest_ms(100).await;
             return None;
         };
+        let read = self.fetch(client, router, from, count, 300).await?;
+        if read.inputs.is_empty() {
+            self.position = Some(read.next);
+            return None;
+        }
+        Some(read)
+    }
+
+    /// Adds up to `count` records to the input of an open transaction, without waiting for them. Returns
+    /// their number.
+    pub(super) async fn read_more(
+        &self,
+        client: &mut Client,
+        router: &mut Router,
+        input: &mut Processed,
+        count: usize,
+    ) -> Option<usize> {
+        let more =
+            self.fetch(client, router, input.next, count, 0).await.filter(|it| !it.inputs.is_empty())?;
+        input.inputs.extend(&more.inputs);
+        input.next = more.next;
+        Some(more.inputs.len())
+    }
+
+    /// Fetches up to `count` committed records. Returns `None` after an error.
+    async fn fetch(
+        &self,
+        client: &mut Client,
+        router: &mut Router,
+        from: i64,
+        count: usize,
+        max_wait_ms: i32,
+    ) -> Option<Processed> {
         let place = (KEPT.to_string(), self.input.partition);
         let (target, topic) = (Target::Leader(place.clone()), router.topic(KEPT).clone());
-        let limits = FetchLimits { max_wait_ms: 300, min_bytes: 1, max_bytes: 2_048 };
+        let limits = FetchLimits { max_wait_ms, min_bytes: 1, max_bytes: 2_048 };
         let session = router.session(client, &target).await?;
         let Ok(fetched) = consumer::fetch(client, session, (&topic, place.1), from, true, limits).await
         else {
@@ -80,12 +113,9 @@ impl Pipeline {
         };
         let committed = fetched.read.records.iter().filter(|(.., how)| *how == ReadAs::Committed);
         let records: Vec<_> = committed.take(count).collect();
-        let Some((last, ..)) = records.last() else {
-            self.position = Some(fetched.read.next);
-            return None;
-        };
+        let next = records.last().map_or(fetched.read.next, |(last, ..)| last + 1);
         let inputs = records.iter().map(|(_, value, _)| *value).collect();
-        Some(Processed { group: self.input.group.clone(), place, inputs, next: last + 1 })
+        Some(Processed { group: self.input.group.clone(), place, inputs, next })
     }
 
     /// The position, if this producer owns the partition.

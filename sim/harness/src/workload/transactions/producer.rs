@@ -36,6 +36,9 @@ const LAST_EPOCH_STALL_PERCENT: u32 = 40;
 const OVERTAKE_PERCENT: u32 = 30;
 /// Percentage of writes of the new protocol after which the previous marker arrives again.
 const LATE_MARKER_PERCENT: u32 = 30;
+/// Percentage of transactions with an input that read again after their first writes. A cycle of reads needs
+/// such a transaction.
+const READ_AGAIN_PERCENT: u32 = 30;
 /// The producer numbers of the harness's own transactions begin here.
 const HARNESS_NUMBERS_FROM: u32 = 3_900;
 
@@ -199,7 +202,8 @@ impl Producer {
 
     /// Returns whether the producer can continue in its epoch.
     async fn run_transaction(&mut self, client: &mut Client) -> Result<bool, Failure> {
-        let mut records = client.stream.between(1, u64::from(self.spec.records.max(1))) as usize;
+        let records_max = u64::from(self.spec.records.max(1));
+        let mut records = client.stream.between(1, records_max) as usize;
         let mut input = None;
         if let Some(pipeline) = &mut self.pipeline {
             let Some(read) = pipeline.read(client, &mut self.router, records).await else { return Ok(true) };
@@ -217,6 +221,14 @@ impl Producer {
         for step in 0..3 {
             if result.is_err() && !(result == Err(Failure::Fenced) && ignores_fencing) {
                 break;
+            }
+            if let (1, Some(pipeline), Some(input)) = (step, &self.pipeline, &mut input)
+                && client.percent(READ_AGAIN_PERCENT)
+                && let Some(more) =
+                    pipeline.read_more(client, &mut self.router, input, records_max as usize).await
+            {
+                records += more;
+                client.report(Observed::Processed(transaction.name, input.clone()));
             }
             let done = match (step, &input) {
                 (0, _) => self.write(client, &mut transaction, first).await,
