@@ -1,20 +1,27 @@
 //! Checks that every mutant is still valid: its text occurs exactly once, and its scenario and checker exist.
-//! A blind mutant must name neither.
+//! A blind mutant must name neither. Every checker and every machine of `sim/cores` needs a targeted mutant.
 //!
-//! `cargo xtask mutants` also detects this, but it builds for minutes and does not run on every change.
+//! `cargo xtask mutants` also detects an invalid mutant, but it builds for minutes and does not run on
+//! every change.
 
 use super::{File, Violation};
-use crate::mutants::file::{self, BLIND_SET, Keys, Mutant, TARGETED_SET};
+use crate::mutants::file::{self, BLIND_SET, CORE_PREFIX, Keys, Mutant, TARGETED_SET, UNSEEN_SET};
 use std::collections::BTreeMap;
+
+const CHECKERS: &str = "sim/checkers/src/checkers/";
+/// The file with the table of machines.
+const CORES: &str = "sim/cores/src/lib.rs";
+/// The checker of every machine.
+const MODEL: &str = "model";
 
 pub(super) fn check(files: &[File]) -> Vec<Violation> {
     let texts: BTreeMap<&str, &str> =
         files.iter().map(|file| (file.path.as_str(), file.text.as_str())).collect();
-    let mut violations = Vec::new();
+    let (mut violations, mut applicable) = (Vec::new(), Vec::new());
     for file in files {
         let (id, keys) = match file.path.strip_suffix(".toml").and_then(|path| path.rsplit_once('/')) {
             Some((TARGETED_SET, id)) => (id, Keys::Targeted),
-            Some((BLIND_SET, id)) => (id, Keys::Edit),
+            Some((BLIND_SET | UNSEEN_SET, id)) => (id, Keys::Edit),
             _ => continue,
         };
         match file::parse(id, &file.text, keys) {
@@ -22,11 +29,39 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
             Ok(mutant) => {
                 let wrong = problems(&mutant, keys, &texts).into_iter();
                 violations.extend(wrong.map(|why| Violation::new(&file.path, 0, why)));
+                applicable.push(mutant);
             }
             Err(why) => violations.push(Violation::new(&file.path, 0, why)),
         }
     }
+    let missing =
+        |path, name: &str| Violation::new(path, 0, format!("{name} needs a mutant in {TARGETED_SET}"));
+    for (path, checker) in checkers(&texts) {
+        if !applicable.iter().any(|mutant| mutant.invariant == checker) {
+            violations.push(missing(path, checker));
+        }
+    }
+    for core in cores(&texts) {
+        if !applicable.iter().any(|mutant| mutant.scenario == core && mutant.invariant == MODEL) {
+            violations.push(missing(CORES, &core));
+        }
+    }
     violations
+}
+
+/// The path and the name of each checker. A checker has the name of its file.
+fn checkers<'a>(texts: &BTreeMap<&'a str, &str>) -> Vec<(&'a str, &'a str)> {
+    let sources = texts.iter().filter(|(path, text)| {
+        path.starts_with(CHECKERS) && !path.ends_with("_test.rs") && text.contains("impl Checker for ")
+    });
+    sources.filter_map(|(&path, _)| Some((path, path.rsplit_once('/')?.1.strip_suffix(".rs")?))).collect()
+}
+
+/// The scenario name of each machine.
+fn cores(texts: &BTreeMap<&str, &str>) -> Vec<String> {
+    let lines = texts.get(CORES).copied().unwrap_or_default().lines();
+    let rows = lines.skip_while(|line| *line != "cores! {").take_while(|line| *line != "}");
+    rows.filter_map(|row| Some(format!("{CORE_PREFIX}{}", row.split('"').nth(1)?))).collect()
 }
 
 /// The problems that prevent a mutant from being applied and detected.
@@ -42,16 +77,25 @@ fn problems(mutant: &Mutant, keys: Keys, texts: &BTreeMap<&str, &str>) -> Vec<St
         }
         return problems;
     }
-    let scenario = format!("scenarios/{}.toml", mutant.scenario);
-    if !texts.contains_key(scenario.as_str()) {
-        problems.push(format!("{scenario} does not exist"));
-    }
-    let file_name = format!("/{}.rs", mutant.invariant);
-    let has_checker =
-        texts.keys().any(|path| path.starts_with("sim/checkers/src/checkers/") && path.ends_with(&file_name));
+    let Mutant { scenario, invariant, .. } = mutant;
     // Some bugs trigger one of the broker's assertions before a checker sees their effect.
-    if !has_checker && mutant.invariant != "panic" {
-        problems.push(format!("sim/checkers/src/checkers{file_name} does not exist"));
+    let panics = invariant == "panic";
+    if scenario.starts_with(CORE_PREFIX) {
+        if !cores(texts).contains(scenario) {
+            problems.push(format!("{scenario} is not in {CORES}"));
+        }
+        if invariant != MODEL && !panics {
+            problems.push(format!("the checker of a core is {MODEL}"));
+        }
+        return problems;
+    }
+    let path = format!("scenarios/{scenario}.toml");
+    if scenario != "swarm" && !texts.contains_key(path.as_str()) {
+        problems.push(format!("{path} does not exist"));
+    }
+    let file_name = format!("/{invariant}.rs");
+    if !panics && !texts.keys().any(|path| path.starts_with(CHECKERS) && path.ends_with(&file_name)) {
+        problems.push(format!("{CHECKERS}{invariant}.rs does not exist"));
     }
     problems
 }
