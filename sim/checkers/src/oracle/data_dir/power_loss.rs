@@ -3,6 +3,7 @@
 //! It reads only the logs that the file belongs to, and the journal only if their segments end too early.
 
 use super::{Files, LOG_STARTS, Log, METADATA, checkpoint, continue_from_journal, key, logs};
+use crate::checkers::quorum::committed;
 use crate::oracle::journal::{Journal, salt};
 use crate::oracle::metadata;
 use model::{Offset, PartitionKey};
@@ -101,7 +102,12 @@ impl Reader<'_> {
     /// `None` if the directory is not a partition's, as after its rename for deletion.
     fn log(&mut self, dir: &str, needed_below: i64) -> Option<SurvivingLog> {
         let removal = self.removal;
-        let partition = key(&Files::from_iter(removal.live_files(dir, |name| name == TOPIC_ID)), dir)?;
+        // The directory of the metadata log has no file with a topic ID.
+        let partition = if dir.starts_with(METADATA) {
+            committed::METADATA
+        } else {
+            key(&Files::from_iter(removal.live_files(dir, |name| name == TOPIC_ID)), dir)?
+        };
         let mut files =
             Files::from_iter(removal.surviving_files(dir, |name| FileKind::of_name(name).is_some()));
         files.extend(removal.surviving_files("", |name| name == LOG_STARTS));
