@@ -197,6 +197,13 @@ impl ClientError {
             ErrorCode::CorruptMessage if !is_produce => {
                 (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss]))
             }
+            // A leader returns it for the acknowledgements of a partition that no share session has. I93
+            // checks those of a member that holds the records.
+            ErrorCode::UnknownTopicOrPartition
+                if matches!(request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge) =>
+            {
+                return None;
+            }
             ErrorCode::NotLeaderOrFollower
             | ErrorCode::OffsetNotAvailable
             | ErrorCode::UnknownTopicOrPartition

@@ -181,7 +181,8 @@ impl Reader {
 
     /// Fetches what the log still has from the offset `from` to at least `last`. Returns `None` on any error.
     async fn fetch(&mut self, client: &Client, from: i64, last: i64) -> Option<FetchedLog> {
-        let (mut log, mut next) = (FetchedLog::default(), self.offset(client, EARLIEST).await?.max(from));
+        let first = self.offset(client, EARLIEST).await?.max(from);
+        let (mut log, mut next) = (FetchedLog::default(), first);
         loop {
             let request = FetchRequest {
                 isolation_level: self.read_committed.into(),
@@ -207,6 +208,8 @@ impl Reader {
                     checksums(&bytes).into_iter().map(|(offset, it)| (offset, (!is_hidden).then_some(it))),
                 );
             }
+            // The first batch may begin below the log start offset.
+            log.records.retain(|offset, _| *offset >= first);
             if next > last || next <= requested {
                 return Some(log);
             }
