@@ -53,20 +53,20 @@ macro_rules! cores {
 }
 
 cores! {
-    "classic_groups": groups::classic::ClassicGroup, 30_000;
-    "consumer_groups": groups::consumer::ConsumerGroup, 10_000;
-    "share_groups": groups::share::ShareGroup, 12_000;
-    "streams_groups": groups::streams::StreamsGroup, 9_000;
-    "group_requests": groups::arbitrary::ArbitraryRequests, 12_000;
-    "offsets": groups::standalone::Standalone, 25_000;
-    "share_partition": share_partition::Model, 50_000;
-    "share_state": share_state::ShareCoordinator, 80_000;
-    "transactions": transactions::TransactionCoordinator, 60_000;
-    "producers": producers::Partition, 100_000;
-    "registry": registry::SchemaRegistry, 4_000;
-    "controller": controller::Node, 10_000;
-    "raft": raft::Cluster, 40_000;
-    "replica": replica::Cluster, 250_000;
+    "classic_groups": groups::classic::ClassicGroup, 40_000;
+    "consumer_groups": groups::consumer::ConsumerGroup, 15_000;
+    "share_groups": groups::share::ShareGroup, 18_000;
+    "streams_groups": groups::streams::StreamsGroup, 11_000;
+    "group_requests": groups::arbitrary::ArbitraryRequests, 16_000;
+    "offsets": groups::standalone::Standalone, 35_000;
+    "share_partition": share_partition::Model, 100_000;
+    "share_state": share_state::ShareCoordinator, 120_000;
+    "transactions": transactions::TransactionCoordinator, 90_000;
+    "producers": producers::Partition, 70_000;
+    "registry": registry::SchemaRegistry, 3_500;
+    "controller": controller::Node, 12_000;
+    "raft": raft::Cluster, 60_000;
+    "replica": replica::Cluster, 450_000;
 }
 
 /// The result of one seed.

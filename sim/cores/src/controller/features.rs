@@ -74,5 +74,9 @@ pub(super) fn apply(node: &mut Node, request: &UpdateFeatures) -> Checked {
         ensure_eq!(old.leader, new.leader);
         ensure!(old.leader.is_some() || candidates(&old).is_subset(&candidates(&new)), "{old:?}, {new:?}");
     }
+    if has_elr(&before) && !has_elr(node.image()) {
+        // A last leader that waited for a log comparison is now in the ISR. The comparison elects it.
+        super::apply(node, &Step::Recover)?;
+    }
     Ok(())
 }

@@ -128,8 +128,7 @@ pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, uncle
     ensure_eq!(outcome.is_ok(), name.is_none() || before.topic_named(named).is_some(), "{outcome:?}");
     if let Some(topic) = node.image().topic_named(named) {
         let commits = |partition: &Partition| {
-            partition.leader.is_some()
-                && partition.isr.len() >= topic.replication_factor().min(min_isr.into())
+            partition.leader.is_some() && partition.isr.len() >= partition.replicas.len().min(min_isr.into())
         };
         ensure!(topic.partitions.values().all(|partition| !commits(partition) || partition.elr.is_empty()));
     }
@@ -142,8 +141,12 @@ pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, uncle
         // leadership.
         let is_last_leader = before.elr.is_empty() && after.replicas == before.last_known_elr;
         let was_eligible = after.isr.iter().all(|id| before.elr.contains(id));
+        // The ISR may replace a missing or inactive leader, and one that a completed reassignment removes.
+        let may_lead = |id| after.is_replica(id) && node.image().broker(id).is_some_and(|it| it.is_active());
+        let is_replaced =
+            !before.leader.is_some_and(may_lead) && after.isr.iter().all(|id| before.isr.contains(id));
         ensure!(
-            unclean || after.leader == before.leader || was_eligible || is_last_leader,
+            unclean || after.leader == before.leader || is_replaced || was_eligible || is_last_leader,
             "{before:?}, {after:?}"
         );
     }

@@ -52,8 +52,9 @@ pub(crate) struct ClassicGroup {
     cooperative: bool,
     consumers: [Option<Consumer>; CONSUMERS],
     requests: Vec<Sent>,
-    /// The longest session timeout that a consumer has had.
+    /// The longest session timeout and the shortest rebalance timeout that a consumer has had.
     session_timeout_s: u64,
+    rebalance_timeout_s: u64,
 }
 
 #[derive(Clone)]
@@ -104,7 +105,10 @@ impl ClassicGroup {
     /// Runs all consumers without faults until the group is stable.
     fn settle(&mut self) -> Checked {
         let commits_at_once = self.broker.config.commits_at_once;
-        let until = self.broker.now + Duration::from_secs(self.session_timeout_s) + REBALANCE_TIMEOUT_MAX;
+        // A rebalance that times out renews the session of a stopped static member, which delays the next.
+        let sessions = if self.rebalance_timeout_s <= self.session_timeout_s { CONSUMERS as u64 } else { 1 };
+        let until =
+            self.broker.now + Duration::from_secs(sessions * self.session_timeout_s) + REBALANCE_TIMEOUT_MAX;
         self.broker.end_faults()?;
         loop {
             let phases = |it: &Self| it.consumers.each_ref().map(|it| it.as_ref().map(|it| it.phase));
@@ -161,6 +165,7 @@ impl Machine for ClassicGroup {
             consumers: Default::default(),
             requests: Vec::new(),
             session_timeout_s: 0,
+            rebalance_timeout_s: u64::MAX,
         };
         it.broker.splits_batches = true;
         (0..3).try_for_each(|at| it.apply(Step::Start(at, setup.client)))?;
@@ -176,6 +181,7 @@ impl Machine for ClassicGroup {
             Step::Crash(at) => self.consumers[at] = None,
             Step::Start(at, config) => {
                 self.session_timeout_s = self.session_timeout_s.max(config.session_timeout_s);
+                self.rebalance_timeout_s = self.rebalance_timeout_s.min(config.rebalance_timeout_s);
                 let instance = (at < STATIC).then(|| format!("instance-{at}"));
                 self.consumers[at].get_or_insert_with(|| Consumer::new(instance, self.cooperative, config));
             }

@@ -180,12 +180,20 @@ impl Broker {
         Ok(if group == GROUP { self.describe()?.members().len() } else { 0 })
     }
 
+    /// A classic group without members is not empty while its rebalance waits for a pending member.
+    fn is_empty(&mut self, group: &str) -> Checked<bool> {
+        Ok(group != GROUP
+            || match self.describe()? {
+                Described::Classic(it) => it.members.is_empty() && it.state == "Empty",
+                other => other.members().is_empty(),
+            })
+    }
+
     pub(super) fn delete_offset(&mut self, group: &str, topic: &str, partition: i32) -> Checked {
         let (start, partitions) = (self.log.end(), vec![(topic.into(), PartitionIndex(partition))]);
         let response =
             self.call(GroupRequest::DeleteOffsets(DeleteOffsets { group: group.into(), partitions }))?;
-        let deletes =
-            response == GroupResponse::OffsetsDeleted(Ok(vec![Ok(())])) || self.member_count(group)? == 0;
+        let deletes = response == GroupResponse::OffsetsDeleted(Ok(vec![Ok(())])) || self.is_empty(group)?;
         ensure!(
             !deletes || !self.is_subscribed(group, topic)?,
             "the offset of a subscribed topic is deleted"
@@ -194,12 +202,10 @@ impl Broker {
     }
 
     pub(super) fn delete_group(&mut self, group: &str) -> Checked {
-        let (start, is_empty) = (self.log.end(), self.member_count(group)? == 0);
+        let (start, is_empty) = (self.log.end(), self.is_empty(group)?);
         let response = self.call(GroupRequest::Delete(group.into()))?;
         let deletes = response != GroupResponse::Deleted(Err(GroupError::NonEmptyGroup));
-        // A classic group without members may still be in a rebalance.
-        let is_rebalancing = matches!(self.describe()?, Described::Classic(it) if it.state != "Empty");
-        ensure!(deletes == is_empty || (is_empty && is_rebalancing), "DeleteGroups gets {response:?}");
+        ensure_eq!(deletes, is_empty, "DeleteGroups gets {response:?}");
         self.check_deletion(start, &|key| deletes && key.0 == group)
     }
 
