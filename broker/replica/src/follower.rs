@@ -57,7 +57,7 @@ pub enum FollowerAction {
     /// Append the records, then call [`Follower::appended`].
     Append,
     /// Replace the log with an empty one that begins at this offset, call [`Follower::started_over`], and
-    /// append the records. The leader has deleted everything in the old log, and its log start offset lies
+    /// append the records. The leader has deleted everything in the old log, and its log start offset may lie
     /// within a batch, which it sends whole.
     AppendFrom(Offset),
     /// Truncate the log to this offset, then call [`Follower::truncated`].
@@ -76,6 +76,8 @@ pub struct Follower {
     ends: Ends,
     /// The leader's high watermark, capped at the local log end. Invariant: `start <= high_watermark <= log`.
     high_watermark: Offset,
+    /// Whether the log ends with records from this epoch's leader.
+    has_appended: bool,
 }
 
 impl Follower {
@@ -89,7 +91,7 @@ impl Follower {
         high_watermark: Offset,
     ) -> Follower {
         let high_watermark = high_watermark.clamp(ends.start, ends.log.0);
-        let follower = Follower { epoch, leader, durability, ends, high_watermark };
+        let follower = Follower { epoch, leader, durability, ends, high_watermark, has_appended: false };
         follower.assert_invariants();
         follower
     }
@@ -131,6 +133,10 @@ impl Follower {
             return FollowerAction::Nothing;
         }
         match response.found {
+            FetchOutcome::Records { first } if self.may_diverge_below(response.start) => match first {
+                Some(base) => FollowerAction::AppendFrom(base.min(response.start)),
+                None => FollowerAction::StartOver(response.start),
+            },
             FetchOutcome::Records { first: None } => FollowerAction::Nothing,
             FetchOutcome::Records { first: Some(first) }
                 if first < self.ends.log.0 && (self.is_empty() || self.ends.log.0 <= response.start) =>
@@ -151,6 +157,13 @@ impl Follower {
             // The leader's log has grown, or its start has advanced, since the request.
             FetchOutcome::OutOfRange => FollowerAction::Nothing,
         }
+    }
+
+    /// Whether the log may end with uncommitted records at offsets that the leader has deleted. The leader
+    /// has no epochs left to detect that. The producer state of such records would outlast them: a
+    /// transaction whose marker they displace would stay open.
+    fn may_diverge_below(&self, leader_start: Offset) -> bool {
+        !self.has_appended && self.high_watermark < self.ends.log.0 && self.ends.log.0 <= leader_start
     }
 
     fn is_empty(&self) -> bool {
@@ -177,6 +190,7 @@ impl Follower {
     /// Records an append to the log.
     pub fn appended(&mut self, end: LogEnd) {
         assert!(end >= self.ends.log, "a log shrank from {} to {end}", self.ends.log);
+        self.has_appended |= end > self.ends.log;
         self.ends.log = end;
         self.assert_invariants();
     }

@@ -134,3 +134,18 @@ fn log_ending_at_leaders_mid_batch_start_is_replaced() {
     let records = FetchOutcome::Records { first: Some(Offset(5)) };
     assert_eq!(full.handle_response(&response(7, 20, 6, records)), FollowerAction::Append);
 }
+
+#[test]
+fn uncommitted_tail_that_the_leader_cannot_compare_is_discarded() {
+    let returning = follower(Durability::PageCache, ends(0, 5, 5), 4);
+    assert_eq!(returning.handle_response(&response(5, 5, 5, NOTHING)), FollowerAction::StartOver(Offset(5)));
+    assert_eq!(returning.handle_response(&response(5, 6, 5, RECORDS)), FollowerAction::AppendFrom(Offset(5)));
+    assert_eq!(returning.handle_response(&response(5, 6, 4, RECORDS)), FollowerAction::Append);
+
+    let committed = follower(Durability::PageCache, ends(0, 5, 5), 5);
+    let mut replicating = follower(Durability::PageCache, ends(0, 4, 4), 4);
+    replicating.appended(LogEnd(Offset(5)));
+    for follower in [committed, replicating] {
+        assert_eq!(follower.handle_response(&response(5, 5, 5, NOTHING)), FollowerAction::Nothing);
+    }
+}
