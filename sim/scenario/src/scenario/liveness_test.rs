@@ -46,3 +46,17 @@ fn phase_that_harms_the_majority_is_rejected() {
         assert!(phase.validate(&topology).is_err(), "{phase:?}");
     }
 }
+
+#[test]
+fn one_broker_reaches_all_dedicated_controllers() {
+    let links = |pairs: &[(i32, i32)]| {
+        let link = |&(from, to)| BlockedLink { from: Endpoint::Broker(from), to: Endpoint::Broker(to), traffic: Traffic::All };
+        Outage::Links(pairs.iter().map(link).collect())
+    };
+    let all = [(5, 3), (3, 5), (5, 4), (6, 3)];
+    let mut phase = LivenessPhase { after_ms: 0, faulty: vec![3, 4], controller: None, outage: links(&all) };
+    phase.connect_a_broker(&[1, 2, 3, 4, 5, 6], &[1, 2, 3]);
+    assert_eq!(phase.outage, links(&all));
+    phase.connect_a_broker(&[4, 5, 6], &[1, 2, 3]);
+    assert_eq!(phase.outage, links(&all[2..]));
+}

@@ -96,3 +96,16 @@ fn scenario_with_packet_loss_is_not_calm() {
     scenario.net.link.loss_ppm = 1;
     assert!(!scenario.is_calm());
 }
+
+#[test]
+fn client_kinds_are_read_by_their_plain_names_and_written_with_their_released_ones() {
+    for (plain, released) in [
+        (r#""config_admin""#, r#""tuner""#),
+        (r#""topic_recreator""#, r#""renewer""#),
+        (r#""zombie_committer""#, r#""straggler""#),
+        (r#"{"offset_monitor":{"groups":1}}"#, r#"{"overseer":{"groups":1}}"#),
+    ] {
+        let kind: ClientKind = serde_json::from_str(plain).unwrap();
+        assert_eq!(serde_json::to_string(&kind).unwrap(), released);
+    }
+}

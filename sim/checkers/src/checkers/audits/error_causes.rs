@@ -41,6 +41,9 @@ const SEQUENCE_GATE_MS: u64 = 60_000;
 /// The history's text for a request that got no response before the client's deadline.
 const NO_RESPONSE: &str = "request timed out";
 
+/// The faults that can make a leader, a coordinator or a replica unavailable.
+const OUTAGES: [FaultKind; 6] = { use FaultKind::*; [Process, Delay, Network, DiskError, DataLoss, ClockDrift] };
+
 /// One error code of a response.
 #[derive(Clone, Debug)]
 pub struct ErrorResponse {
@@ -178,7 +181,7 @@ impl ClientError {
         let is_gated =
             is_produce && !matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
         let since = self.sent.saturating_sub(if is_gated { SEQUENCE_GATE_MS } else { SLACK_MS } * MS);
-        let has_fault = conditions.faults.any_since(since);
+        let has_fault = conditions.faults.kinds_since(&OUTAGES, since);
         // Any other request may also need the disk of a controller or a coordinator.
         let is_local = matches!(
             request.api,
@@ -257,7 +260,7 @@ impl ClientError {
         let is_stable = |topic| partitions(topic) > 0 && !context.leader_changed(topic, None, time);
         let coordinates = |topic, keys: &[String]| {
             is_stable(topic)
-                && keys.iter().all(|key| self.leads(topic, hash(key) % partitions(topic), time, context))
+                && keys.iter().all(|key| self.leads(topic, coordinator_hash(key) % partitions(topic), time, context))
         };
         match api {
             ApiKey::FindCoordinator => [OFFSETS_TOPIC, STATE_TOPIC, SHARE_STATE_TOPIC]
@@ -281,7 +284,7 @@ impl ClientError {
 }
 
 /// Kafka's hash of a group ID or a transactional ID.
-fn hash(key: &str) -> i32 {
+pub fn coordinator_hash(key: &str) -> i32 {
     let java = key.encode_utf16().fold(0i32, |sum, unit| sum.wrapping_mul(31).wrapping_add(unit.into()));
     java.checked_abs().unwrap_or(0)
 }

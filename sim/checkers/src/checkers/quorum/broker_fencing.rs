@@ -1,11 +1,14 @@
 //! Invariant I25: the active controller does not fence a broker whose process is running.
 //!
-//! A refused connection always means that no process is listening. Missed heartbeats may have other causes,
-//! except in calm scenarios, where the only faults are process exits and broken connections. A process that
-//! is shutting down may refuse connections before it exits, so a fencing is checked after a grace period.
+//! A refused connection always means that no process is listening. Missed heartbeats need a fault that can
+//! delay them during the session. A calm scenario has none, because its faults only end processes and reset
+//! connections. A process that is shutting down may refuse connections before it exits, so a fencing is
+//! checked after a grace period.
 
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
+use crate::checkers::support::conditions::MS;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::BrokerEpoch;
@@ -51,6 +54,12 @@ impl BrokerFencing {
     }
 }
 
+fn may_have_delayed_heartbeats(context: &Context) -> bool {
+    use FaultKind::{ClockDrift, DataLoss, Delay, DiskError, Network};
+    let session = context.conditions.config("broker.session.timeout.ms", 9_000) * MS;
+    context.conditions.faults.kinds_since(&[Delay, Network, DiskError, DataLoss, ClockDrift], context.now.saturating_sub(session))
+}
+
 impl Checker for BrokerFencing {
     fn name(&self) -> &'static str {
         "broker_fencing"
@@ -75,7 +84,7 @@ impl Checker for BrokerFencing {
             }
             Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
                 let is_conclusive =
-                    *sign == FencingReason::Refused || (self.calm && self.cut_off != Some(broker.0));
+                    *sign == FencingReason::Refused || ((self.calm || !may_have_delayed_heartbeats(context)) && self.cut_off != Some(broker.0));
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
                 report.evaluated_if(is_conclusive, NOT_RUNNING);
                 if is_conclusive && serves {

@@ -2,6 +2,7 @@
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::faults::FaultKind;
 use crate::history::Note;
 use model::{BrokerEpoch, BrokerId};
 use runtime::{Event, FencingReason};
@@ -35,7 +36,7 @@ fn fencing_live_broker_is_reported() {
         (false, FencingReason::Unanswered, &[]),
         (false, FencingReason::Silent, &[]),
     ] {
-        after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).later(5), sign))
+        after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).fault(FaultKind::Network).later(5), sign))
             .assert_violations(fires);
     }
 }
@@ -60,4 +61,10 @@ fn only_the_broker_with_a_cut_link_may_be_fenced() {
         let builder = serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut));
         after_grace_period(fenced(builder, FencingReason::Unanswered)).assert_violations(fires);
     }
+}
+
+#[test]
+fn missed_heartbeats_need_a_fault_that_can_delay_them() {
+    let builder = serves(HistoryBuilder::topic_in_scenario(true, false)).fault(FaultKind::ClockJump);
+    after_grace_period(fenced(builder, FencingReason::Silent)).assert_violations(&["broker_fencing"]);
 }

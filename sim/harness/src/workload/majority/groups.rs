@@ -11,6 +11,7 @@ use bytes::Bytes;
 use model::{PartitionIndex, PartitionKey, TopicId};
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
+use sim_checkers::checkers::audits::error_causes::coordinator_hash;
 use sim_checkers::checkers::{Attempt, Finding};
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -31,9 +32,7 @@ pub(super) fn names() -> impl Iterator<Item = String> {
 /// The partition of `__consumer_offsets` that stores a group; `None` if the topic is not fully described.
 fn partition_of(group: &str, topics: &Topics) -> Option<PartitionKey> {
     let topic = topics.all.iter().find(|topic| topic.name.as_deref() == Some(OFFSETS_TOPIC))?;
-    // Java's `String.hashCode`, as in Kafka.
-    let hash = group.bytes().fold(0i32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
-    let index = hash.checked_abs().unwrap_or(0).checked_rem(topic.partitions.len() as i32)?;
+let index = coordinator_hash(group).checked_rem(topic.partitions.len() as i32)?;
     topics.complete.then_some(PartitionKey { topic: TopicId(topic.topic_id), index: PartitionIndex(index) })
 }
 
