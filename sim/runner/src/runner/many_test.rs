@@ -124,9 +124,9 @@ fn time_limit_and_first_failure_end_only_their_own_scenario() {
 fn error_of_one_job_ends_all_jobs() {
     let workers = || {
         let mut passing = worker(|_| {});
-        only_fresh(Box::new(move |scenario, timeout| match scenario.seed {
+        only_fresh(Box::new(move |input, timeout| match input.empty_result().seed {
             3 => Err("cannot start a worker".into()),
-            _ => passing(scenario, timeout),
+            _ => passing(input, timeout),
         }))
     };
     let (failed, output) = run_suites(|plan| (plan.jobs, plan.seeds) = (2, 0..u64::MAX), workers);
