@@ -11,7 +11,8 @@ use std::process::Command;
 const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
 /// Further seeds of the swarm, so that every API, kind of client, fault and checker takes effect.
-const SWARM: [&str; 3] = ["swarm", "--seeds", "1..150"];
+const SWARM: [&str; 3] = ["swarm", "--seeds", "1..50"];
+const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..32"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
@@ -102,6 +103,7 @@ pub(super) fn simulation(_: &mut Checks) -> Outcome {
         |args: &[&[&str]]| simulate::call(&binary, args.concat().into_iter().map(String::from).collect());
     let results = |name| cargo::target_dir().join("simulate").join(name).display().to_string();
     let (all, swarm) = (results("ci-all.jsonl"), results("ci-swarm.jsonl"));
+    call(&[&CORES])?;
     call(&[&SIMULATION, &["--results", &all]])?;
     call(&[&SWARM, &["--results", &swarm]])?;
     call(&[&["merge", "--require-effects", &all, &swarm]])
