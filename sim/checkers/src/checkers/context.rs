@@ -29,6 +29,8 @@ pub struct Context {
     pub(super) moved: BTreeMap<String, u32>,
     /// Partitions of which some broker has removed or quarantined a replica.
     pub(super) left: BTreeSet<TopicPartition>,
+    /// For each partition: the highest offset at which a follower has begun again with an empty log.
+    started_over: BTreeMap<TopicPartition, Offset>,
     /// Topic names by ID.
     pub(super) names: BTreeMap<TopicId, String>,
     /// Number of power losses so far, over all brokers.
@@ -119,6 +121,19 @@ impl Context {
         match self.durable(&place.0) {
             true => self.unclean_eras.get(place).is_some_and(|latest| *latest > era),
             false => self.era(&place.0) > era,
+        }
+    }
+
+    /// Whether a replica may not know the producer of the batch at `offset`. Producer state is not replicated,
+    /// so a follower never learns of a batch that the leader deleted before the follower fetched it.
+    pub(super) fn replica_skipped(&self, place: &TopicPartition, offset: i64) -> bool {
+        self.started_over.get(place).is_some_and(|start| offset < start.0)
+    }
+
+    pub(super) fn track_truncation(&mut self, place: TopicPartition, end: Offset) {
+        if end <= self.may_begin_at(&place) {
+            let highest = self.started_over.entry(place).or_default();
+            *highest = end.max(*highest);
         }
     }
 

@@ -422,6 +422,11 @@ impl Checkers {
                     context.starts.on_recovered(place, *start);
                 }
             }
+            Seen::Event { event: Event::Truncated { partition, end }, .. } => {
+                if let Some(place) = place(&context.names, partition) {
+                    context.track_truncation(place, end.0);
+                }
+            }
             Seen::Event { event: Event::Left { partition }, .. } => {
                 context.left.extend(place(&context.names, partition));
             }

@@ -14,7 +14,8 @@ use model::TopicId;
 use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, VecDeque};
 
-const NO_UNKNOWN_ERROR: Rule = Rule::new("no_unknown_error", "No client gets UNKNOWN_SERVER_ERROR.");
+const NO_UNKNOWN_ERROR: Rule =
+    Rule::new("no_unknown_error", "No client gets UNKNOWN_SERVER_ERROR, except for a share-partition.");
 const STORAGE: Rule = Rule::new(
     "storage",
     "A broker reports a storage error or a corrupt log only after a fault of that disk, or while it \
@@ -42,7 +43,10 @@ const SEQUENCE_GATE_MS: u64 = 60_000;
 const NO_RESPONSE: &str = "request timed out";
 
 /// The faults that can make a leader, a coordinator or a replica unavailable.
-const OUTAGES: [FaultKind; 6] = { use FaultKind::*; [Process, Delay, Network, DiskError, DataLoss, ClockDrift] };
+const OUTAGES: [FaultKind; 6] = {
+    use FaultKind::*;
+    [Process, Delay, Network, DiskError, DataLoss, ClockDrift]
+};
 
 /// One error code of a response.
 #[derive(Clone, Debug)]
@@ -193,6 +197,13 @@ impl ClientError {
         };
         let leads = || self.partition(context).map(|(topic, index)| self.leads(topic, index, since, context));
         Some(match code {
+            // As in Kafka, this reports a share-partition without state. I92 requires its records later.
+            ErrorCode::UnknownServerError
+                if matches!(request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge)
+                    && self.response.partition.is_some() =>
+            {
+                return None;
+            }
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
             ErrorCode::KafkaStorageError => {
                 (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process]))
@@ -260,7 +271,9 @@ impl ClientError {
         let is_stable = |topic| partitions(topic) > 0 && !context.leader_changed(topic, None, time);
         let coordinates = |topic, keys: &[String]| {
             is_stable(topic)
-                && keys.iter().all(|key| self.leads(topic, coordinator_hash(key) % partitions(topic), time, context))
+                && keys
+                    .iter()
+                    .all(|key| self.leads(topic, coordinator_hash(key) % partitions(topic), time, context))
         };
         match api {
             ApiKey::FindCoordinator => [OFFSETS_TOPIC, STATE_TOPIC, SHARE_STATE_TOPIC]

@@ -2,7 +2,8 @@
 //!
 //! Non-idempotent producers never resend a value, and idempotent producers resend it with the same sequence
 //! number. So a value at two offsets is a duplicate created by a broker, or by a client with a sequence bug.
-//! Only an unclean election may bring back a copy that an earlier attempt left on another replica.
+//! An unclean election may bring back a copy that an earlier attempt left on another replica. A leader may
+//! also append a retry if the first copy was deleted before that broker had replicated it.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
@@ -12,8 +13,8 @@ use std::collections::BTreeMap;
 
 const ONE_OFFSET: Rule = Rule::new(
     "one_offset",
-    "A record is stored once, at the acknowledged offset. Only an unclean election of its partition may \
-     bring back a copy.",
+    "A record is stored once, at the acknowledged offset. A second copy needs an unclean election of its \
+     partition, or the deletion of the first before a replica had it.",
 );
 
 /// The partition's number, the offset, whether the value was first seen as acknowledged or as read, and the
@@ -76,12 +77,12 @@ impl AckedOffset {
             self.locations.insert(value, (partition, offset, source, era));
             return;
         };
-        let may_have_lost = |(place, number): (&TopicPartition, &usize)| {
-            *number == partition && context.may_have_lost(place, era_before.min(era))
+        let may_repeat = |(place, number): (&TopicPartition, &usize)| {
+            *number == partition
+                && (context.unclean.is_some() && context.may_have_lost(place, era_before.min(era))
+                    || context.replica_skipped(place, offset.min(offset_before)))
         };
-        if partition_before == partition
-            && context.unclean.is_some()
-            && self.partitions.iter().any(may_have_lost)
+        if partition_before == partition && offset != offset_before && self.partitions.iter().any(may_repeat)
         {
             return;
         }

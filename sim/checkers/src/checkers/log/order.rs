@@ -48,7 +48,12 @@ impl Checker for Order {
             return;
         };
         let era = context.era(topic);
-        let sends = self.sends.entry((first.client, (topic.clone(), *partition))).or_default();
+        let place = (topic.clone(), *partition);
+        let sends = self.sends.entry((first.client, place.clone())).or_default();
+        // A leader that has skipped this batch or a later one cannot recognize a retry.
+        if sends.range(first.counter..).any(|(_, sent)| context.replica_skipped(&place, sent.base)) {
+            return;
+        }
         let before = sends.range(..first.counter).next_back();
         let after = sends.range(first.counter + 1..).next();
         for (counter, sent, later) in before

@@ -57,7 +57,10 @@ impl BrokerFencing {
 fn may_have_delayed_heartbeats(context: &Context) -> bool {
     use FaultKind::{ClockDrift, DataLoss, Delay, DiskError, Network};
     let session = context.conditions.config("broker.session.timeout.ms", 9_000) * MS;
-    context.conditions.faults.kinds_since(&[Delay, Network, DiskError, DataLoss, ClockDrift], context.now.saturating_sub(session))
+    context
+        .conditions
+        .faults
+        .kinds_since(&[Delay, Network, DiskError, DataLoss, ClockDrift], context.now.saturating_sub(session))
 }
 
 impl Checker for BrokerFencing {
@@ -83,8 +86,9 @@ impl Checker for BrokerFencing {
                 self.fenced.remove(broker);
             }
             Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
-                let is_conclusive =
-                    *sign == FencingReason::Refused || ((self.calm || !may_have_delayed_heartbeats(context)) && self.cut_off != Some(broker.0));
+                let is_conclusive = *sign == FencingReason::Refused
+                    || ((self.calm || !may_have_delayed_heartbeats(context))
+                        && self.cut_off != Some(broker.0));
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
                 report.evaluated_if(is_conclusive, NOT_RUNNING);
                 if is_conclusive && serves {

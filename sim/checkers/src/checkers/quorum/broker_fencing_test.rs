@@ -1,8 +1,8 @@
 //! Tests that `broker_fencing` reports the fencing of a live broker, but not of a dead or stopping one.
 
 use crate::checkers::Seen;
-use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::support::faults::FaultKind;
+use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Note;
 use model::{BrokerEpoch, BrokerId};
 use runtime::{Event, FencingReason};
@@ -36,8 +36,11 @@ fn fencing_live_broker_is_reported() {
         (false, FencingReason::Unanswered, &[]),
         (false, FencingReason::Silent, &[]),
     ] {
-        after_grace_period(fenced(serves(HistoryBuilder::topic_in_scenario(true, calm)).fault(FaultKind::Network).later(5), sign))
-            .assert_violations(fires);
+        after_grace_period(fenced(
+            serves(HistoryBuilder::topic_in_scenario(true, calm)).fault(FaultKind::Network).later(5),
+            sign,
+        ))
+        .assert_violations(fires);
     }
 }
 

@@ -31,21 +31,30 @@ pub(super) async fn run(mut client: Client, number: u32) {
         client.next_operation().await;
         let Some(id) = init_producer_id(&mut client).await else { continue };
         let Some((mut session, topic)) = leader_session(&mut client, &name, 0).await else { continue };
-        match (client.stream.below(4), client.stream.pick(&written).cloned()) {
-            (0, Some((value, batch))) => _ = produce(&client, &mut session, (&topic, 0), value, batch).await,
+        let began = client.true_now();
+        let is_acknowledged = match (client.stream.below(4), client.stream.pick(&written).cloned()) {
+            (0, Some((value, batch))) => {
+                produce(&client, &mut session, (&topic, 0), value, batch).await.is_some()
+            }
             _ => {
                 value.counter += 1;
                 let age_ms = ages_ms[client.stream.index(ages_ms.len())];
                 let builder = BatchBuilder::produced().producer(ProducerId(id), 0, 0);
                 let batch = batch_of(builder, &topic, value, 0, client.runtime.wall_ms() - age_ms);
-                let (began, expired) = (client.true_now(), age_ms > expiration_ms);
-                if produce(&client, &mut session, (&topic, 0), value, batch.clone()).await.is_some() {
+                let expired = age_ms > expiration_ms;
+                let is_acknowledged =
+                    produce(&client, &mut session, (&topic, 0), value, batch.clone()).await.is_some();
+                if is_acknowledged {
                     client.observed(began, Observation::ProducerWrote { id, expired });
                     written.extend((!expired).then_some((value, batch)));
                 }
+                is_acknowledged
             }
+        };
+        // A follower also responds to DescribeProducers, and may lack the latest batches.
+        if is_acknowledged {
+            describe(&client, &mut session, &topic, began).await;
         }
-        describe(&client, &mut session, &topic).await;
     }
 }
 
@@ -59,10 +68,9 @@ pub(super) async fn init_producer_id(client: &mut Client) -> Option<i64> {
     Some(response.producer_id)
 }
 
-/// Reports the producers that the leader knows.
-async fn describe(client: &Client, session: &mut Session, topic: &Topic) -> Option<()> {
+/// Reports the producers known to a broker that was the leader after `began`.
+async fn describe(client: &Client, session: &mut Session, topic: &Topic, began: u64) -> Option<()> {
     let topics = vec![TopicRequest { name: topic.name.clone(), partition_indexes: vec![0] }];
-    let began = client.true_now();
     let response = call(client, session, 0, &DescribeProducersRequest { topics }).await?;
     let partition =
         response.topics.first()?.partitions.first().filter(|partition| partition.error_code == 0)?;
