@@ -124,8 +124,8 @@ impl Context {
         }
     }
 
-    /// Whether a replica may not know the producer of the batch at `offset`. Producer state is not replicated,
-    /// so a follower never learns of a batch that the leader deleted before the follower fetched it.
+    /// Whether a replica may not know the producer of the batch at `offset`. Producer state is not
+    /// replicated, so a follower never learns of a batch that the leader deleted before the fetch.
     pub(super) fn replica_skipped(&self, place: &TopicPartition, offset: i64) -> bool {
         self.started_over.get(place).is_some_and(|start| offset < start.0)
     }

@@ -156,7 +156,9 @@ impl LivenessPhase {
     fn connect_a_broker(&mut self, brokers: &[i32], voters: &[i32]) {
         let first = self.healthy(brokers).first().copied().filter(|id| !voters.contains(id));
         if let (Outage::Links(links), Some(broker)) = (&mut self.outage, first) {
-            links.retain(|link| !(link.brokers().any(|id| id == broker) && link.brokers().any(|id| voters.contains(&id))));
+            links.retain(|link| {
+                !(link.brokers().any(|id| id == broker) && link.brokers().any(|id| voters.contains(&id)))
+            });
         }
     }
 }
@@ -219,7 +221,7 @@ impl LivenessDistribution {
         let at_once = stream.chance(self.at_once_percent * PERCENT);
         let after_ms = if at_once { 0 } else { self.after_ms.sample(stream) };
         let mut phase = LivenessPhase { after_ms, faulty, controller, outage };
-phase.connect_a_broker(scenario.broker_ids(), voters);
+        phase.connect_a_broker(scenario.broker_ids(), voters);
         // Links that the table lists may not fit this seed's faulty brokers.
         (phase.validate(&scenario.topology).is_ok() && phase.leaves_a_broker(scenario)).then_some(phase)
     }

@@ -50,7 +50,11 @@ fn phase_that_harms_the_majority_is_rejected() {
 #[test]
 fn one_broker_reaches_all_dedicated_controllers() {
     let links = |pairs: &[(i32, i32)]| {
-        let link = |&(from, to)| BlockedLink { from: Endpoint::Broker(from), to: Endpoint::Broker(to), traffic: Traffic::All };
+        let link = |&(from, to)| BlockedLink {
+            from: Endpoint::Broker(from),
+            to: Endpoint::Broker(to),
+            traffic: Traffic::All,
+        };
         Outage::Links(pairs.iter().map(link).collect())
     };
     let all = [(5, 3), (3, 5), (5, 4), (6, 3)];

@@ -1,5 +1,5 @@
-//! Tests that `log_dir_failures` reports a log directory failure on a healthy disk, unless the cause is not the
-//! disk.
+//! Tests that `log_dir_failures` reports a log directory failure on a healthy disk, unless the cause is not
+//! the disk.
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::HistoryBuilder;

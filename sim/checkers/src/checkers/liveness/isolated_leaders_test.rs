@@ -1,4 +1,5 @@
-//! Tests that `isolated_leaders` reports a leader that goes on without a majority or without its healthy followers.
+//! Tests that `isolated_leaders` reports a leader that goes on without a majority or without its healthy
+//! followers.
 
 use super::IsolatedLeaders;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};

@@ -32,7 +32,7 @@ pub(super) fn names() -> impl Iterator<Item = String> {
 /// The partition of `__consumer_offsets` that stores a group; `None` if the topic is not fully described.
 fn partition_of(group: &str, topics: &Topics) -> Option<PartitionKey> {
     let topic = topics.all.iter().find(|topic| topic.name.as_deref() == Some(OFFSETS_TOPIC))?;
-let index = coordinator_hash(group).checked_rem(topic.partitions.len() as i32)?;
+    let index = coordinator_hash(group).checked_rem(topic.partitions.len() as i32)?;
     topics.complete.then_some(PartitionKey { topic: TopicId(topic.topic_id), index: PartitionIndex(index) })
 }
 
