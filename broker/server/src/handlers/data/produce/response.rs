@@ -26,7 +26,7 @@ pub(super) fn respond(
 ) -> ProduceResponse {
     let image = context.image();
     let mut hints = LeaderHints::new(&image, request_ctx.listener_name(context));
-    for ProduceSlot { topic, index, partition, result, schema_faults } in slots {
+    for ProduceSlot { topic, index, partition, result, schema_faults, .. } in slots {
         let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
         match result {
             Ok(AppendedBatch { base: None, .. }) => {
