@@ -7,7 +7,7 @@ mod names;
 mod responses;
 
 pub(crate) use counter::Counter;
-pub use names::{SUCCESS, TIMED, apis, event_kinds, rules};
+pub use names::{SUCCESS, TIMED, apis, client_kinds, event_kinds, fault_kinds, rules};
 
 use serde::{Deserialize, Serialize};
 use sim_scenario::scenario::variation::Observed;

@@ -22,6 +22,36 @@ pub fn event_kinds() -> Vec<String> {
     EventKind::ALL.iter().map(variant).collect()
 }
 
+/// The kinds of clients. Their enums are released, so they get no further variants.
+pub fn client_kinds() -> Vec<String> {
+    let plain = "administrators consumer creator deleter hostile lister member mover overseer probe producer \
+                 reader renewer repeater staller straggler tuner witness writer";
+    let auditors = "compaction consumer_member elections fetch_sessions groups lookups mixed_member \
+                    offset_expiry producer_expiry quotas rebalances recreation registry rejections \
+                    restricted_user security_admin share_member share_transactions streams_member topics \
+                    transactions voter_changes";
+    let transactional = "consumer deleter library_consumer plain_producer producer reassigner upgrader";
+    prefixed(&[("", plain), ("auditor.", auditors), ("transactional.", transactional)])
+}
+
+/// The kinds of faults. `link` stands for the links to all machines or only to the other nodes.
+pub fn fault_kinds() -> Vec<String> {
+    prefixed(&[
+        ("", "kill partition pause power_loss stop wipe"),
+        ("clock.", "drift jump"),
+        ("disk.", "full hung_sync hung_write lies read_errors rots slow sync_errors write_errors"),
+        ("fail.", "name read sync write"),
+        ("link.", "breaks cut cut_inbound cut_outbound delay delay_responses forget loss reset"),
+    ])
+}
+
+fn prefixed(lists: &[(&str, &str)]) -> Vec<String> {
+    lists
+        .iter()
+        .flat_map(|(prefix, names)| names.split(' ').map(move |name| format!("{prefix}{name}")))
+        .collect()
+}
+
 /// The rules of all checkers.
 pub fn rules() -> Vec<String> {
     let expected = Expected { budget: Usage::default(), voters: 1, calm: true, sound: true };

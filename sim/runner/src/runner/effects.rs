@@ -96,7 +96,7 @@ impl Effects {
         }
     }
 
-    fn required(&self) -> [Unreached; 6] {
+    fn required(&self) -> [Unreached; 8] {
         let kinds = |category| self.counts.of(category).map(|(name, _)| first_part(name).to_owned());
         let always_fails = |api: &String| {
             let responses = |name: &str| self.counts.sum(Category::Responses, name);
@@ -110,7 +110,13 @@ impl Effects {
             .filter(|(name, errors)| *errors >= ERRORS_MIN && should_succeed(name));
         let failing = failing.map(|(name, _)| name.to_owned());
         let checkers = counts::rules().into_iter().map(|rule| first_part(&rule).to_owned());
+        let mut undrawn = self.unreached("faults never drawn", counts::fault_kinds(), Category::FaultsDrawn);
+        undrawn
+            .names
+            .retain(|name| self.counts.sum(Category::FaultsDrawn, &name.replace("link.", "peers.")) == 0);
         [
+            undrawn,
+            self.unreached("clients never drawn", counts::client_kinds(), Category::Clients),
             self.unreached("APIs without a response", counts::apis(), Category::Responses),
             Unreached {
                 title: "APIs that always failed",

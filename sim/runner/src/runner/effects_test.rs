@@ -3,13 +3,23 @@
 use super::*;
 use crate::runner::one::SeedResult;
 
-/// A swarm seed in which all APIs and checkers but `missing` take effect, with further counts.
+/// A swarm seed in which all APIs, clients, faults and checkers but `missing` take effect, with further counts.
 fn effects(missing: &str, further: &[(Category, &str, u64)]) -> Effects {
     let mut run = CountedResult::from(SeedResult::empty(SWARM.into(), 0));
     run.features.push("base".into());
     let responses = counts::apis().into_iter().map(|api| (Category::Responses, format!("{api}/{SUCCESS}")));
     for (category, name) in responses.chain(counts::rules().into_iter().map(|rule| (Category::Rules, rule))) {
         run.counts.add(category, &name, u64::from(first_part(&name) != missing));
+    }
+    for (kinds, drawn, effective, suffix) in [
+        (counts::client_kinds(), Category::Clients, Category::ClientSuccesses, ""),
+        (counts::fault_kinds(), Category::FaultsDrawn, Category::FaultsFired, "/time"),
+    ] {
+        for kind in kinds.iter().filter(|kind| *kind != missing) {
+            for category in [drawn, effective] {
+                run.counts.add(category, &format!("{kind}{suffix}"), 1);
+            }
+        }
     }
     further.iter().for_each(|(category, name, count)| run.counts.add(*category, name, *count));
     let mut effects = Effects::default();
@@ -24,13 +34,15 @@ fn anything_without_an_effect_is_an_error() {
     for (missing, further, expected) in [
         ("Fetch", None, "APIs without a response: Fetch"),
         ("Vote", Some((Category::Responses, "Vote/InvalidRequest", 1)), "APIs that always failed: Vote"),
-        ("", Some((Category::Clients, "lister", 1)), "clients without an effect: lister"),
+        ("lister", None, "clients never drawn: lister"),
+        ("wipe", None, "faults never drawn: wipe"),
+        ("lister", Some((Category::Clients, "lister", 1)), "clients without an effect: lister"),
         (
             "",
             Some((Category::ClientErrors, "a/Vote", ERRORS_MIN)),
             "client requests that always failed: a/Vote",
         ),
-        ("", Some((Category::FaultsDrawn, "kill/voted", 1)), "faults that never fired: kill"),
+        ("kill", Some((Category::FaultsDrawn, "kill/voted", 1)), "faults that never fired: kill"),
         (&checker, None, &format!("checkers that evaluated no rule: {checker}")),
     ] {
         let error = effects(missing, further.as_slice()).require_all().unwrap_err();
@@ -50,7 +62,7 @@ fn summary_has_the_rates_of_features_and_faults() {
     for expected in [
         "features, in percent of 1 swarm seeds: base 100.0",
         "features never selected: wipe",
-        "faults fired: all 3 of 4 (75.0 %), with an event trigger 1 of 2 (50.0 %), swarm 3 of 4 (75.0 %)",
+        "faults fired: all 33 of 34 (97.1 %), with an event trigger 1 of 2 (50.0 %), swarm 33 of 34 (97.1 %)",
     ] {
         assert!(lines.iter().any(|line| line == expected), "{lines:?}");
     }
