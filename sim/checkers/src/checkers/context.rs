@@ -29,8 +29,10 @@ pub struct Context {
     pub(super) moved: BTreeMap<String, u32>,
     /// Partitions of which some broker has removed or quarantined a replica.
     pub(super) left: BTreeSet<TopicPartition>,
-    /// For each partition: the highest offset at which a follower has begun again with an empty log.
-    started_over: BTreeMap<TopicPartition, Offset>,
+    /// The offset at which each follower has last begun again with an empty log.
+    started_over: BTreeMap<(i32, PartitionKey), Offset>,
+    /// For each partition: the highest of those offsets among the followers that then became its leader.
+    skipped_by_leader: BTreeMap<TopicPartition, Offset>,
     /// Topic names by ID.
     pub(super) names: BTreeMap<TopicId, String>,
     /// Number of power losses so far, over all brokers.
@@ -124,16 +126,27 @@ impl Context {
         }
     }
 
-    /// Whether a replica may not know the producer of the batch at `offset`. Producer state is not
+    /// Whether a leader may not have known the producer of the batch at `offset`. Producer state is not
     /// replicated, so a follower never learns of a batch that the leader deleted before the fetch.
-    pub(super) fn replica_skipped(&self, place: &TopicPartition, offset: i64) -> bool {
-        self.started_over.get(place).is_some_and(|start| offset < start.0)
+    pub(super) fn leader_skipped(&self, place: &TopicPartition, offset: i64) -> bool {
+        self.skipped_by_leader.get(place).is_some_and(|start| offset < start.0)
     }
 
-    pub(super) fn track_truncation(&mut self, place: TopicPartition, end: Offset) {
-        if end <= self.may_begin_at(&place) {
-            let highest = self.started_over.entry(place).or_default();
-            *highest = end.max(*highest);
+    pub(super) fn track_skipped_batches(&mut self, broker: i32, event: &Event) {
+        match *event {
+            Event::Truncated { partition, end } if Some(end.0) <= self.may_begin(partition) => {
+                self.started_over.insert((broker, partition), end.0);
+            }
+            Event::BecameLeader { partition, .. } => {
+                if let Some(start) = self.started_over.remove(&(broker, partition))
+                    && let Some(topic) = self.topic(partition)
+                {
+                    let place = (topic.to_owned(), partition.index.0);
+                    let highest = self.skipped_by_leader.entry(place).or_default();
+                    *highest = start.max(*highest);
+                }
+            }
+            _ => {}
         }
     }
 

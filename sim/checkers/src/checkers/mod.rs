@@ -389,6 +389,7 @@ impl Checkers {
         let context = &mut self.context;
         if let Seen::Event { broker, event } = seen {
             context.track_unclean_elections(*broker, event);
+            context.track_skipped_batches(*broker, event);
         }
         if let Some((_, _, observed)) = transactions::observed(seen) {
             context.transactions.observe(now, observed, &context.starts);
@@ -420,11 +421,6 @@ impl Checkers {
             Seen::Event { event: Event::Recovered { partition, start, .. }, .. } => {
                 if let Some(place) = place(&context.names, partition) {
                     context.starts.on_recovered(place, *start);
-                }
-            }
-            Seen::Event { event: Event::Truncated { partition, end }, .. } => {
-                if let Some(place) = place(&context.names, partition) {
-                    context.track_truncation(place, end.0);
                 }
             }
             Seen::Event { event: Event::Left { partition }, .. } => {

@@ -9,13 +9,15 @@ use crate::checkers::support::conditions::{MS, SLACK_MS};
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use crate::checkers::transactions::STATE_TOPIC;
-use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen};
+use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen, TopicPartition, share};
 use model::TopicId;
 use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, VecDeque};
 
-const NO_UNKNOWN_ERROR: Rule =
-    Rule::new("no_unknown_error", "No client gets UNKNOWN_SERVER_ERROR, except for a share-partition.");
+const NO_UNKNOWN_ERROR: Rule = Rule::new(
+    "no_unknown_error",
+    "No client gets UNKNOWN_SERVER_ERROR, unless a share-partition has no state yet.",
+);
 const STORAGE: Rule = Rule::new(
     "storage",
     "A broker reports a storage error or a corrupt log only after a fault of that disk, or while it \
@@ -94,6 +96,19 @@ pub(crate) struct ErrorCauses {
     unchecked: VecDeque<ClientError>,
     /// The start of each open operation.
     invoked: BTreeMap<u64, u64>,
+    /// The first delivery from each share-partition since the harness last began to replace their states.
+    delivered: BTreeMap<TopicPartition, u64>,
+}
+
+impl ErrorCauses {
+    /// Whether the error may report a share-partition without state, for which Kafka has no other code.
+    fn may_lack_share_state(&self, error: &ClientError, context: &Context) -> bool {
+        error.response.code == ErrorCode::UnknownServerError
+            && matches!(error.response.request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge)
+            && error.partition(context).is_some_and(|(topic, index)| {
+                self.delivered.get(&(topic.to_owned(), index)).is_none_or(|at| error.sent < *at)
+            })
+    }
 }
 
 struct ClientError {
@@ -120,7 +135,9 @@ impl Checker for ErrorCauses {
         while let Some(error) =
             self.unchecked.front().filter(|it| it.responded + CHECKED_AFTER <= context.now)
         {
-            error.check(context, report);
+            if !self.may_lack_share_state(error, context) {
+                error.check(context, report);
+            }
             self.unchecked.pop_front();
         }
         match seen {
@@ -133,6 +150,13 @@ impl Checker for ErrorCauses {
                     response,
                 });
             }
+            Seen::Audited(Audited { what: Observation::Share(observed), .. }) => match observed {
+                share::Observed::Delivered(_, partition, records) if !records.is_empty() => {
+                    self.delivered.entry(partition.clone()).or_insert(context.now);
+                }
+                share::Observed::Reset(..) => self.delivered.clear(),
+                _ => {}
+            },
             Seen::Invoked(operation) => _ = self.invoked.insert(operation.id, context.now),
             Seen::Done(operation, outcome) => {
                 if let (Some(sent), Outcome::Info(NO_RESPONSE)) =
@@ -197,13 +221,6 @@ impl ClientError {
         };
         let leads = || self.partition(context).map(|(topic, index)| self.leads(topic, index, since, context));
         Some(match code {
-            // As in Kafka, this reports a share-partition without state. I92 requires its records later.
-            ErrorCode::UnknownServerError
-                if matches!(request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge)
-                    && self.response.partition.is_some() =>
-            {
-                return None;
-            }
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
             ErrorCode::KafkaStorageError => {
                 (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process]))

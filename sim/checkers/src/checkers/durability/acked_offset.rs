@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const ONE_OFFSET: Rule = Rule::new(
     "one_offset",
     "A record is stored once, at the acknowledged offset. A second copy needs an unclean election of its \
-     partition, or the deletion of the first before a replica had it.",
+     partition, or the deletion of the first before the leader had it.",
 );
 
 /// The partition's number, the offset, whether the value was first seen as acknowledged or as read, and the
@@ -80,7 +80,7 @@ impl AckedOffset {
         let may_repeat = |(place, number): (&TopicPartition, &usize)| {
             *number == partition
                 && (context.unclean.is_some() && context.may_have_lost(place, era_before.min(era))
-                    || context.replica_skipped(place, offset.min(offset_before)))
+                    || context.leader_skipped(place, offset.min(offset_before)))
         };
         if partition_before == partition && offset != offset_before && self.partitions.iter().any(may_repeat)
         {

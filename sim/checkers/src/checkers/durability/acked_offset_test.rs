@@ -60,7 +60,7 @@ fn unclean_election_exempts_only_its_own_partition() {
 }
 
 #[test]
-fn retry_of_a_deleted_record_is_appended_only_if_a_replica_skipped_it() {
+fn retry_of_a_deleted_record_is_appended_only_if_a_leader_skipped_it() {
     use crate::history::{Call, Reply, Step};
     let partition = PartitionKey { topic: TOPIC, index: PartitionIndex(0) };
     for (truncated_to, expected) in [(5, &[][..]), (2, &["acked_offset"]), (6, &["acked_offset"])] {
@@ -70,6 +70,7 @@ fn retry_of_a_deleted_record_is_appended_only_if_a_replica_skipped_it() {
             .acked(1, &[1], 2)
             .done("d1", delete, Step::Ok { reply: Reply::Offset { offset: 5 } })
             .event(Event::Truncated { partition, end: model::LogEnd(model::Offset(truncated_to)) })
+            .event(Event::BecameLeader { partition, epoch: LeaderEpoch(1) })
             .acked(1, &[1], 9)
             .assert_violations(expected);
     }

@@ -53,7 +53,7 @@ impl Checker for Sequences {
             let mut latest: BTreeMap<ProducerId, Sequenced> = BTreeMap::new();
             let place = context.topic(*key).map(|topic| (topic.to_owned(), key.index.0));
             let was_skipped = |batch: &Sequenced| {
-                place.as_ref().is_some_and(|place| context.replica_skipped(place, batch.base.0))
+                place.as_ref().is_some_and(|place| context.leader_skipped(place, batch.base.0))
             };
             for batch in &log.sequenced {
                 let before = latest.insert(batch.producer, *batch).filter(|it| !was_skipped(it));

@@ -32,6 +32,8 @@ pub enum FaultKind {
     ClockDrift,
     /// Stalled or hostile clients may exhaust the memory pools.
     Overload,
+    /// A quota delays the requests of clients.
+    Throttle,
 }
 
 /// The faults so far, in the order of their starts.
@@ -108,7 +110,7 @@ impl Faults {
         match self.0.iter_mut().rfind(|it| it.name == THROTTLING).filter(|last| last.end() >= now) {
             Some(last) => last.end = last.end.max(end),
             None => {
-                let (name, kind) = (THROTTLING.to_owned(), FaultKind::Delay);
+                let (name, kind) = (THROTTLING.to_owned(), FaultKind::Throttle);
                 self.0.push(Effect { name, kind, broker: None, start: now, recovery_ms: SLACK_MS, end });
             }
         }

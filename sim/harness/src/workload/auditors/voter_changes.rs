@@ -67,6 +67,8 @@ pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Re
         client.rest_ms(RETRY_MS).await;
         let began = client.true_now();
         let Some((mut session, quorum)) = describe(&mut client).await else { continue };
+        // A removal that returned an error may have left one voter, which cannot be removed.
+        must_add |= must_remove && quorum.voters.len() == 1;
         let is_lost = |voter: &Replica| client.context.wiped.contains(&voter.0);
         let lost = quorum.lagging.iter().copied().find(is_lost).filter(|_| makes_changes);
         let (adds, choices) = match lost {
