@@ -3,7 +3,7 @@
 use super::*;
 use crate::runner::one::SeedResult;
 
-/// A swarm seed in which all APIs, clients, faults and checkers but `missing` take effect, with further counts.
+/// A swarm seed in which everything but `missing` takes effect, with further counts.
 fn effects(missing: &str, further: &[(Category, &str, u64)]) -> Effects {
     let mut run = CountedResult::from(SeedResult::empty(SWARM.into(), 0));
     run.features.push("base".into());
