@@ -140,7 +140,7 @@ pub(crate) fn change(
             isr.extend(partition.isr.iter().filter(|id| assignment.replicas.contains(id)));
         }
         // A cancelled reassignment can remove the whole ISR, if the remaining ELR has enough copies.
-        if isr.is_empty() {
+        if isr.is_empty() && !partition.isr.is_empty() {
             isr.clone_from(&elr);
         }
         elr.clear();
