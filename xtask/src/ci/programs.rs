@@ -10,8 +10,9 @@ use std::process::Command;
 /// match. Use `cargo xtask simulate` to search for bugs.
 const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
-/// Further seeds of the swarm, so that every API, kind of client, fault and checker takes effect.
-const SWARM: [&str; 3] = ["swarm", "--seeds", "1..50"];
+/// Further seeds, so that every API, kind of client, fault and checker takes effect.
+const FURTHER_SEEDS: [(&str, &str); 3] =
+    [("swarm", "1..50"), ("corrupt_journal_frame", "1..5"), ("live_brokers_are_not_fenced", "1..5")];
 const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..32"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
@@ -101,12 +102,15 @@ pub(super) fn simulation(_: &mut Checks) -> Outcome {
     let binary = builds::directory().join("tidemark-sim");
     let call =
         |args: &[&[&str]]| simulate::call(&binary, args.concat().into_iter().map(String::from).collect());
-    let results = |name| cargo::target_dir().join("simulate").join(name).display().to_string();
-    let (all, swarm) = (results("ci-all.jsonl"), results("ci-swarm.jsonl"));
+    let file = |name| cargo::target_dir().join(format!("simulate/ci-{name}.jsonl")).display().to_string();
     call(&[&CORES])?;
-    call(&[&SIMULATION, &["--results", &all]])?;
-    call(&[&SWARM, &["--results", &swarm]])?;
-    call(&[&["merge", "--require-effects", &all, &swarm]])
+    let mut files = vec![file("all")];
+    call(&[&SIMULATION, &["--results", &files[0]]])?;
+    for (name, seeds) in FURTHER_SEEDS {
+        call(&[&[name, "--seeds", seeds, "--results", &file(name)]])?;
+        files.push(file(name));
+    }
+    call(&[&["merge", "--require-effects"], &Vec::from_iter(files.iter().map(String::as_str))])
 }
 
 /// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.
