@@ -31,7 +31,7 @@ const LEADER: Rule = Rule::new(
 const COORDINATOR: Rule =
     Rule::new("coordinator", "A coordinator is unavailable only around its election or a fault.");
 const REPLICAS: Rule =
-    Rule::new("replicas", "Too few replicas are in sync only after a fault or a reassignment.");
+    Rule::new("replicas", "Too few replicas are in sync only after a start, a fault or a reassignment.");
 const TIMEOUT: Rule = Rule::new(
     "timeout",
     "A request with a timeout of 3 s or more times out only with a fault or a leader change.",
@@ -253,13 +253,24 @@ impl ClientError {
             ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => {
                 // Produce also reports the retriable errors of a transaction's verification this way.
                 let is_verified = !request.transactional_ids.is_empty();
-                (REPLICAS, has_fault || is_verified || context.moved(self.partition(context)?.0))
+                // A new partition's ISR lacks the brokers that are still starting.
+                let is_starting = self.sent < conditions.brokers_joined_at + SLACK_MS * MS;
+                (
+                    REPLICAS,
+                    has_fault || is_starting || is_verified || context.moved(self.partition(context)?.0),
+                )
             }
             ErrorCode::RequestTimedOut | ErrorCode::NetworkException => {
                 let took_ms = (self.responded - self.sent) / MS;
                 let is_short =
                     request.timeout_ms.is_some_and(|ms| ms < SLACK_MS as i64 && ms <= took_ms as i64 + 1);
-                (TIMEOUT, is_short || may_be_slow(since, context))
+                // As in Kafka, the leader also rejects a voter change this way while another one is pending.
+                let is_rejected = took_ms < SLACK_MS
+                    && matches!(
+                        request.api,
+                        ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter | ApiKey::UpdateRaftVoter
+                    );
+                (TIMEOUT, is_short || is_rejected || may_be_slow(since, context))
             }
             _ => return None,
         })

@@ -59,3 +59,15 @@ fn timeout_or_short_isr_needs_a_fault() {
             .assert_violations(expected);
     }
 }
+
+#[test]
+fn voter_change_may_be_rejected_at_once_but_not_time_out() {
+    for (took_ms, expected) in [(1, &[][..]), (5_000, &["error_causes"])] {
+        let request = RequestFields::of(ApiKey::AddRaftVoter);
+        let error = ErrorResponse { broker: 1, request, code: ErrorCode::RequestTimedOut, partition: None };
+        stable()
+            .audited(took_ms, Observation::Error(error))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(expected);
+    }
+}

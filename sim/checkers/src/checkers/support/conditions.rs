@@ -36,6 +36,8 @@ pub struct Conditions {
     pub broker_epochs: BTreeMap<i32, i64>,
     /// The nodes that have served clients. A node that is only a controller does not report its start.
     brokers: BTreeSet<i32>,
+    /// When the last of them first did so.
+    pub(crate) brokers_joined_at: u64,
     /// The time of the last leader change of any partition.
     leader_changed_at: u64,
 }
@@ -78,7 +80,9 @@ impl Conditions {
             }
             Seen::Event { broker, event: Event::Started { epoch, .. } } => {
                 self.broker_epochs.insert(*broker, epoch.0);
-                self.brokers.insert(*broker);
+                if self.brokers.insert(*broker) {
+                    self.brokers_joined_at = now;
+                }
                 self.faults.heal(&down(broker), now);
             }
             Seen::Event {
