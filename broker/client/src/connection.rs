@@ -35,7 +35,7 @@ const IN_FLIGHT_MAX: usize = 256;
 /// A connection to a broker. Dropping it closes the socket and fails pending calls with [`Ending::Here`].
 pub struct Connection<R: Runtime> {
     runtime: R,
-    client_id: String,
+    client_id: Option<String>,
     next_correlation_id: i32,
     outbox: mpsc::Sender<Outgoing>,
     /// The queue of expected responses. The reader closes it when the connection ends.
@@ -74,13 +74,27 @@ impl<R: Runtime> Connection<R> {
         client_id: &str,
         deadline: Instant,
     ) -> Result<Connection<R>, ConnectError> {
-        let stream = tokio::select! {
+        let stream = Self::connect(runtime, addr, deadline).await?;
+        Ok(Connection::start_plaintext(runtime, client_id, stream))
+    }
+
+    /// Opens only the TCP stream.
+    #[doc(hidden)]
+    pub async fn connect(
+        runtime: &R,
+        addr: SocketAddr,
+        deadline: Instant,
+    ) -> Result<R::Stream, ConnectError> {
+        tokio::select! {
             biased;
-            stream = runtime.connect(addr) => stream.map_err(|e| ConnectError::Failed(e.kind()))?,
-            () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut),
-        };
+            stream = runtime.connect(addr) => stream.map_err(|e| ConnectError::Failed(e.kind())),
+            () = runtime.sleep_until(deadline) => Err(ConnectError::TimedOut),
+        }
+    }
+
+    fn start_plaintext(runtime: &R, client_id: &str, stream: R::Stream) -> Connection<R> {
         let (reader, writer) = stream.into_split();
-        Ok(Connection::start(runtime, client_id, reader, |outgoing, expect| write(writer, outgoing, expect)))
+        Connection::start(runtime, client_id, reader, |outgoing, expect| write(writer, outgoing, expect))
     }
 
     /// Starts the two tasks. `writer` returns the future of the one that writes.
@@ -94,7 +108,7 @@ impl<R: Runtime> Connection<R> {
         let (expect, expected) = mpsc::channel(IN_FLIGHT_MAX);
         Connection {
             runtime: runtime.clone(),
-            client_id: client_id.to_string(),
+            client_id: Some(client_id.to_string()),
             next_correlation_id: 0,
             outbox,
             expect: expect.clone(),
@@ -102,6 +116,12 @@ impl<R: Runtime> Connection<R> {
             reader: runtime.spawn("client-reader", read(reader, expected)),
             is_secured: false,
         }
+    }
+
+    /// Sets the client ID of later requests, which the protocol allows to be null.
+    #[doc(hidden)]
+    pub fn set_client_id(&mut self, client_id: Option<&str>) {
+        self.client_id = client_id.map(String::from);
     }
 
     /// Whether the connection is still open, as far as this side knows.
@@ -163,7 +183,7 @@ impl<R: Runtime> Connection<R> {
     ) -> Result<Outgoing, CallError> {
         let correlation_id = self.next_correlation_id;
         self.next_correlation_id = correlation_id.wrapping_add(1);
-        let frame = Frame::request(correlation_id, Some(&self.client_id), version, request)
+        let frame = Frame::request(correlation_id, self.client_id.as_deref(), version, request)
             .map_err(CallError::Encode)?;
         let expected = response.map(|response| Expected { correlation_id, response });
         Ok(Outgoing { frame, expected })

@@ -147,7 +147,7 @@ fn rejection_reason(image: &ClusterImage, update: &FeatureUpdate, settings: &Set
 }
 
 /// The records for enabling the ELR. Offline brokers leave the ISR, and the ISR of a leaderless partition
-/// becomes its ELR.
+/// joins its ELR.
 fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     if !image.overrides(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
@@ -179,7 +179,7 @@ fn isr_to_eligible(image: &ClusterImage, settings: &Settings) -> Vec<MetadataRec
                 Some(_) => change(key, &online, &[], &[]),
                 // Record a last known leader, so that it can lead as a last resort even if it returns with
                 // data loss.
-                None => change(key, &online, &offline, &offline[..1]),
+                None => change(key, &online, &[&offline[..], &partition.elr].concat(), &offline[..1]),
             };
             records.push(change.into());
         }

@@ -174,6 +174,21 @@ fn enabling_elr_moves_last_isr_member_to_elr() {
 }
 
 #[test]
+fn enabling_elr_keeps_the_elr_of_a_leaderless_partition() {
+    let mut fixture = fixture();
+    fixture.fence(1);
+    disable_elr(&mut fixture);
+    // An ISR stays without a leader if a failover interrupts the controlled shutdown of its last member.
+    let topic_id = fixture.image().topic_named("t").unwrap().id.0;
+    let record = PartitionChangeRecord { topic_id, partition_id: 0, leader: -1, ..Default::default() };
+    fixture.append(Decision::atomic(vec![record.into()], ()));
+    assert_eq!(state(&fixture), (None, vec![2], vec![1]));
+    enable_elr(&mut fixture);
+    fixture.unfence(1);
+    assert_eq!(state(&fixture), (Some(1), vec![1], vec![2]));
+}
+
+#[test]
 fn broker_that_lost_records_leaves_an_elr_that_outlives_the_feature() {
     let mut fixture = fixture();
     fixture.fence(1);

@@ -49,17 +49,23 @@ impl Groups {
     pub fn durable_states<'a>(&'a self, loaded: &'a Groups) -> [impl Debug + PartialEq + 'a; 2] {
         let is_rebalancing =
             |id: &str| self.by_id.get(id).is_some_and(|it| !matches!(it.state, State::Empty | State::Stable));
-        [self, loaded].map(|groups| {
+        // A static member that misses a rebalance can keep a stable group above `group.max.size`, as in
+        // Kafka. The next coordinator must rebalance that group.
+        [(self, self.settings.size_max), (loaded, usize::MAX)].map(|(groups, stable_size_max)| {
             let written = groups.by_id.iter().filter(|(_, group)| !group.has_no_records());
-            written.map(|(id, group)| (id, group.durable(is_rebalancing(id)))).collect::<BTreeMap<_, _>>()
+            written
+                .map(|(id, group)| (id, group.durable(is_rebalancing(id), stable_size_max)))
+                .collect::<BTreeMap<_, _>>()
         })
     }
 }
 
 impl Group {
-    fn durable(&self, is_rebalancing: bool) -> DurableGroup<'_> {
+    fn durable(&self, is_rebalancing: bool, stable_size_max: usize) -> DurableGroup<'_> {
         let kind = match &self.kind {
-            GroupKind::Classic => DurableKind::Classic((!is_rebalancing).then(|| self.durable_generation())),
+            GroupKind::Classic => {
+                DurableKind::Classic((!is_rebalancing).then(|| self.durable_generation(stable_size_max)))
+            }
             GroupKind::Consumer(group) => DurableKind::Consumer(group.durable()),
             GroupKind::Share(group) => DurableKind::Share(group.durable()),
             GroupKind::Streams(group) => DurableKind::Streams(group.durable()),
@@ -67,7 +73,7 @@ impl Group {
         DurableGroup { persisted: &self.persisted, kind }
     }
 
-    fn durable_generation(&self) -> Generation<'_> {
+    fn durable_generation(&self, stable_size_max: usize) -> Generation<'_> {
         let protocol = self.protocol.as_deref();
         let members = self.members.iter().map(|(id, member)| {
             let parameters = &member.parameters;
@@ -86,7 +92,7 @@ impl Group {
         });
         Generation {
             id: self.generation,
-            is_stable: matches!(self.state, State::Stable),
+            is_stable: matches!(self.state, State::Stable) && self.members.len() <= stable_size_max,
             protocol_type: &self.protocol_type,
             protocol,
             leader: self.leader.as_deref(),

@@ -285,16 +285,7 @@ impl<D: Disk> Log<D> {
     /// continues.
     async fn spill_indexes(&mut self) -> Result<(), DiskError> {
         let new = self.active.indexes.offsets.persisted() == 0;
-        for outcome in [
-            self.active.indexes.offsets.write_out(&self.disk, &self.dir, false).await,
-            self.active.indexes.times.write_out(&self.disk, &self.dir, false).await,
-        ] {
-            match outcome {
-                Ok(_) => {}
-                Err(error) if error.kind == DiskErrorKind::NoSpace => {}
-                Err(error) => return Err(error),
-            }
-        }
+        self.active.indexes.spill(&self.disk, &self.dir).await?;
         if new {
             self.durability.file_created();
         }

@@ -95,6 +95,19 @@ impl Indexes {
         self.offsets.entries() >= max_bytes / 8 || self.times.entries() + 1 >= max_bytes / 12
     }
 
+    /// Writes out the entries that are in memory, unless the disk is full. The offset index is never written
+    /// without the time index: [`ActiveSegment::load`] reads no timestamp before the last offset entry.
+    pub(crate) async fn spill<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<(), DiskError> {
+        let written = async {
+            self.times.write_out(disk, dir, false).await?;
+            self.offsets.write_out(disk, dir, false).await
+        };
+        match written.await {
+            Err(error) if error.kind != DiskErrorKind::NoSpace => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     /// Completes the indexes and writes them out. Returns their files, for an fsync.
     pub(crate) async fn seal<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<[D::File; 2], DiskError> {
         self.complete();

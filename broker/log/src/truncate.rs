@@ -123,15 +123,9 @@ impl<D: Disk> Log<D> {
             }
             self.disk.sync_dir(&self.dir).await?;
         } else {
-            let ActiveSegment { ref mut indexes, .. } = self.active;
             // The code below searches the index files, so write the entries out. On a full disk they are
             // rebuilt from the batches.
-            for outcome in [
-                indexes.offsets.write_out(&self.disk, &self.dir, false).await,
-                indexes.times.write_out(&self.disk, &self.dir, false).await,
-            ] {
-                outcome.map(drop).or_else(ignore_no_space)?;
-            }
+            self.active.indexes.spill(&self.disk, &self.dir).await?;
             self.durability.file_created();
         }
         // A sealed segment may have been written by an earlier process.
@@ -189,10 +183,6 @@ fn replay_failed(error: ReplayError) -> TruncateError {
             TruncateError::Corrupt { path, position, flaw: Some(flaw) }
         }
     }
-}
-
-fn ignore_no_space(error: DiskError) -> Result<(), DiskError> {
-    if error.kind == DiskErrorKind::NoSpace { Ok(()) } else { Err(error) }
 }
 
 fn as_disk_error(error: &TruncateError) -> DiskError {

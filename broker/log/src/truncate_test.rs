@@ -38,3 +38,22 @@ fn predicted_end_matches_end_after_truncation() {
         }
     }
 }
+
+/// The disk may have space for only one of the two indexes.
+#[test]
+fn truncation_on_a_full_disk_keeps_the_max_timestamp() {
+    for space in 0..48 {
+        let disk = MemoryDisk::default();
+        let mut log =
+            open(&disk, &LogConfig { index_interval_bytes: 0, ..LogConfig::default() }, Offset::ZERO);
+        let mut builder = BatchBuilder::new(Offset::ZERO, LeaderEpoch(0));
+        builder.push(Timestamp(9), None, Some(b"x"));
+        let bytes = builder.build();
+        let latest = AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes);
+        finish(log.append(&[latest, batch(1), batch(4), batch(7)])).expect("appends");
+        disk.set_space(Some(space));
+        finish(log.truncate(Offset(7))).expect("truncates");
+        let highest = log.active.indexes.highest.map(|entry| entry.timestamp);
+        assert_eq!(highest, Some(Timestamp(9)), "with {space} free bytes");
+    }
+}

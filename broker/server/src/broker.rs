@@ -93,8 +93,9 @@ impl<R: Runtime> Broker<R> {
         self.acceptors.iter().for_each(Acceptors::close);
         self.http.stop().await;
         self.context.close();
-        let acceptors = &self.acceptors;
+        let (acceptors, metadata) = (&self.acceptors, &self.context.metadata);
         let drained = async {
+            metadata.report_listeners_closed().await;
             for acceptor in acceptors {
                 acceptor.wait_until_drained().await;
             }

@@ -38,8 +38,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce};
 const COLD_READS_MAX: usize = 64;
 
 /// Timeout for confirming that this broker's metadata is current. Its next fetch from the controllers may
-/// have to wait for the previous one, and each fetch is a long poll.
-const METADATA_CURRENT_TIMEOUT: Duration = Duration::from_millis(1500);
+/// have to wait for the previous one, and each fetch is a long poll of 500 ms. The rest is for five round
+/// trips between regions: one for each fetch, and three for a SASL reauthentication.
+const METADATA_CURRENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval between checks of whether the metadata is current.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 

@@ -27,9 +27,10 @@ impl<R: Runtime> RawConnection<R> {
         security: &Security,
         deadline: Instant,
     ) -> Result<RawConnection<R>, OpenError> {
+        let stream = super::Connection::connect(runtime, addr, deadline).await?;
         let (stream, renew_at) = tokio::select! {
             biased;
-            done = set_up(runtime, addr, host, client_id, security) => {
+            done = set_up(runtime, stream, host, client_id, security) => {
                 done.inspect_err(|error| security.record_failure(error))?
             }
             () = runtime.sleep_until(deadline) => return Err(ConnectError::TimedOut.into()),

@@ -36,11 +36,25 @@ impl<R: Runtime> Connection<R> {
         security: &Security,
         deadline: Instant,
     ) -> Result<Connection<R>, OpenError> {
+        let stream = Self::connect(runtime, addr, deadline).await?;
+        Self::open_on(runtime, stream, host, client_id, security, deadline).await
+    }
+
+    /// Like [`Connection::open_secured`], on a stream that is already connected.
+    #[doc(hidden)]
+    pub async fn open_on(
+        runtime: &R,
+        stream: R::Stream,
+        host: &str,
+        client_id: &str,
+        security: &Security,
+        deadline: Instant,
+    ) -> Result<Connection<R>, OpenError> {
         if security.protocol() == SecurityProtocol::Plaintext {
-            return Ok(Connection::open(runtime, addr, client_id, deadline).await?);
+            return Ok(Connection::start_plaintext(runtime, client_id, stream));
         }
         // The box keeps the futures of plaintext connections small.
-        let setting_up = Box::pin(set_up(runtime, addr, host, client_id, security));
+        let setting_up = Box::pin(set_up(runtime, stream, host, client_id, security));
         let (stream, renew_at) = tokio::select! {
             biased;
             done = setting_up => done.inspect_err(|error| security.record_failure(error))?,
@@ -64,12 +78,11 @@ impl<R: Runtime> Connection<R> {
 /// Returns the stream, and the time at which to log in again if the session expires.
 pub(super) async fn set_up<R: Runtime>(
     runtime: &R,
-    addr: SocketAddr,
+    stream: R::Stream,
     host: &str,
     client_id: &str,
     security: &Security,
 ) -> Result<(MaybeTls<R::Stream>, Option<Instant>), OpenError> {
-    let stream = runtime.connect(addr).await.map_err(|error| ConnectError::Failed(error.kind()))?;
     let mut stream = Unsplit(match security.connector() {
         Some(tls) => tls.connect(runtime, host, stream).await.map_err(|error| handshake_error(&error))?,
         None => MaybeTls::Plain(stream),

@@ -162,7 +162,8 @@ impl Group {
         self.protocol = Some(protocol);
         self.state = State::Stable;
         if self.members.len() > context.settings.size_max {
-            // `group.max.size` was lowered. The members that rejoin last are rejected.
+            // `group.max.size` was lowered, or a static member missed a rebalance. The members that rejoin
+            // last are rejected.
             self.report(RebalanceCause::TooLarge, "", context);
             self.prepare(context);
         } else if is_incomplete {

@@ -336,6 +336,24 @@ fn rebalance_does_not_wait_for_client_rejected_by_full_group() {
 }
 
 #[test]
+fn absent_static_member_keeps_a_group_oversized_until_a_failover() {
+    let mut fixture = Fixture::new(Settings { size_max: 2, ..Settings::default() });
+    fixture.stable("g", vec![Join { session_timeout_ms: 600_000, ..static_join("g", "i") }]);
+    let tokens = ["j", "k"].map(|it| fixture.send_and_commit(GroupRequest::Join(static_join("g", it))));
+    fixture.advance(Duration::from_secs(61));
+    let leader = fixture.joined(tokens[0]).leader;
+    let identity = crate::Member { instance: fixture.instance_of("g", &leader), ..member("g", &leader, 2) };
+    fixture.sync_assignment(sync(identity, &[])).unwrap();
+    assert_eq!(fixture.state("g"), ("Stable", 3));
+
+    let before = std::mem::replace(&mut fixture.groups, crate::Groups::new(Settings::default()));
+    fixture.fail_over(fixture.log.len());
+    assert_eq!(fixture.state("g"), ("PreparingRebalance", 3));
+    let [live, loaded] = before.durable_states(&fixture.groups);
+    assert_eq!(live, loaded);
+}
+
+#[test]
 fn oversized_group_rejects_the_last_members_to_rejoin() {
     let mut fixture = fixture();
     let ids = fixture.stable("g", vec![join("g", ""), join("g", ""), join("g", "")]);

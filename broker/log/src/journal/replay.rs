@@ -195,6 +195,17 @@ impl JournalReplay {
             && !self.is_quarantine_requested
     }
 
+    /// Whether any entry belongs to the log in `dir`.
+    #[doc(hidden)]
+    pub async fn has_entries_for<D: Disk>(&self, disk: &D, dir: &Path) -> Result<bool, DiskError> {
+        if self.entries.is_empty() {
+            return Ok(false);
+        }
+        let listing = disk.list(dir).await?;
+        let mut tokens = listing.iter().filter_map(|entry| format::parse_token(&entry.name));
+        Ok(tokens.any(|token| self.entries.contains_key(&format::key(dir, token))))
+    }
+
     /// Whether an operator allows logs to open after a [`RestoreError::Loss`].
     #[doc(hidden)]
     pub fn is_loss_accepted(&self) -> bool {

@@ -118,6 +118,11 @@ impl<Request, Response> Router<Request, Response> {
         self.routes.publish(routes);
     }
 
+    /// Whether the topic exists, and [`Router::close`] has not been called.
+    pub(crate) fn is_open(&self) -> bool {
+        self.routes.load().partitions > 0
+    }
+
     /// Closes all inboxes, which stops the coordinators. Only the task that calls `reconcile` may call this.
     pub fn close(&self) {
         self.routes.publish(Routes { partitions: 0, led: BTreeMap::new() });

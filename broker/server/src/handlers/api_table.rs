@@ -60,7 +60,7 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::DescribeProducers, Resources("Read on each topic"))
         .on_broker(Local(handler!(sync data::describe_producers::apply))),
     api(ApiKey::WriteTxnMarkers, cluster_either::<write_txn_markers::WriteTxnMarkersRequest>(ClusterAction, Alter))
-        .on_broker(Local(handler!(data::write_txn_markers::apply))),
+        .on_broker(Stateful(stateful!(data::write_txn_markers::handle))),
     // Groups.
     api(ApiKey::FindCoordinator, Resources("Describe on each group or transactional id")).on_broker(Local(handler!(group::find_coordinator::apply))),
     api(ApiKey::JoinGroup, Resources("Read on the group")).on_broker(Local(handler!(group::join_group::apply))),

@@ -4,7 +4,7 @@ use super::common::ListenerType;
 use super::parsed_request::Origin;
 use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::common::client_quota::RequestMeter;
-use crate::handlers::data::{fetch, produce};
+use crate::handlers::data::{fetch, late_markers, produce};
 use crate::quotas::THROTTLE_MAX;
 use crate::share::ConnectionSessions;
 use crate::support::principal::Principal;
@@ -20,6 +20,8 @@ pub struct ConnectionState {
     pub fetches: fetch::FetchState,
     /// The produce state.
     pub(super) produces: produce::ProduceState,
+    /// The WriteTxnMarkers state.
+    pub(super) markers: late_markers::MarkerState,
     /// The share sessions, which end with the connection.
     pub(super) share_sessions: ConnectionSessions,
     /// The time of the last DeleteShareGroupState.
@@ -51,6 +53,7 @@ impl ConnectionState {
         ConnectionState {
             fetches,
             produces: produce::ProduceState::default(),
+            markers: late_markers::MarkerState::default(),
             share_sessions: ConnectionSessions::default(),
             share_state_deleted: None,
             origin: Origin { principal: Principal::Anonymous, peer, listener_type, listener },

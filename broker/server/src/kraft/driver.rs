@@ -86,6 +86,8 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) requests: mpsc::Receiver<Request>,
     /// Notified on a stop request, in case the task is waiting for disk space and cannot read its queue.
     pub(super) stopping: Arc<Notify>,
+    /// Whether this node is stopping and reads no more requests.
+    pub(super) listeners_closed: bool,
     /// Rate limiter for disk-full log messages.
     pub(super) full: DiskFullReporter,
     /// Since when the metadata log has lacked disk space. Read by the broker lifecycle.
@@ -148,6 +150,8 @@ pub(super) enum QuorumEvent {
     Failure(RequestId, Failure),
     /// The next request or response names a leader at this address.
     Leader(LeaderAddress),
+    /// This node is stopping and reads no more requests.
+    ListenersClosed,
 }
 
 /// A Raft request from another replica.
@@ -228,8 +232,7 @@ impl<R: Runtime> KraftDriver<R> {
             // Only one snapshot is in progress at a time.
             let snapshot =
                 self.snapshot_policy.deadline().filter(|_| self.taking.is_none() && self.incoming.is_none());
-            // Sessions must not expire while the task is not reading heartbeats.
-            let session_deadline = self.controller.next_deadline().filter(|_| !self.pending.is_full());
+            let session_deadline = self.controller.next_deadline().filter(|_| self.reads_heartbeats());
             let deadlines = [self.quorum.next_deadline(), session_deadline, snapshot];
             let deadline = deadlines.into_iter().flatten().min();
             let sleep = self.rt.sleep_until(deadline.unwrap_or_default());
@@ -287,12 +290,17 @@ impl<R: Runtime> KraftDriver<R> {
             if stalled || self.has_waited_since(woken) {
                 self.controller.extend_sessions(self.rt.now());
             }
-            if self.requests.is_empty() && !self.pending.is_full() {
+            if self.requests.is_empty() && self.reads_heartbeats() {
                 self.expire().await?;
             }
             self.flush().await?;
             self.maintain_snapshots().await?;
         }
+    }
+
+    /// Whether heartbeats can reach the controller. Broker sessions must not expire while they cannot.
+    fn reads_heartbeats(&self) -> bool {
+        !self.listeners_closed && !self.pending.is_full()
     }
 
     /// Whether so much time has passed since `then` that the disk or the whole process must have stalled.
@@ -320,6 +328,15 @@ impl<R: Runtime> KraftDriver<R> {
             }
             QuorumEvent::Response(id, response) => Input::Response(id, response),
             QuorumEvent::Failure(id, failure) => Input::Failed(id, failure),
+            QuorumEvent::ListenersClosed => {
+                self.listeners_closed = true;
+                let config = self.quorum.config();
+                // A single voter can still commit the pending writes, and a follower can still fetch.
+                if self.quorum.leader() != Some(self.settings.node_id) || config.voters.is_only(config.me) {
+                    return Ok(());
+                }
+                Input::Resign
+            }
             QuorumEvent::Leader(leader) => {
                 let known = self.members.controllers.load();
                 if let Some(controllers) = known.with_leader(leader, self.quorum.epoch()) {

@@ -386,6 +386,13 @@ impl Handle {
         Ok(value)
     }
 
+    /// Reports that this node reads no more requests. Its controller then expires no broker sessions. A
+    /// leader that needs other voters also resigns, because it commits nothing without their fetches.
+    pub(crate) async fn report_listeners_closed(&self) {
+        // The task may have stopped.
+        let _ = self.events.send(QuorumEvent::ListenersClosed).await;
+    }
+
     /// Stops the task, which resigns and closes the log. Returns false if it had already stopped or could not
     /// close the log.
     pub async fn stop(&self) -> bool {

@@ -36,7 +36,7 @@ pub struct Controllers {
     bootstrap: BTreeMap<BrokerId, NodeEndpoint>,
     /// The latest voter set in the log.
     pub(super) stored: Option<VotersRecord>,
-    /// The last address that a message gave for the leader, which need not be in the local voter set.
+    /// The last known address of the leader, which need not be in the local voter set.
     leader: Option<LeaderAddress>,
 }
 
@@ -167,9 +167,22 @@ impl Controllers {
         (is_new && self.are_dynamic()).then(|| Controllers { leader: Some(leader), ..self.clone() })
     }
 
-    /// These addresses after a change of the stored voter set.
-    pub(super) fn with_stored(&self, stored: Option<VotersRecord>) -> Controllers {
-        Controllers { stored, ..self.clone() }
+    /// These addresses after a change of the stored voter set. They keep the address of `leader`, because a
+    /// leader that removes itself leads until its followers have fetched and committed the removal.
+    pub(super) fn with_stored(
+        &self,
+        stored: Option<VotersRecord>,
+        leader: Option<BrokerId>,
+        epoch: LeaderEpoch,
+    ) -> Controllers {
+        let mut changed = Controllers { stored, ..self.clone() };
+        if let Some(id) = leader.filter(|id| changed.endpoint(*id).is_none())
+            && let Some(NodeEndpoint { host, port, .. }) = self.endpoint(id)
+            && self.leader.as_ref().is_none_or(|known| known.epoch <= epoch)
+        {
+            changed.leader = Some(LeaderAddress { epoch, id, endpoint: Endpoint { host, port } });
+        }
+        changed
     }
 
     /// Forgets the leader's address once another node leads, because its entry in the voter set may be newer.
@@ -206,3 +219,7 @@ impl Controllers {
 fn at(listener: &NodeEndpoint, endpoint: &Endpoint) -> NodeEndpoint {
     NodeEndpoint { host: endpoint.host.clone(), port: endpoint.port, ..listener.clone() }
 }
+
+#[cfg(test)]
+#[path = "members_test.rs"]
+mod tests;

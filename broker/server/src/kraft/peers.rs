@@ -135,7 +135,7 @@ struct PeerConnection<R: Runtime> {
     warning: ClusterIdWarning,
     cluster_size: Arc<Snapshot<ClusterSize>>,
     is_observer: bool,
-    /// The node and address in the last response, if that was a Vote or Fetch response.
+    /// The node and address in the last response.
     named: Option<(BrokerId, Endpoint)>,
 }
 
@@ -203,15 +203,14 @@ impl<R: Runtime> PeerConnection<R> {
                 let make = |version| wire::vote::request(local, *to, version, vote);
                 let (_, response) =
                     link.call(wire::vote::VERSIONS, deadline, make).await.map_err(to_failure)?;
-                let at = response.node_endpoints.first();
-                *named =
-                    at.map(|at| (BrokerId(at.node_id), Endpoint { host: at.host.clone(), port: at.port }));
+                *named = response.node_endpoints.first().map(|at| named_node(at.node_id, &at.host, at.port));
                 wire::vote::read_response(response)
             }
             Request::BeginEpoch { epoch, leader } => {
                 let make = |version| Some(wire::begin_epoch::request(local, *to, version, *epoch, *leader));
                 let (_, response) =
                     link.call(wire::begin_epoch::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                *named = response.node_endpoints.first().map(|at| named_node(at.node_id, &at.host, at.port));
                 wire::begin_epoch::read_response(response)
             }
             Request::EndEpoch { epoch, leader, successors } => {
@@ -219,6 +218,7 @@ impl<R: Runtime> PeerConnection<R> {
                     |version| Some(wire::end_epoch::request(local, version, *epoch, *leader, successors));
                 let (_, response) =
                     link.call(wire::end_epoch::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                *named = response.node_endpoints.first().map(|at| named_node(at.node_id, &at.host, at.port));
                 wire::end_epoch::read_response(response)
             }
             Request::Fetch(fetch) => {
@@ -234,18 +234,17 @@ impl<R: Runtime> PeerConnection<R> {
                         return Err(failure);
                     }
                 };
-                *named = response.node_endpoints.first().and_then(|at| {
-                    Some((
-                        BrokerId(at.node_id),
-                        Endpoint { host: at.host.clone(), port: at.port.try_into().ok()? },
-                    ))
-                });
+                *named = response
+                    .node_endpoints
+                    .first()
+                    .and_then(|at| Some(named_node(at.node_id, &at.host, at.port.try_into().ok()?)));
                 wire::fetch::read_response(version, fetch, response)
             }
             Request::FetchSnapshot(fetch) => {
                 let make = |_| Some(wire::fetch_snapshot::request(local, fetch));
                 let (_, response) =
                     link.call(wire::fetch_snapshot::VERSIONS, deadline, make).await.map_err(to_failure)?;
+                *named = response.node_endpoints.first().map(|at| named_node(at.node_id, &at.host, at.port));
                 wire::fetch_snapshot::read_response(response)
             }
         };
@@ -288,6 +287,10 @@ fn to_failure(error: NodeClientError) -> Failure {
         NodeClientError::Failed(failure) => failure,
         NodeClientError::UnsupportedVersion => Failure::Lost,
     }
+}
+
+fn named_node(id: i32, host: &str, port: u16) -> (BrokerId, Endpoint) {
+    (BrokerId(id), Endpoint { host: host.to_owned(), port })
 }
 
 #[cfg(test)]

@@ -166,6 +166,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             raft_requests: BTreeMap::new(),
             next_token: 0,
             leadership: leadership.clone(),
+            listeners_closed: false,
             no_controller_warning: NoControllerWarning::default(),
             replay_checker: None,
         };

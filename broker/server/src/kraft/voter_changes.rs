@@ -122,7 +122,8 @@ impl<R: Runtime> KraftDriver<R> {
         if latest != known.stored.as_ref() {
             let voters: Vec<i32> = self.quorum.config().voters.iter().map(|voter| voter.id.0).collect();
             info!(?voters, "the voter set of the metadata quorum has changed");
-            self.members.controllers.publish(known.with_stored(latest.cloned()));
+            let changed = known.with_stored(latest.cloned(), self.quorum.leader(), self.quorum.epoch());
+            self.members.controllers.publish(changed);
         }
     }
 

@@ -79,6 +79,9 @@ pub(super) struct Leadership {
     polled_at: Instant,
     /// The requests that wait for the next write. Size limit: the requests in progress.
     queued: Vec<Waiting>,
+    /// The reply to the last closed session, which keeps this task running. It is dropped when a write has
+    /// stored all changes, so that acknowledgements and delivery counts outlast failed writes.
+    closed_session: Option<Reply<()>>,
     /// The end of the readable log while the shard watches it, and the shard's signal.
     watch: Option<(Offset, mpsc::Receiver<Wake>)>,
     /// The fetches that wait for their `min_bytes`, until the shard's signal.
@@ -103,7 +106,7 @@ struct Waiting {
     unsent: Option<(Arc<str>, Vec<Acquired>)>,
 }
 
-/// The leader epoch or the state epoch has changed.
+/// The leader epoch or the state epoch has changed, or the broker has stopped.
 struct Fenced;
 
 impl Leadership {
@@ -127,6 +130,7 @@ impl Leadership {
             poll: None,
             polled_at: read_at,
             queued: Vec::new(),
+            closed_session: None,
             watch: None,
             short: Waiters::default(),
             paused_until: None,
@@ -143,6 +147,9 @@ impl Leadership {
             // Acknowledgements that have arrived together share a write.
             if inbox.is_empty() || self.queued.len() > inbox.len() {
                 self.start_write(now);
+            }
+            if self.write.is_none() && !self.needs_write() {
+                self.closed_session = None;
             }
             if self.next_fetch_offset().is_some() {
                 waiters.wake_all();
@@ -223,10 +230,7 @@ impl Leadership {
             PartitionMessage::Release(member, reply) => {
                 self.withdraw_unsent(&member);
                 self.partition.release_member(&member, &limits);
-                // The reply keeps this task running for the acknowledgements of the session's last request.
-                if self.partition.has_changes() || self.write.is_some() || !self.queued.is_empty() {
-                    self.queued.push(Waiting { reply, unsent: None });
-                }
+                self.closed_session = Some(reply);
             }
             PartitionMessage::Summary(reply) => drop(reply.send(Ok(self.partition.summary()))),
             PartitionMessage::CheckState => self.partition.require_write(),
@@ -328,9 +332,12 @@ impl Leadership {
         self.watch = Some((end, woken));
     }
 
+    fn needs_write(&self) -> bool {
+        !self.queued.is_empty() || self.partition.has_changes()
+    }
+
     fn start_write(&mut self, now: Instant) {
-        let is_needed = !self.queued.is_empty() || self.partition.has_changes();
-        if !is_needed || self.write.is_some() || self.paused_until.is_some() {
+        if !self.needs_write() || self.write.is_some() || self.paused_until.is_some() {
             return;
         }
         let changes = self.partition.take_changes();
@@ -350,9 +357,11 @@ impl Leadership {
             }
             Err(code) => {
                 self.service.stats.failed_writes.add(1);
-                if code != ErrorCode::CoordinatorNotAvailable {
+                if code != ErrorCode::CoordinatorNotAvailable || !self.service.router.is_open() {
                     return Err(Fenced);
                 }
+                // Without sessions, no message would end the retries of a replaced leader.
+                self.follow_image()?;
                 self.partition.write_failed(changes);
                 self.pause();
                 Err(code.into())

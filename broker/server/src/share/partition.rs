@@ -49,7 +49,7 @@ pub(super) enum PartitionMessage {
     Measure(usize, Waiter, Reply<usize>),
     /// The reply follows the write of the changes.
     Acknowledge(Arc<str>, Vec<Acknowledgement>, Reply<()>),
-    /// Releases a member's records. The reply follows the write of the changes.
+    /// Releases a member's records. The task drops the reply when the sender may drop its handle.
     Release(Arc<str>, Reply<()>),
     Summary(Reply<InFlightSummary>),
     /// A session has added the partition. A former member's session may have kept the task running while the

@@ -61,6 +61,7 @@ enum CheckpointMessage {
     Registering { boot: String, incarnation: Uuid, found: Option<BrokerEpoch>, reply: oneshot::Sender<()> },
     CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
     Remove { names: Vec<PartitionName>, reply: oneshot::Sender<Result<(), DiskError>> },
+    SkipRecovery(Vec<PartitionName>),
     Close { epoch: BrokerEpoch, reply: oneshot::Sender<bool> },
 }
 
@@ -122,6 +123,11 @@ impl Checkpoints {
         }
         // No reply means that the broker is stopping and opens no more logs.
         response.await.unwrap_or(Ok(()))
+    }
+
+    /// Records that the logs `names` will not be recovered, so they no longer need the journal.
+    pub async fn skip_recovery(&self, names: Vec<PartitionName>) {
+        let _ = self.sender.send(CheckpointMessage::SkipRecovery(names)).await;
     }
 
     /// Durably records that the broker is about to register as `incarnation` in this kernel boot. `found` is

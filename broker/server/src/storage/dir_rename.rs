@@ -4,8 +4,11 @@
 //! The partition's checkpoint entries are removed first, because they would otherwise apply to the next log
 //! of that name. Every operation can be interrupted and repeated.
 
-use super::checkpoints::Checkpoints;
-use log::{CheckpointError, PartitionName, RenameReason, partition_metadata, stray_dir_partition};
+use super::checkpoints::{CheckpointedState, Checkpoints};
+use log::{
+    CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata,
+    stray_dir_partition,
+};
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::BTreeSet;
@@ -53,9 +56,24 @@ pub async fn rename_dirs<D: Disk>(
     if names.is_empty() {
         return Ok(());
     }
+    if reason == RenameReason::Stray {
+        for name in &names {
+            match replay_journal(disk, checkpoints, name).await {
+                Ok(()) => {}
+                Err(OpenError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => return Err(error),
+                Err(error) => warn!(dir = %name, %error, "cannot restore a stray log from the journal"),
+            }
+        }
+    }
+    // The removal of the journal frees space for the checkpoints. But a corrupt log needs the journal until
+    // its rename is durable, or the next start would take the log for complete.
+    let is_corrupt = reason == RenameReason::Damaged;
+    if !is_corrupt {
+        checkpoints.skip_recovery(names.clone()).await;
+    }
     checkpoints.remove(names.clone()).await?;
-    for name in names {
-        let renamed_to = free_name(&dirs, &name, reason);
+    for name in &names {
+        let renamed_to = free_name(&dirs, name, reason);
         match reason {
             RenameReason::Deleted => {
                 info!(dir = %name, renamed_to, "renaming a partition directory for deletion")
@@ -72,7 +90,27 @@ pub async fn rename_dirs<D: Disk>(
             _ => drop(dirs.insert(renamed_to)),
         }
     }
-    disk.sync_dir(Path::new("")).await
+    disk.sync_dir(Path::new("")).await?;
+    if is_corrupt {
+        checkpoints.skip_recovery(names).await;
+    }
+    Ok(())
+}
+
+/// Appends the records that only the journal has. A stray directory may be the last copy of its partition,
+/// and the journal is removed once every log has been opened or renamed.
+async fn replay_journal<D: Disk>(
+    disk: &D,
+    checkpoints: &Checkpoints,
+    name: &PartitionName,
+) -> Result<(), OpenError> {
+    let CheckpointedState { recovery, journal, .. } = checkpoints.checkpointed_state(name.clone()).await;
+    if journal.has_entries_for(disk, &name.dir()).await? {
+        let config = LogConfig { producers: true, ..LogConfig::default() };
+        let (mut log, _) = Log::open(disk.clone(), name.dir(), config, recovery).await?;
+        log.replay_journal(&journal).await?;
+    }
+    Ok(())
 }
 
 /// Whether the log of `name` may be quarantined: the disk has space for a second copy, and the partition has

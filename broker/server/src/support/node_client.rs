@@ -41,6 +41,8 @@ struct Connector<R> {
 /// Why a connection could not be opened.
 enum ConnectFailure {
     Network(Failure),
+    /// The node accepted the connection of a ping, but did not respond by this time.
+    Unanswered(Instant),
     /// The connection ended during the TLS handshake or the login.
     Interrupted(String),
     /// One side rejected the other's protocol, certificate or credentials.
@@ -200,8 +202,9 @@ impl<R: Runtime> NodeClient<R> {
     }
 
     /// Checks that the node responds to ApiVersions on a new connection, without a login. A rejected TLS
-    /// handshake is a response too.
-    pub async fn ping(&mut self, deadline: Instant) -> Result<(), Failure> {
+    /// handshake is a response too. The ping waits beyond `deadline` if the TCP handshake shows that the node
+    /// is too far away to respond by then. After a timeout, `deadline` is the time at which the wait ended.
+    pub async fn ping(&mut self, deadline: &mut Instant) -> Result<(), Failure> {
         self.connector.ping(deadline).await
     }
 
@@ -212,26 +215,38 @@ impl<R: Runtime> NodeClient<R> {
 }
 
 impl<R: Runtime> Connector<R> {
-    async fn ping(&self, deadline: Instant) -> Result<(), Failure> {
-        let security = self.security.without_login();
-        // Opening a connection with TLS and no login includes an ApiVersions request.
-        let pinged = match security.protocol().uses_tls() {
-            true => {
-                self.first_address(deadline, |addr, by| self.open_at(addr, &security, by)).await.map(drop)
-            }
-            false => {
-                self.first_address(deadline, |addr, by| self.connect_to(addr, &security, by)).await.map(drop)
-            }
+    async fn ping(&self, deadline: &mut Instant) -> Result<(), Failure> {
+        let Connector { rt, to, client_id, .. } = self;
+        let security = &self.security.without_login();
+        let uses_tls = security.protocol().uses_tls();
+        let attempt = |addr, by| async move {
+            let began = rt.now();
+            let stream = Connection::connect(rt, addr, by).await.map_err(OpenError::from)?;
+            let by = ping_deadline(began, rt.now(), by, uses_tls);
+            let pinged = match Connection::open_on(rt, stream, &to.host, client_id, security, by).await {
+                // Opening a connection with TLS and no login includes an ApiVersions request.
+                Ok(_) if uses_tls => Ok(()),
+                Ok(connection) => Self::request_versions(connection, by).await.map(drop),
+                Err(error) => Err(error.into()),
+            };
+            pinged.map_err(|failure| match failure {
+                ConnectFailure::Network(Failure::TimedOut) => ConnectFailure::Unanswered(by),
+                failure => failure,
+            })
         };
-        match pinged {
+        match self.first_address(*deadline, attempt).await {
             Ok(()) | Err(ConnectFailure::Rejected(_)) => Ok(()),
             Err(ConnectFailure::Interrupted(_)) => Err(Failure::Lost),
             Err(ConnectFailure::Network(failure)) => Err(failure),
+            Err(ConnectFailure::Unanswered(by)) => {
+                *deadline = by.max(*deadline);
+                Err(Failure::TimedOut)
+            }
         }
     }
 
     async fn connect(&self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
-        self.connect_with(deadline, |addr, by| self.connect_to(addr, &self.security, by)).await
+        self.connect_with(deadline, |addr, by| self.connect_to(addr, by)).await
     }
 
     /// Opens a connection with `attempt`, unless a login has failed recently. Logs a failed login.
@@ -250,6 +265,7 @@ impl<R: Runtime> Connector<R> {
         };
         connected.map_err(|failure| match failure {
             ConnectFailure::Network(failure) => failure,
+            ConnectFailure::Unanswered(_) => Failure::TimedOut,
             ConnectFailure::Interrupted(cause) | ConnectFailure::Rejected(cause) => {
                 if failures.record(&self.to, self.rt.now()) {
                     let (host, port) = (&self.to.host, self.to.port);
@@ -285,25 +301,20 @@ impl<R: Runtime> Connector<R> {
         Err(failed.unwrap_or(ConnectFailure::Network(Failure::Lost)))
     }
 
-    async fn open_at(
-        &self,
-        addr: SocketAddr,
-        security: &Security,
-        deadline: Instant,
-    ) -> Result<Connection<R>, ConnectFailure> {
-        let opened =
-            Connection::open_secured(&self.rt, addr, &self.to.host, &self.client_id, security, deadline)
-                .await;
-        Ok(opened?)
-    }
-
     async fn connect_to(
         &self,
         addr: SocketAddr,
-        security: &Security,
         deadline: Instant,
     ) -> Result<OpenConnection<R>, ConnectFailure> {
-        let mut connection = self.open_at(addr, security, deadline).await?;
+        let Connector { rt, to, client_id, security, .. } = self;
+        let connection = Connection::open_secured(rt, addr, &to.host, client_id, security, deadline).await?;
+        Self::request_versions(connection, deadline).await
+    }
+
+    async fn request_versions(
+        mut connection: Connection<R>,
+        deadline: Instant,
+    ) -> Result<OpenConnection<R>, ConnectFailure> {
         let request = ApiVersionsRequest {
             client_software_name: "tidemark".to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -332,6 +343,16 @@ impl<R: Runtime> OpenConnection<R> {
         let version = api_versions.max_version.min(*ours.end());
         (version >= api_versions.min_version.max(*ours.start())).then_some(version)
     }
+}
+
+/// The deadline of a ping whose TCP handshake lasted from `began` to `connected`. Each remaining round trip
+/// may take twice as long. A handshake that ends after `deadline` measures a stall of this process instead.
+fn ping_deadline(began: Instant, connected: Instant, deadline: Instant, uses_tls: bool) -> Instant {
+    if connected > deadline {
+        return deadline;
+    }
+    let round_trips = if uses_tls { 2 } else { 1 };
+    deadline.max(connected + (connected - began) * 2 * round_trips)
 }
 
 /// ApiVersions does not name the software. But Kafka supports every `metadata.version` back to 3.3, and

@@ -9,12 +9,18 @@
 //! * The group coordinator writes the markers for `__consumer_offsets`, so that the offsets take effect
 //!   before the response (KAFKA-17507). The other internal topics have no transactional records, so their
 //!   markers succeed without a write.
+//! * A classic marker that [may be late](super::late_markers) gets NOT_LEADER_OR_FOLLOWER.
 //! * A negative producer ID or epoch gets INVALID_REQUEST.
 
+use super::late_markers::LateMarkerCheck;
 use crate::context::Context;
 use crate::groups::OFFSETS_TOPIC;
-use crate::handlers::common::{BoxFuture, Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::handlers::common::{
+    BoxFuture, Outcome, RequestContext, RequestError, check_entry_count, decode, encode,
+};
+use crate::handlers::connection_state::ConnectionState;
 use crate::shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
+use bytes::Bytes;
 use controller::{ClusterImage, INTERNAL_TOPICS};
 use model::time::Duration;
 use model::{BrokerId, PartitionIndex, PartitionKey, ProducerId};
@@ -41,14 +47,18 @@ enum Route {
     Respond(ErrorCode),
 }
 
-pub(crate) async fn apply(
+pub(crate) async fn handle(
     context: &Arc<Context>,
+    connection: &mut ConnectionState,
     request_ctx: RequestContext,
-    request: WriteTxnMarkersRequest,
+    body: Bytes,
 ) -> Result<Outcome, RequestError> {
+    let request: WriteTxnMarkersRequest = decode(body, request_ctx.version)?;
     let topics = request.markers.iter().flat_map(|marker| &marker.topics);
     check_entry_count(topics.map(|topic| topic.partition_indexes.len()).chain([request.markers.len()]))?;
-    let written = start(context, request).await;
+    let check =
+        connection.markers.begin_request(request_ctx.client_id.as_deref(), &request.markers, context.image());
+    let written = start(context, request, check).await;
     Ok(Outcome::Delayed(Box::pin(async move { encode(&request_ctx, &written.await, Vec::new()) })))
 }
 
@@ -57,11 +67,15 @@ pub(crate) async fn write_markers(
     context: &Arc<Context>,
     request: WriteTxnMarkersRequest,
 ) -> WriteTxnMarkersResponse {
-    start(context, request).await.await
+    start(context, request, None).await.await
 }
 
 /// Hands the markers to the shards and the group coordinators. The returned future waits for their results.
-async fn start(context: &Context, request: WriteTxnMarkersRequest) -> BoxFuture<WriteTxnMarkersResponse> {
+async fn start(
+    context: &Context,
+    request: WriteTxnMarkersRequest,
+    check: Option<LateMarkerCheck>,
+) -> BoxFuture<WriteTxnMarkersResponse> {
     let (image, wall) = (context.image(), context.wall());
     // One code for each partition of the request, in order.
     let mut codes = Vec::new();
@@ -76,6 +90,12 @@ async fn start(context: &Context, request: WriteTxnMarkersRequest) -> BoxFuture<
             codes.push(ErrorCode::KafkaStorageError);
             match route(&image, context.settings.node_id, &marker, (topic, PartitionIndex(index))) {
                 Route::Respond(code) => codes[slot] = code,
+                _ if check
+                    .as_ref()
+                    .is_some_and(|it| it.may_be_late(requested, topic, PartitionIndex(index))) =>
+                {
+                    codes[slot] = ErrorCode::NotLeaderOrFollower;
+                }
                 Route::GroupCoordinator(index) => for_groups.push((slot, index, marker, transaction_version)),
                 Route::Shard(partition) => by_shard[context.shards.shard_of(partition)].push(ProducePart {
                     slot,

@@ -13,7 +13,7 @@ use coordinator::{GroupRequest, GroupResponse};
 use model::security::AclOperation;
 use model::{CollectByInsert, PartitionKey};
 use protocol::ErrorCode;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The error of a request or a group.
@@ -113,16 +113,25 @@ pub(super) async fn perform(
     let results = work.partitions.iter().zip(results);
     let errors: BTreeMap<_, _> =
         results.filter_map(|(key, result)| Some((*key, result.err()?))).collect_by_insert();
-    match call(
-        context,
-        group,
-        ShareRequest::Done { work, failed: errors.keys().copied().collect_by_insert() },
-    )
-    .await?
-    {
+    let failed = partitions_to_repeat(&work.partitions, start_offsets, &errors);
+    match call(context, group, ShareRequest::Done { work, failed }).await? {
         ShareResponse::Done(true) => Ok(errors),
         _ => Err(ErrorCode::CoordinatorNotAvailable.into()),
     }
+}
+
+/// A topic's partitions without a start offset succeed or fail together. Otherwise the next attempt would
+/// take the failed ones for added partitions, and start them at offset 0 despite `share.auto.offset.reset`.
+fn partitions_to_repeat(
+    partitions: &[PartitionKey],
+    start_offsets: &BTreeMap<PartitionKey, i64>,
+    errors: &BTreeMap<PartitionKey, ErrorCode>,
+) -> BTreeSet<PartitionKey> {
+    let topics: BTreeSet<_> = errors.keys().map(|key| key.topic).collect_by_insert();
+    let is_repeated = |key: &PartitionKey| {
+        errors.contains_key(key) || (!start_offsets.contains_key(key) && topics.contains(&key.topic))
+    };
+    partitions.iter().copied().filter(is_repeated).collect_by_insert()
 }
 
 /// Deletes all state of a group that is about to be deleted, if it is a share group.
@@ -134,3 +143,7 @@ pub(crate) async fn delete_all_state(context: &Arc<Context>, group: &str) -> Res
     let errors = perform(context, group, work, &BTreeMap::new()).await.map_err(|failure| failure.code)?;
     errors.into_values().next().map_or(Ok(()), Err)
 }
+
+#[cfg(test)]
+#[path = "routing_test.rs"]
+mod tests;

@@ -382,8 +382,8 @@ struct Probe<R: Runtime> {
 impl<R: Runtime> Probe<R> {
     /// Checks once whether the broker responds at its address.
     async fn verify(mut self) -> ProbeOutcome {
-        let deadline = probe_deadline(&self.link);
-        match self.link.ping(deadline).await {
+        let mut deadline = probe_deadline(&self.link);
+        match self.link.ping(&mut deadline).await {
             Ok(()) => ProbeOutcome::Alive,
             Err(_) => ProbeOutcome::Inconclusive,
         }
@@ -391,8 +391,8 @@ impl<R: Runtime> Probe<R> {
 
     /// Checks whether an unresponsive broker still times out.
     async fn probe_again(&mut self) -> ProbeOutcome {
-        let deadline = probe_deadline(&self.link);
-        match self.link.ping(deadline).await {
+        let mut deadline = probe_deadline(&self.link);
+        match self.link.ping(&mut deadline).await {
             Ok(()) => ProbeOutcome::Alive,
             Err(Failure::TimedOut) if !is_late(self.rt.now(), deadline) => ProbeOutcome::Unresponsive,
             Err(_) => ProbeOutcome::Inconclusive,

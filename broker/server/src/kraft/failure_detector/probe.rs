@@ -13,7 +13,7 @@ use raft::Failure;
 use runtime::Runtime;
 use tracing::debug;
 
-/// Timeout of one probe, including the connect.
+/// Timeout of one probe, including the connect. [`NodeClient::ping`] extends it for a distant node.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// A timer that fires this late shows that this process was stalled, so the timeout proves nothing.
 const LATE_MAX: Duration = Duration::from_millis(100);
@@ -59,8 +59,8 @@ pub(crate) async fn probe_node<R: Runtime>(rt: &R, link: &mut NodeClient<R>) -> 
     let (mut broken, mut timeouts) = (0, 0);
     loop {
         let sent_at = rt.now();
-        let deadline = sent_at + probe_timeout(link);
-        let pause = match link.ping(deadline).await {
+        let mut deadline = sent_at + probe_timeout(link);
+        let pause = match link.ping(&mut deadline).await {
             Ok(()) => return ProbeResult::Alive,
             Err(Failure::Refused) => return ProbeResult::Refused(sent_at),
             Err(Failure::TimedOut | Failure::Mute) if is_late(rt.now(), deadline) => {

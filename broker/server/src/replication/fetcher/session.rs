@@ -48,8 +48,10 @@ pub struct FollowerSession {
     delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
     /// Position and count of a partition's failed fetches and appends. Each failure doubles the backoff.
     failures: BTreeMap<PartitionKey, (FetchPosition, u32)>,
-    /// Positions in the leader's session, with the number of the request that sent each.
-    session: BTreeMap<PartitionKey, (FetchPosition, u64)>,
+    /// Positions in the leader's session, with the number of the request that sent each. `None` if the
+    /// partition has been unassigned since. It may then have missed the leader's high watermark and log start
+    /// offset, which the leader sends again only if a request lists the partition.
+    session: BTreeMap<PartitionKey, Option<(FetchPosition, u64)>>,
     id: i32,
     /// Session epoch of the next request.
     epoch: i32,
@@ -115,7 +117,7 @@ impl FollowerSession {
 
     /// The partition's position as of request `number`, if that is still its current position.
     pub fn requested_position(&self, key: PartitionKey, number: u64) -> Option<FetchPosition> {
-        let (position, since) = self.session.get(&key)?;
+        let (position, since) = self.session.get(&key)?.as_ref()?;
         let current = *since <= number && self.assigned.get(&key) == Some(position);
         current.then_some(*position)
     }
@@ -127,7 +129,7 @@ impl FollowerSession {
 
     /// The partition's position, if it differs from the session's.
     fn changed_position(&self, key: PartitionKey) -> Option<FetchPosition> {
-        let cached = self.session.get(&key).map(|(cached, _)| *cached);
+        let cached = self.session.get(&key).copied().flatten().map(|(cached, _)| cached);
         self.assigned.get(&key).copied().filter(|position| cached != Some(*position))
     }
 
@@ -144,7 +146,7 @@ impl FollowerSession {
         let (mut assigned, mut forgotten) = (Vec::new(), Vec::new());
         for key in std::mem::take(&mut self.changed) {
             if let Some(position) = self.changed_position(key) {
-                self.session.insert(key, (position, number));
+                self.session.insert(key, Some((position, number)));
                 assigned.push((key, position));
             } else if !self.assigned.contains_key(&key) && self.session.remove(&key).is_some() {
                 forgotten.push(key);
@@ -196,7 +198,10 @@ impl FollowerSession {
         self.processing_small -= usize::from(self.processing.remove(&key) == Some(true));
         let before = match position {
             Some(position) => self.assigned.insert(key, position),
-            None => self.assigned.remove(&key),
+            None => {
+                self.session.entry(key).and_modify(|cached| *cached = None);
+                self.assigned.remove(&key)
+            }
         };
         if position != before {
             self.changed.insert(key);

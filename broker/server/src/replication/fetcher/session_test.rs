@@ -71,6 +71,15 @@ fn delayed_partition_leaves_session_until_backoff_ends() {
 }
 
 #[test]
+fn partition_is_listed_again_after_a_backoff_between_two_requests() {
+    let mut state = begun();
+    state.delay(key(2), at(7), Instant(1));
+    state.wake(Instant(1));
+    assert!(state.has_updates());
+    assert_eq!(next_request(&mut state), (9, 1, vec![(2, 7)], vec![]));
+}
+
+#[test]
 fn append_failures_are_counted_until_the_position_changes() {
     let mut state = begun();
     let fail_append = |state: &mut FollowerSession, from| state.record_failure(key(1), at(from));
@@ -116,12 +125,16 @@ fn response_applies_only_to_positions_of_its_request() {
 
 proptest! {
     /// After each request the leader's session equals the assigned partitions, and `has_updates` is true
-    /// exactly when a position is unsent.
+    /// exactly when a position is unsent or its partition was unassigned after the last request.
     #[test]
     fn session_matches_assigned_partitions(steps in prop::collection::vec((0..9u8, 0..4i32, 0..3i64), 1..60)) {
         let mut state = FollowerSession::default();
         let mut session: BTreeMap<PartitionKey, FetchPosition> = BTreeMap::new();
+        let mut unassigned = BTreeSet::new();
         for (step, index, from) in steps {
+            if matches!(step, 2..=4) {
+                unassigned.insert(key(index));
+            }
             match step {
                 0 | 1 => state.assign(key(index), at(from)),
                 2 => state.remove(key(index)),
@@ -140,11 +153,14 @@ proptest! {
                     }
                     prop_assert!(forgotten.iter().all(|key| session.remove(key).is_some()));
                     session.extend(wanted);
+                    unassigned.clear();
                     let wanted: BTreeMap<PartitionKey, FetchPosition> = state.assigned().collect();
                     prop_assert_eq!(&session, &wanted);
                 }
             }
-            let is_behind = state.assigned().any(|(key, position)| session.get(&key) != Some(&position));
+            let is_behind = state
+                .assigned()
+                .any(|(key, position)| session.get(&key) != Some(&position) || unassigned.contains(&key));
             prop_assert_eq!(state.has_updates(), state.id != 0 && is_behind);
         }
     }

@@ -12,6 +12,7 @@
 //! to and fsynced, but not truncated or closed.
 
 use crate::shard::Shard;
+use crate::shard::partition::Partition;
 use crate::storage::checkpoints::Checkpoints;
 use log::{PartitionName, Removal, Removed};
 use model::time::Duration;
@@ -70,6 +71,15 @@ impl<R: Runtime> LogStartAdvancer<R> {
     /// behind.
     pub(crate) fn sweep(&mut self, key: PartitionKey, below: Offset, now: Instant) {
         self.garbage.insert((now, key), below);
+    }
+
+    /// Schedules the deletion of the closed segments below the log start offset, if there are any. A roll
+    /// closes such a segment if all records of the log have been deleted.
+    pub(crate) fn schedule_deletion(&mut self, partition: &Partition<R::Disk>, now: Instant) {
+        if partition.log.has_deletable_segments() {
+            let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
+            self.garbage.insert((now + delay, partition.key), partition.log.first_needed());
+        }
     }
 
     /// Cancels the request of a log that is removed or truncated.
@@ -164,12 +174,8 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn schedule_leftover_segments(&mut self, now: Instant) {
         let scheduled: BTreeSet<PartitionKey> = self.log_starts.garbage.keys().map(|(_, key)| *key).collect();
         for (key, partition) in &self.partitions {
-            if partition.log.has_deletable_segments()
-                && !scheduled.contains(key)
-                && !self.log_starts.covers(*key)
-            {
-                let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
-                self.log_starts.garbage.insert((now + delay, *key), partition.log.first_needed());
+            if !scheduled.contains(key) && !self.log_starts.covers(*key) {
+                self.log_starts.schedule_deletion(partition, now);
             }
         }
     }

@@ -55,6 +55,7 @@ impl<R: Runtime> Shard<R> {
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
         if rolled {
             self.group_commit.mark(key);
+            self.log_starts.schedule_deletion(partition, self.rt.now());
         } else if unsynced.unsigned_abs() >= partition.config.flush_messages {
             self.journal.mark(key);
         } else if partition.config.flush_ms < NO_LIMIT {

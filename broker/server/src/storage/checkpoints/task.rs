@@ -119,6 +119,11 @@ impl<R: Runtime> CheckpointTask<R> {
             CheckpointMessage::Remove { names, reply } => {
                 let _ = reply.send(self.remove(&names).await);
             }
+            CheckpointMessage::SkipRecovery(names) => {
+                for name in &names {
+                    self.mark_recovered(name).await;
+                }
+            }
             CheckpointMessage::Close { .. } => unreachable!("`run` handles it"),
         }
     }
@@ -176,7 +181,6 @@ impl<R: Runtime> CheckpointTask<R> {
         for name in names {
             self.table.remove(name);
             self.directory.discard_checkpoints(name);
-            self.mark_recovered(name).await;
             self.closed_at.remove(name);
             // Any remains of this log were not closed cleanly, despite the clean-shutdown file.
             if self.directory.clean_shutdown().is_some() {
