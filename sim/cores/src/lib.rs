@@ -66,7 +66,7 @@ cores! {
     "registry": registry::SchemaRegistry, 3_500;
     "controller": controller::Node, 12_000;
     "raft": raft::Cluster, 60_000;
-    "replica": replica::Cluster, 450_000;
+    "replica": replica::Cluster, 250_000;
 }
 
 /// The result of one seed.

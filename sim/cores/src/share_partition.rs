@@ -44,6 +44,8 @@ pub(crate) enum Step {
     RestartLocks,
     /// Retention deletes this many more offsets.
     DeleteRecords(i64),
+    /// Compaction removes a batch, counted from the start offset. It never removes the last one.
+    Compact(usize),
     /// The lock duration changes to this many seconds.
     LockDuration(u64),
 }
@@ -62,6 +64,7 @@ fn steps() -> Kinds<Step> {
         1 => Just(Step::Withdraw),
         1 => Just(Step::RestartLocks),
         1 => (1..4i64).prop_map(Step::DeleteRecords),
+        1 => (0..4usize).prop_map(Step::Compact),
         1 => (1..20u64).prop_map(Step::LockDuration),
     ]
 }
@@ -91,7 +94,7 @@ pub(crate) struct Model {
     log_start: i64,
     stored: (i64, Vec<StateBatch>),
     locks: BTreeMap<i64, (u8, Instant)>,
-    /// Each offset's last delivery count at this leader.
+    /// Each offset's last delivery count at this leader, or else the stored one.
     deliveries: BTreeMap<i64, i16>,
     /// Offsets that this leader must not deliver.
     complete: BTreeSet<i64>,
@@ -102,12 +105,49 @@ pub(crate) struct Model {
 }
 
 impl Model {
+    /// Checks that the start offset has passed the complete records, and that a fetch skips no available one.
+    fn next_fetch_offset(&self) -> Checked<Option<i64>> {
+        let (start, from) =
+            (self.partition.summary().start_offset, self.partition.next_fetch_offset(&self.limits));
+        ensure!(!self.complete.contains(&start), "the start offset stays at the complete record {start}");
+        for offset in start..from.unwrap_or(start + self.limits.in_flight_max) {
+            let is_taken = self.locks.contains_key(&offset) || self.complete.contains(&offset);
+            ensure!(is_taken || !self.is_deliverable(offset), "a fetch skips the available record {offset}");
+        }
+        Ok(from)
+    }
+
+    fn is_deliverable(&self, offset: i64) -> bool {
+        let batch = self.log.get(self.log.partition_point(|it| it.last < offset));
+        batch.is_some_and(|it| it.is_deliverable && it.first <= offset)
+    }
+
+    /// Notes that the share coordinator has all changes, and checks its delivery counts.
+    fn confirm(&mut self) -> Checked {
+        self.confirmed.clone_from(&self.complete);
+        ensure_eq!(self.stored.0, self.partition.summary().start_offset);
+        for (offset, count) in self.deliveries.range(self.stored.0..) {
+            let stored = self.stored.1.iter().find(|it| (it.first..=it.last).contains(offset));
+            let ended = count - i16::from(self.locks.contains_key(offset));
+            ensure_eq!(
+                stored.map_or(0, |it| it.deliveries),
+                ended,
+                "{offset} has a wrong stored delivery count"
+            );
+        }
+        Ok(())
+    }
+
     fn fetch(&mut self, member: u8, demand: Demand, batches: usize) -> Checked {
-        let Some(from) = self.partition.next_fetch_offset(&self.limits) else { return Ok(()) };
+        let Some(from) = self.next_fetch_offset()? else { return Ok(()) };
         let read: Vec<_> =
             self.log.iter().filter(|batch| batch.last >= from).take(batches).copied().collect();
         let acquired =
             self.partition.acquire(&member.to_string().into(), &read, demand, &self.limits, self.now);
+        ensure!(
+            !self.is_deliverable(from) || acquired.first().is_some_and(|it| it.first == from),
+            "{from} is not acquired"
+        );
         let count: i64 = acquired.iter().map(|it| it.last - it.first + 1).sum();
         ensure!(demand.whole_batches || count <= demand.records);
         let start = self.partition.summary().start_offset;
@@ -122,7 +162,7 @@ impl Model {
                 let before = self.locks.insert(offset, (member, self.now + self.limits.lock_duration));
                 ensure_eq!(before, None, "two members hold {offset}");
                 let before = self.deliveries.insert(offset, it.deliveries);
-                ensure!(before.is_none_or(|before| before + 1 == it.deliveries));
+                ensure_eq!(before.unwrap_or(0) + 1, it.deliveries);
                 ensure!(it.deliveries <= self.limits.deliveries_max);
                 ensure!(offset >= self.log_start && offset < start + self.limits.in_flight_max + 5);
             }
@@ -136,6 +176,11 @@ impl Model {
             offsets.clone().all(|offset| self.locks.get(&offset).is_some_and(|lock| lock.0 == member));
         let holds =
             holds && (offsets.is_empty() || it.kind != AcknowledgeType::Renew || self.limits.may_renew);
+        // One invalid acknowledgement rejects the whole request.
+        let invalid = Acknowledgement { first: self.log_end() + 9, last: self.log_end() + 9, ..it };
+        ensure!(
+            self.partition.acknowledge(&member.to_string(), &[it, invalid], &self.limits, self.now).is_err()
+        );
         let result = self.partition.acknowledge(&member.to_string(), &[it], &self.limits, self.now);
         ensure_eq!(result.is_ok(), holds, "{it:?}: {result:?}");
         for offset in offsets.filter(|_| holds) {
@@ -210,16 +255,28 @@ impl Model {
                 self.partition.skip_to(self.log_start);
                 self.locks = self.locks.split_off(&self.log_start);
             }
+            Step::Compact(skip) => {
+                let start = self.partition.summary().start_offset;
+                let at = self.log.partition_point(|batch| batch.last < start) + skip;
+                if at + 1 < self.log.len() {
+                    self.log.remove(at);
+                }
+            }
             Step::LockDuration(seconds) => self.limits.lock_duration = Duration::from_secs(seconds),
-            Step::Write { .. } if !self.partition.has_changes() => self.confirmed.clone_from(&self.complete),
+            Step::Write { .. } if !self.partition.has_changes() => self.confirm()?,
             Step::Write { is_stored, is_confirmed } => {
                 let changes = self.partition.take_changes();
                 if is_stored {
                     let batches = self.stored.1.iter().chain(&changes.batches).copied();
                     self.stored = (changes.start_offset, combine(batches, changes.start_offset));
+                    let complete = self.stored.1.iter().filter(|it| it.state.is_complete());
+                    ensure_eq!(
+                        complete.map(|it| it.last - it.first + 1).sum::<i64>(),
+                        i64::from(changes.complete_count)
+                    );
                 }
                 match is_confirmed {
-                    true => self.confirmed.clone_from(&self.complete),
+                    true => self.confirm()?,
                     false => self.partition.write_failed(changes),
                 }
             }
@@ -228,6 +285,10 @@ impl Model {
                 self.partition.skip_to(self.log_start);
                 (self.locks, self.deliveries, self.acquired) = Default::default();
                 self.complete = self.confirmed.clone();
+                for it in &self.stored.1 {
+                    self.deliveries.extend((it.first..=it.last).map(|offset| (offset, it.deliveries)));
+                    self.complete.extend((it.first..=it.last).filter(|_| it.state.is_complete()));
+                }
             }
         }
         ensure_eq!(self.partition.summary().acquired, self.locks.len() as i64);
@@ -293,6 +354,6 @@ impl Machine for Model {
     }
 
     fn effects(&self) -> String {
-        format!("{:?}", (&self.partition, self.limits))
+        format!("{:?}", (&self.partition, self.limits, self.log.len()))
     }
 }

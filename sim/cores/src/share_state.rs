@@ -64,7 +64,7 @@ fn respond(model: &mut Option<Expected>, request: &StateOperation) -> Result<Sto
         }
         (StateOperation::Delete, _) => *model = None,
         (&StateOperation::Initialize { state_epoch, start_offset }, found) => {
-            match found.map(|it| &it.summary) {
+            match found.map(|it| &it.summary).filter(|_| state_epoch != -1) {
                 Some(it) if state_epoch < it.state_epoch => return Err(StateError::FencedStateEpoch),
                 Some(it) if state_epoch == it.state_epoch && it.leader_epoch >= 0 => {}
                 _ => {
@@ -152,7 +152,7 @@ impl Machine for ShareCoordinator {
             |(start_offset, complete_count, batches)| StateChanges { start_offset, complete_count, batches },
         );
         let kinds = kinds![
-            6 => (0..KEYS, 0..3, -1..9i64).prop_map(|(key, state_epoch, start_offset)| {
+            6 => (0..KEYS, -1..3, -1..9i64).prop_map(|(key, state_epoch, start_offset)| {
                 Step::Request(key, StateOperation::Initialize { state_epoch, start_offset })
             }),
             8 => (0..KEYS, 0..3)

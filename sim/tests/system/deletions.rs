@@ -348,6 +348,44 @@ fn topic_deletion_and_recreation_survive_crashes() {
 }
 
 #[test]
+fn stray_directory_gets_its_records_from_the_journal() {
+    run(1, |mut fixture| async move {
+        fixture.create().await.ok().unwrap();
+        let topic = fixture.current().await.unwrap();
+        for _ in 0..30 {
+            fixture.produce(&topic).await.ok().unwrap();
+        }
+        let values = fixture.acknowledged[&topic.id].clone();
+        let disk = fixture.broker.disk();
+        let stored_in = |dirs: &str| {
+            let image = disk.durable();
+            let paths = image.files().map(|(path, _)| path);
+            let segments = paths.filter(|path| path.to_string_lossy().contains(dirs));
+            let text = String::from_iter(
+                segments.map(|path| String::from_utf8_lossy(&image.read(path).unwrap()).into_owned()),
+            );
+            // The count of headers follows the value.
+            values.iter().filter(|(_, value)| text.contains(&format!("{value}\0"))).count()
+        };
+        let mut image = disk.durable();
+        fixture.broker.power_loss();
+        let other_topic = "version: 0\ntopic_id: BBBBBBBBBBBBBBBBBBBBBA";
+        let files = Vec::from_iter(image.files().map(|(path, _)| {
+            let name = path.to_string_lossy().into_owned();
+            let is_id = name.starts_with(NAME) && name.ends_with("partition.metadata");
+            (name, if is_id { other_topic.into() } else { image.read(path).unwrap() })
+        }));
+        image.set_files(files);
+        disk.load(&image);
+        assert!(stored_in("topic-") < values.len(), "no record depends on the journal");
+
+        boot(&fixture.broker, fixture.addr, &fixture.stop);
+        fixture.world.sleep(Duration::from_secs(5)).await;
+        assert_eq!(stored_in("-stray/"), values.len());
+    });
+}
+
+#[test]
 fn delayed_fetch_completes_when_topic_is_deleted() {
     run(1, |mut fixture| async move {
         fixture.create().await.ok().unwrap();

@@ -5,8 +5,8 @@ use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
 use model::Offset;
 use model::time::Duration;
-use protocol::ErrorCode;
 use protocol::messages::list_offsets::ListOffsetsRequest;
+use protocol::{ApiKey, ErrorCode};
 
 /// The first Fetch version with diverging epochs, and the last that identifies topics by name.
 const FETCH: i16 = 12;
@@ -54,6 +54,27 @@ fn consumer_gets_diverging_epoch() {
         assert_eq!(fixture.fetch_after(-1, 5).await, Err(ErrorCode::OffsetOutOfRange));
         assert_eq!(fixture.fetch_after(9, 1).await, Err(ErrorCode::OffsetOutOfRange));
     });
+}
+
+/// The second request arrives just after a metadata fetch has begun, so the leader needs two of them to
+/// confirm its leadership.
+#[test]
+fn leader_with_slow_link_to_controller_returns_out_of_range() {
+    // In some seeds the leader is also the controller, and needs no fetch.
+    for seed in 53..57 {
+        run(seed, &[], |fixture| async move {
+            fixture.in_sync(3).await;
+            fixture.produce(1, 3).await;
+            let (net, controller) = (fixture.world.net(), fixture.nodes[0].id());
+            for broker in &fixture.nodes[1..] {
+                net.set_delayed_responses(controller, broker.id(), &[(ApiKey::Fetch as i16, 300)]);
+            }
+            let (leader, _) = fixture.leader().await;
+            for _ in 0..2 {
+                assert_eq!(fixture.fetch_at(leader, 5).await, ErrorCode::OffsetOutOfRange, "led by {leader}");
+            }
+        });
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! Only the first result measures the simulator on a bug that its authors had not seen.
 
-use super::file::{BLIND_SET, Mutant, UNSEEN_SET};
+use super::file::{BLIND_SETS, Mutant};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ A later run never changes the first result.
 /// The table of a set. Another set than a blind one may already have a `RESULTS.md` of targeted runs.
 pub(super) fn path(root: &Path, set: &Path) -> PathBuf {
     let is_set = |name| set.canonicalize().ok() == root.join(name).canonicalize().ok();
-    set.join(if is_set(BLIND_SET) || is_set(UNSEEN_SET) { "RESULTS.md" } else { "BLIND.md" })
+    set.join(if BLIND_SETS.into_iter().any(is_set) { "RESULTS.md" } else { "BLIND.md" })
 }
 
 /// Records the result of one of `all` mutants. It starts with `found` or `missed`.

@@ -30,7 +30,9 @@ fn first_result_is_kept() {
 #[test]
 fn targeted_results_are_not_overwritten() {
     let root = tempfile::tempdir().unwrap();
-    for (set, name) in [(BLIND_SET, "RESULTS.md"), (TARGETED_SET, "BLIND.md"), (UNSEEN_SET, "RESULTS.md")] {
+    for (set, name) in
+        BLIND_SETS.map(|set| (set, "RESULTS.md")).into_iter().chain([(TARGETED_SET, "BLIND.md")])
+    {
         let set = root.path().join(set);
         std::fs::create_dir_all(&set).unwrap();
         assert_eq!(path(root.path(), &set), set.join(name));

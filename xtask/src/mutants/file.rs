@@ -7,8 +7,9 @@ use std::path::Path;
 pub(crate) const TARGETED_SET: &str = "scenarios/mutants";
 /// The mutants that name neither.
 pub(crate) const BLIND_SET: &str = "scenarios/blind";
-/// More blind mutants, which have a score of their own.
-pub(crate) const UNSEEN_SET: &str = "scenarios/unseen";
+/// All sets of such mutants. Each has a score of its own.
+pub(crate) const BLIND_SETS: [&str; 4] =
+    [BLIND_SET, "scenarios/unseen", "scenarios/unseen-2", "scenarios/unseen-3"];
 /// The start of a scenario name that selects a machine of `sim/cores`.
 pub(crate) const CORE_PREFIX: &str = "core.";
 
@@ -80,8 +81,8 @@ pub(crate) fn all(folder: &Path, required: Keys) -> Result<Vec<Mutant>, String> 
 
 /// The mutants of all sets in the tree.
 pub(super) fn all_sets(root: &Path) -> Result<Vec<Mutant>, String> {
-    let folders = [TARGETED_SET, BLIND_SET, UNSEEN_SET].map(|set| root.join(set));
-    let sets = folders.iter().filter(|folder| folder.is_dir()).map(|folder| all(folder, Keys::Edit));
+    let folders = [TARGETED_SET].into_iter().chain(BLIND_SETS).map(|set| root.join(set));
+    let sets = folders.filter(|folder| folder.is_dir()).map(|folder| all(&folder, Keys::Edit));
     Ok(sets.collect::<Result<Vec<_>, _>>()?.concat())
 }
 

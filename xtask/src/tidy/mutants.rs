@@ -5,7 +5,7 @@
 //! every change.
 
 use super::{File, Violation};
-use crate::mutants::file::{self, BLIND_SET, CORE_PREFIX, Keys, Mutant, TARGETED_SET, UNSEEN_SET};
+use crate::mutants::file::{self, BLIND_SETS, CORE_PREFIX, Keys, Mutant, TARGETED_SET};
 use std::collections::BTreeMap;
 
 const CHECKERS: &str = "sim/checkers/src/checkers/";
@@ -21,7 +21,7 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     for file in files {
         let (id, keys) = match file.path.strip_suffix(".toml").and_then(|path| path.rsplit_once('/')) {
             Some((TARGETED_SET, id)) => (id, Keys::Targeted),
-            Some((BLIND_SET | UNSEEN_SET, id)) => (id, Keys::Edit),
+            Some((set, id)) if BLIND_SETS.contains(&set) => (id, Keys::Edit),
             _ => continue,
         };
         match file::parse(id, &file.text, keys) {

@@ -8,7 +8,7 @@ use super::support::unclean_elections::UncleanElections;
 use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
-use model::{Offset, PartitionKey, TopicId};
+use model::{BrokerId, Offset, PartitionKey, TopicId};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -196,9 +196,13 @@ impl Context {
 
     /// Records that a broker has lost, or may have lost, its page cache.
     pub(super) fn cache_lost(&mut self, broker: i32) {
-        let Context { names, replicated, exposure, .. } = self;
+        let Context { names, durable, replicated, exposure, unclean, .. } = self;
         let min = |topic| names.get(&topic).and_then(|name| replicated.get(name)).copied();
         exposure.cache_lost(broker, |topic| min(topic).unwrap_or(1));
+        if let Some(unclean) = unclean {
+            let is_durable = |topic| names.get(&topic).and_then(|name| durable.get(name)) != Some(&false);
+            unclean.cache_lost(BrokerId(broker), is_durable);
+        }
     }
 
     /// The highest log start offset that the partition may have by now.

@@ -5,6 +5,8 @@
 pub mod journal_frames;
 #[doc(hidden)]
 pub mod power_loss;
+#[doc(hidden)]
+pub mod reports;
 mod scrub;
 
 pub use scrub::scrub;

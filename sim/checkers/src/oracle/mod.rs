@@ -3,6 +3,7 @@
 
 #[doc(hidden)]
 pub mod cleanup;
+mod compaction;
 pub mod data_dir;
 mod journal;
 #[doc(hidden)]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Bytes of an index entry: the version (int16), the producer ID, the first offset, the marker's offset and
 /// the last stable offset.
 const ENTRY_LEN: usize = 34;
-const ABORT_KEY: [u8; 4] = [0, 0, 0, 0];
+pub(super) const ABORT_KEY: [u8; 4] = [0, 0, 0, 0];
 
 /// The transactions that have records in a log.
 pub(super) struct Transactions {
@@ -105,6 +105,11 @@ impl Transactions {
     fn open_at(&self, end: i64) -> impl Iterator<Item = &Transaction> {
         self.all.iter().filter(move |transaction| transaction.first < end && transaction.marker >= end)
     }
+}
+
+/// The offset of the marker in the last entry of an index.
+pub(super) fn last_marker(index: &[u8]) -> Option<i64> {
+    Some(i64::from_be_bytes(*index.chunks_exact(ENTRY_LEN).next_back()?[18..].first_chunk()?))
 }
 
 #[cfg(test)]

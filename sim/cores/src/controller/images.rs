@@ -41,6 +41,10 @@ fn config<'a>(image: &'a ClusterImage, topic: &str, name: &str) -> Option<&'a st
     resources.iter().find_map(|it| image.overrides(it).get(name)).map(|value| &**value)
 }
 
+pub(super) fn min_isr(image: &ClusterImage, topic: &str) -> Checked<usize> {
+    config(image, topic, "min.insync.replicas").unwrap_or("1").parse().required()
+}
+
 pub(super) fn allows_unclean_election(image: &ClusterImage, topic: &str) -> bool {
     config(image, topic, "unclean.leader.election.enable") == Some("true")
 }
@@ -50,6 +54,7 @@ pub(super) fn check_partition_changes(
     older: &ClusterImage,
     newer: &ClusterImage,
     is_unclean: bool,
+    lost: Option<BrokerId>,
 ) -> Checked {
     for PartitionChange { topic, before, after, .. } in newer.changes_since(older).partitions {
         let Some(after) = after else { continue };
@@ -66,10 +71,11 @@ pub(super) fn check_partition_changes(
             );
         }
         if after.leader.is_some() && !after.elr.is_empty() {
-            let min_isr = config(newer, &topic, "min.insync.replicas").unwrap_or("1").parse().required()?;
+            let min_isr = min_isr(newer, &topic)?;
             ensure!(after.isr.len() < min_isr, "the leader can commit without the ELR: {after:?}");
         }
         let Some(before) = before else { continue };
+        super::elections::check_change([older, newer], &topic, [&before, &after], lost)?;
         ensure!(before.partition_epoch < after.partition_epoch);
         ensure!(before.leader_epoch <= after.leader_epoch);
         ensure!(before.leader == after.leader || before.leader_epoch < after.leader_epoch);
@@ -87,6 +93,36 @@ pub(super) fn check_partition_changes(
                 "an election is unclean: {before:?}, {after:?}"
             );
         }
+    }
+    Ok(())
+}
+
+/// A change of one broker's state takes no leadership and no ISR membership from another active broker.
+pub(super) fn check_other_brokers(older: &ClusterImage, newer: &ClusterImage, changed: BrokerId) -> Checked {
+    let stays = |id: BrokerId| id != changed && newer.broker(id).is_some_and(|it| it.is_active());
+    for PartitionChange { before, after, .. } in newer.changes_since(older).partitions {
+        let (before, after) = (before.required()?, after.required()?);
+        // Any change may complete a reassignment.
+        if before.leader.is_none() || before.is_moving() {
+            continue;
+        }
+        let keeps_isr = before.isr.iter().all(|id| !stays(*id) || after.isr.contains(id));
+        ensure!(keeps_isr, "a replica leaves the ISR without a cause: {before:?}, {after:?}");
+        let keeps_leader = !before.leader.is_some_and(stays) || after.leader == before.leader;
+        ensure!(keeps_leader, "the leader changes without a cause: {before:?}, {after:?}");
+    }
+    Ok(())
+}
+
+/// After a preferred election, each preferred replica leads if it is active and in the ISR.
+pub(super) fn check_preferred_leaders(image: &ClusterImage) -> Checked {
+    for partition in image.topics().flat_map(|topic| topic.partitions.values()) {
+        let id = partition.replicas[0];
+        let may_lead = partition.isr.contains(&id) && image.broker(id).is_some_and(|it| it.is_active());
+        ensure!(
+            !may_lead || partition.leader == Some(id),
+            "the preferred replica does not lead {partition:?}"
+        );
     }
     Ok(())
 }

@@ -1,10 +1,13 @@
 //! The controller: each request has its specified effect, and the images match the log and its snapshots
 //! through commits, resignations and restarts.
 
+mod elections;
 mod features;
+mod heartbeats;
 mod images;
 mod node;
 mod partitions;
+mod rejections;
 mod security;
 
 use crate::check::{Checked, Required};
@@ -28,6 +31,8 @@ pub(crate) enum Step {
     Unfence(i32),
     Fence(i32),
     ShutDown(i32),
+    /// A broker shuts down while the log grows, so the other brokers never report its end.
+    ShutDownUnderLoad(i32),
     Heartbeat {
         id: i32,
         applied: u8,
@@ -80,7 +85,10 @@ pub(crate) enum Step {
         min_isr: u8,
         unclean: bool,
     },
+    /// The due log comparisons time out.
     Recover,
+    /// The replicas respond to the due log comparisons.
+    CompareLogs(u32),
     Features(UpdateFeatures),
     /// Sends a request with `validate_only`, and then without it.
     Validated(Box<Step>),
@@ -104,6 +112,7 @@ fn steps() -> Kinds<Step> {
         12 => broker.clone().prop_map(Step::Unfence),
         2 => broker.clone().prop_map(Step::Fence),
         1 => broker.clone().prop_map(Step::ShutDown),
+        1 => broker.clone().prop_map(Step::ShutDownUnderLoad),
         6 => (broker.clone(), any::<u8>(), prop::bool::weighted(0.1), prop::bool::weighted(0.2))
             .prop_map(|(id, applied, want_fence, want_shutdown)| {
                 Step::Heartbeat { id, applied, want_fence, want_shutdown }
@@ -132,6 +141,7 @@ fn steps() -> Kinds<Step> {
         2 => validated((prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
             .prop_map(|(name, min_isr, unclean)| Step::Configure { name, min_isr, unclean }).boxed()),
         3 => Just(Step::Recover),
+        3 => any::<u32>().prop_map(Step::CompareLogs),
     ]
 }
 
@@ -150,9 +160,11 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         Step::Security(user, change) => security::apply(node, user, *change)?,
         Step::Register { id, lossless, rack } => {
             let restarts = *lossless && registered(node, id);
+            let was_eligible = node.image().partitions_eligible_on(BrokerId(*id)).count();
             let epoch = node.register(*id, restarts, *rack)?;
             let eligible = node.image().partitions_eligible_on(BrokerId(*id)).count();
             ensure!(restarts || eligible == 0, "a broker that may have lost records is in no ELR");
+            ensure!(!restarts || eligible >= was_eligible, "a clean restart removes a broker from an ELR");
             for it in node.image().topics().flat_map(|topic| topic.partitions.values()) {
                 let may_stay = it.leader.is_none() && !features::has_elr(node.image());
                 ensure!(may_stay || !it.isr.contains(&BrokerId(*id)), "a new incarnation is in {it:?}");
@@ -183,6 +195,7 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
             })?;
             check_heartbeat(node, *id, reply)?;
         }
+        Step::ShutDownUnderLoad(id) if registered(node, id) => shut_down_under_load(node, *id)?,
         Step::Contact(id) if registered(node, id) => {
             node.contacts.insert(*id, node.now);
             node.controller.record_contact(node.now, BrokerId(*id), node.epoch_of(*id));
@@ -253,6 +266,9 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
                 .elect_leaders(&request, &node.controller.recoveries_for(&request))
                 .required()?;
             let results = if *unclean { node.append_unclean(decision)? } else { node.append(decision)? };
+            if !*unclean {
+                images::check_preferred_leaders(node.image())?;
+            }
             for (name, outcomes) in results {
                 let (before, after) =
                     (before.topic_named(&name).required()?, node.image().topic_named(&name).required()?);
@@ -268,6 +284,7 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
                 }
             }
         }
+        Step::CompareLogs(logs) => elections::compare_logs(node, *logs)?,
         Step::Recover => {
             node.append_unclean(node.controller.recover(&node.controller.recoveries()).required()?)?;
             ensure_eq!(node.controller.recoveries(), [], "every due recovery elected a leader");
@@ -292,6 +309,7 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         Step::Unfence(_)
         | Step::Fence(_)
         | Step::ShutDown(_)
+        | Step::ShutDownUnderLoad(_)
         | Step::Heartbeat { .. }
         | Step::Contact(_)
         | Step::FoundDead(_)
@@ -300,6 +318,19 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         | Step::ProducerIds(_) => {}
     }
     Ok(())
+}
+
+fn shut_down_under_load(node: &mut Node, id: i32) -> Checked {
+    apply(node, &Step::ShutDown(id))?;
+    let metadata_offset = Offset(node.end().0 - 1);
+    apply(node, &Step::ProducerIds(id))?;
+    apply(node, &Step::ShutDown(id))?;
+    for other in BROKERS {
+        if node.image().broker(BrokerId(other)).is_some_and(|broker| broker.is_active()) {
+            node.heartbeat(Heartbeat { metadata_offset, ..node.heartbeat_of(other) })?;
+        }
+    }
+    apply(node, &Step::ShutDown(id))
 }
 
 /// Checks that the reply matches the image, and that a broker allowed to shut down is fenced and leads

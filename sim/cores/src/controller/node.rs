@@ -1,6 +1,7 @@
 //! The active controller with its log, snapshot and clock, driven as the server drives it.
 
-use super::images::{check_changes, check_partition_changes, restore};
+use super::heartbeats::Heartbeats;
+use super::images::{check_changes, check_other_brokers, check_partition_changes, restore};
 use crate::check::{Checked, Required};
 use crate::log::{Header, Log, LogChange, LogEvent};
 use controller::*;
@@ -31,6 +32,11 @@ pub(crate) struct Node {
     published: ClusterImage,
     /// The maximum size of a batch, for decisions that can be split.
     batch_max: usize,
+    heartbeats: Heartbeats,
+    /// The broker that is registering after an unclean shutdown.
+    lost: Option<BrokerId>,
+    /// The time of the next periodic election of preferred leaders.
+    balance_due: Option<Instant>,
     epoch: LeaderEpoch,
     unique: u64,
 }
@@ -50,6 +56,9 @@ impl Node {
             partial_images: Vec::new(),
             published: empty,
             batch_max,
+            heartbeats: Heartbeats::default(),
+            lost: None,
+            balance_due: None,
             epoch: LeaderEpoch(0),
             unique: 0,
         };
@@ -117,10 +126,14 @@ impl Node {
             for record in batch {
                 let decoded = MetadataRecord::decode(record.encode().required()?).required()?;
                 ensure_eq!(decoded, *record, "a record does not survive its encoding");
+                if let MetadataRecord::RegisterBroker(record) = record {
+                    let at = self.end();
+                    self.heartbeats.registered(BrokerId(record.broker_id), at);
+                }
                 self.log.append_to_batch(base_offset, Header::Unkeyed, Some(decoded));
             }
         }
-        before.map_or(Ok(()), |before| check_partition_changes(&before, self.image(), is_unclean))
+        before.map_or(Ok(()), |before| check_partition_changes(&before, self.image(), is_unclean, self.lost))
     }
 
     pub(super) fn change_log(&mut self, event: LogEvent) -> Checked {
@@ -169,6 +182,8 @@ impl Node {
         self.log.apply(LogEvent::COMMIT_ALL);
         follow(&mut self.controller, &self.log)?;
         self.epoch = self.epoch.next();
+        self.balance_due = self.settings.leader_balance.map(|it| self.now + it);
+        self.heartbeats = Heartbeats::after_election(self.image());
         self.contacts = super::BROKERS.map(|id| (id, self.now)).collect();
         let decision = self.controller.became_leader(self.now, self.epoch);
         self.append(decision)
@@ -198,7 +213,10 @@ impl Node {
             previous_epoch: restarts.then(|| self.epoch_of(id)),
         };
         let previous = self.epoch_of(id);
+        super::rejections::check_registration(self, &request)?;
+        self.lost = (!restarts).then_some(request.id);
         let epoch = self.append(self.controller.register_broker(&request, self.end(), false).required()?)?;
+        self.lost = None;
         ensure!(epoch > previous, "the broker epoch does not increase");
         let stale = Heartbeat { epoch: previous, ..self.heartbeat_of(id) };
         ensure!(
@@ -222,25 +240,45 @@ impl Node {
     pub(super) fn heartbeat(&mut self, request: Heartbeat) -> Checked<HeartbeatReply> {
         self.contacts.insert(request.id.0, self.now);
         let decision = self.controller.heartbeat(self.now, &request).required()?;
+        let leads = super::led_by(self, request.id.0) > 0;
+        self.heartbeats.check(self.controller.speculative(), leads, &request, &decision)?;
         let is_behind = request.metadata_offset.0 < request.epoch.0;
         ensure!(
             !is_behind || decision.reply.fenced || !self.image().broker(request.id).required()?.fenced,
             "a broker is unfenced before it has applied its registration"
         );
-        self.append(decision)
+        let before = (!decision.records.is_empty()).then(|| self.image().clone());
+        let reply = self.append(decision)?;
+        if let Some(before) = before {
+            check_other_brokers(&before, self.image(), request.id)?;
+        }
+        Ok(reply)
     }
 
     /// Advances the clock, and checks that exactly the brokers whose sessions have expired are fenced.
     pub(super) fn advance(&mut self, time: Duration) -> Checked {
         self.now = self.now + time;
         let timeout = self.settings.session_timeout;
+        let balances = self.balance_due.is_some_and(|due| due <= self.now);
+        ensure!(
+            !balances || self.controller.next_deadline().required()? <= self.now,
+            "no timer balances the leaders"
+        );
         while let Some(decision) = self.controller.expire(self.now) {
+            ensure!(
+                balances || !matches!(decision.reply, TimedAction::Balanced(_)),
+                "the leaders are balanced early"
+            );
             if let TimedAction::Fenced(id, _) = self.append(decision)? {
                 ensure!(
                     self.now - self.contacts[&id.0] >= timeout,
                     "broker {id} is fenced during its session"
                 );
             }
+        }
+        if balances {
+            self.balance_due = self.settings.leader_balance.map(|it| self.now + it);
+            super::images::check_preferred_leaders(self.image())?;
         }
         for (id, contact) in &self.contacts {
             let is_fenced = self.image().broker(BrokerId(*id)).is_none_or(|broker| broker.fenced);

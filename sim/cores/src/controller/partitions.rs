@@ -1,6 +1,7 @@
 //! The requests that create topics or change their partitions, each with the check of its effect.
 
-use super::images::allows_unclean_election;
+use super::elections::{completes, without};
+use super::images::{allows_unclean_election, min_isr};
 use super::{NAMES, Node};
 use crate::check::{Checked, Required};
 use controller::*;
@@ -43,6 +44,9 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
     let possible = stale.is_none() && partition.isr.iter().all(|(id, _)| active(id));
     let epoch = node.epoch_of(leader.0);
     let request = AlterPartitions { leader, epoch, partitions: vec![partition] };
+    if stale.is_none() && mask >= 224 {
+        super::rejections::check_alter_partition(node, &request)?;
+    }
     let decision = node.controller.alter_partitions(&request).required()?;
     let outcome = node.append(decision)?.remove(0).1;
     let after = node.image().partition(key).required()?;
@@ -50,9 +54,26 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
     let leader_replaced =
         outcome.as_ref().is_err_and(|rejection| rejection.reason == Reason::NewLeaderElected);
     ensure_eq!(outcome.is_ok() || leader_replaced, possible, "{outcome:?}");
+    if possible {
+        let isr = Vec::from_iter(request.partitions[0].isr.iter().map(|it| it.0));
+        ensure_eq!(
+            move_completed,
+            completes(&before, &isr, min_isr(node.image(), name)?),
+            "{before:?}, {after:?}"
+        );
+        ensure!(!move_completed || after.replicas == without(&before.replicas, &before.removing));
+    } else if matches!(stale, None | Some(Stale::Member)) {
+        ensure_eq!(outcome.as_ref().err().map(|it| it.reason), Some(Reason::IneligibleReplica));
+        ensure!(after.partition_epoch > before.partition_epoch, "a copy of the rejected request stays valid");
+    }
     ensure_eq!(leader_replaced, after.leader != before.leader);
     ensure!(move_completed || (after.leader, after.leader_epoch) == (before.leader, before.leader_epoch));
     if let Ok(altered) = outcome {
+        let is_requested = |id: &BrokerId| request.partitions[0].isr.iter().any(|(member, _)| member == id);
+        ensure!(
+            after.replicas.iter().all(|id| after.isr.contains(id) == is_requested(id)),
+            "the ISR is not the requested one: {after:?}"
+        );
         ensure_eq!(altered.leader_epoch, after.leader_epoch);
         ensure_eq!((&altered.isr, altered.partition_epoch), (&after.isr, after.partition_epoch));
         ensure_eq!(after.recovery, LeaderRecovery::Recovered);
@@ -87,7 +108,15 @@ pub(super) fn reassign(node: &mut Node, name: &str, brokers: &Option<Vec<i32>>) 
     let request = ReassignPartitions { topics, allow_factor_change: true };
     let before = node.image().clone();
     let decision = node.controller.reassign_partitions(&request).required()?;
-    if node.append(decision)?.remove(0).1.remove(0).1.is_err() {
+    let is_accepted = node.append(decision)?.remove(0).1.remove(0).1.is_ok();
+    if let Some(key) = before.topic_named(name).map(|it| it.key(PartitionIndex(0))) {
+        let (old, new) = (before.partition(key).required()?, node.image().partition(key).required()?);
+        match brokers {
+            Some(ids) => check_start(&before, name, [old, new], ids, is_accepted)?,
+            None => check_cancellation(&before, name, [old, new], is_accepted)?,
+        }
+    }
+    if !is_accepted {
         ensure_eq!(node.image(), &before, "a rejected request changes nothing");
         return Ok(());
     }
@@ -98,6 +127,51 @@ pub(super) fn reassign(node: &mut Node, name: &str, brokers: &Option<Vec<i32>>) 
         }
         None => ensure!(!partition.is_moving()),
     }
+    Ok(())
+}
+
+fn check_start(
+    image: &ClusterImage,
+    topic: &str,
+    [old, new]: [&Partition; 2],
+    ids: &[i32],
+    is_accepted: bool,
+) -> Checked {
+    let target = Vec::from_iter(ids.iter().copied().map(BrokerId));
+    let is_valid =
+        target.iter().enumerate().all(|(at, id)| image.broker(*id).is_some() && !target[..at].contains(id));
+    ensure_eq!(is_accepted, is_valid, "the reassignment to {target:?} has a wrong result");
+    // An election from outside the ISR may complete the reassignment too.
+    if is_accepted
+        && !old.is_moving()
+        && old.leader.is_some()
+        && new.isr.iter().all(|id| old.isr.contains(id))
+    {
+        let (adding, removing) = (without(&target, &old.replicas), without(&old.replicas, &target));
+        let mut it =
+            Partition { replicas: [&target[..], &removing].concat(), adding, removing, ..old.clone() };
+        if completes(&it, &old.isr, min_isr(image, topic)?) {
+            (it.replicas, it.adding, it.removing) = (target, Vec::new(), Vec::new());
+        }
+        ensure_eq!((&new.replicas, &new.adding, &new.removing), (&it.replicas, &it.adding, &it.removing));
+    }
+    Ok(())
+}
+
+/// A cancellation restores the original replicas, unless too few of them have the committed records.
+fn check_cancellation(
+    image: &ClusterImage,
+    topic: &str,
+    [old, new]: [&Partition; 2],
+    is_accepted: bool,
+) -> Checked {
+    let (original, complete) = (without(&old.replicas, &old.adding), [&old.isr[..], &old.elr].concat());
+    let is_safe = without(&complete, &old.adding).len() >= min_isr(image, topic)?.min(original.len())
+        || complete.iter().chain(&old.last_known_elr).all(|id| original.contains(id));
+    if is_safe || !allows_unclean_election(image, topic) {
+        ensure_eq!(is_accepted, is_safe && old.is_moving(), "the cancellation has a wrong result: {old:?}");
+    }
+    ensure!(!is_accepted || new.replicas == original, "the cancellation of {old:?} gives {new:?}");
     Ok(())
 }
 

@@ -28,6 +28,8 @@ pub(crate) struct Setup {
     record_bytes_max: usize,
     metadata_bytes_max: usize,
     first_record: Option<GroupMetadataValue>,
+    /// If set, the case omits the other protocols, the limits on bytes and the first record.
+    is_classic_only: bool,
 }
 
 /// The identity that a request claims.
@@ -165,6 +167,9 @@ impl ArbitraryRequests {
     fn send(&mut self, step: Step) -> Checked {
         let mut id = String::new();
         let request = match step {
+            Step::Consumer(..) | Step::Share(..) | Step::Streams { .. } if self.broker.is_classic_only => {
+                return Ok(());
+            }
             Step::Join { identity, config, defect } => {
                 let mut join = config.join(self.member(identity), Vec::new());
                 match defect {
@@ -265,14 +270,20 @@ impl Machine for ArbitraryRequests {
             limit(200..2000),
             limit(4000..40_000),
             prop::option::weighted(0.3, malformed_generation()),
+            prop::bool::weighted(0.3),
         )
-            .prop_map(|(broker, size_max, record_bytes_max, metadata_bytes_max, first_record)| Setup {
-                broker,
-                size_max,
-                record_bytes_max,
-                metadata_bytes_max,
-                first_record,
-            })
+            .prop_map(
+                |(broker, size_max, record_bytes_max, metadata_bytes_max, first_record, is_classic_only)| {
+                    Setup {
+                        broker,
+                        size_max,
+                        record_bytes_max: if is_classic_only { 1 << 30 } else { record_bytes_max },
+                        metadata_bytes_max: if is_classic_only { 1 << 30 } else { metadata_bytes_max },
+                        first_record: first_record.filter(|_| !is_classic_only),
+                        is_classic_only,
+                    }
+                },
+            )
             .boxed()
     }
 
@@ -323,6 +334,9 @@ impl Machine for ArbitraryRequests {
         }
         let (groups, effects) = broker.load()?;
         broker.start(groups, effects)?;
+        if setup.is_classic_only {
+            broker.model_classic_protocol();
+        }
         let known = ["1", "2"].map(|id| (id.into(), generation)).into();
         Ok(ArbitraryRequests { broker, known, in_flight: Vec::new(), successes: 0 })
     }

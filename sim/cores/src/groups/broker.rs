@@ -8,6 +8,7 @@
 //! * without clients, all members, offsets and groups expire, and compaction then empties the log.
 
 use super::cluster::{Cluster, TOPICS};
+use super::rebalances::Rebalances;
 use super::requests::{CHANGELOG, GROUP};
 use crate::check::{Checked, Required};
 use crate::log::{Header, Log, LogChange, LogEvent, wall};
@@ -31,9 +32,11 @@ const LONGEST_PERIOD: Duration = Duration::from_secs(30 * 24 * 3600);
 pub(crate) struct BrokerConfig {
     /// Whether each record is committed as soon as it is appended.
     pub(super) commits_at_once: bool,
+    /// Whether the costly checks of [heartbeats](super::heartbeats) run.
+    checks_heartbeats: bool,
     /// For members that do not use the classic protocol.
     pub(super) session_timeout_s: u64,
-    assignment_interval_s: u64,
+    pub(super) assignment_interval_s: u64,
     initial_rebalance_delay_s: u64,
     offsets_retention_s: u64,
     retention_check_interval_s: u64,
@@ -41,9 +44,10 @@ pub(crate) struct BrokerConfig {
 
 impl BrokerConfig {
     pub(super) fn strategy() -> BoxedStrategy<BrokerConfig> {
-        [0..3u64, 15..60, 0..3, 0..4, 1..200, 5..60]
-            .prop_map(|[commits, session, assignment, delay, retention, check]| BrokerConfig {
-                commits_at_once: commits == 0,
+        [0..6u64, 15..60, 0..3, 0..4, 1..200, 5..60]
+            .prop_map(|[mode, session, assignment, delay, retention, check]| BrokerConfig {
+                commits_at_once: mode < 2,
+                checks_heartbeats: mode % 2 == 0,
                 session_timeout_s: session,
                 assignment_interval_s: assignment,
                 initial_rebalance_delay_s: delay,
@@ -105,6 +109,14 @@ pub(super) struct Broker {
     /// The responses that no client has received, each with the high watermark that it waits for.
     responses: BTreeMap<Token, (usize, GroupResponse)>,
     pub(super) requests: u64,
+    /// Whether all members use the classic protocol, and no limit on bytes applies.
+    pub(super) is_classic_only: bool,
+    /// The model of such a group. It is `None` from a stall until the next load.
+    pub(super) rebalances: Option<Rebalances>,
+    /// The cluster's version at this coordinator's last checked heartbeat.
+    pub(super) heartbeat_version: Option<i64>,
+    /// The epoch and the time of the last target assignment that this coordinator has computed, if known.
+    pub(super) last_assignment: Option<(i32, Instant)>,
 }
 
 impl Broker {
@@ -150,9 +162,60 @@ impl Broker {
             waiting: BTreeSet::new(),
             responses: BTreeMap::new(),
             requests: 0,
+            is_classic_only: false,
+            rebalances: None,
+            heartbeat_version: None,
+            last_assignment: None,
         };
         broker.change_log(LogEvent::Reload { lag: 0 })?;
         Ok(broker)
+    }
+
+    /// Compares the group with [`Rebalances`]. Call it before the coordinator's first request.
+    pub(super) fn model_classic_protocol(&mut self) {
+        let stored = self.log.history.iter().rev().find_map(|entry| match &entry.record {
+            Some(GroupRecord::Group(_, value)) => Some(value.as_ref()),
+            _ => None,
+        });
+        self.rebalances = Some(Rebalances::load(stored.flatten(), self.settings.clone(), self.now));
+        self.is_classic_only = true;
+    }
+
+    /// Checks the effects of the timeouts up to now.
+    fn check_timeouts(&mut self, effects: &Effects) -> Checked {
+        let Some(model) = &mut self.rebalances else { return Ok(()) };
+        model.advance(self.now);
+        model.check(effects, describe_classic(&mut self.groups, self.now)?)
+    }
+
+    /// Passes a request to the coordinator and to the model of its protocol.
+    fn handle(&mut self, token: Token, request: GroupRequest, uuid: Uuid) -> Checked<Effects> {
+        if let Some(model) = &mut self.rebalances {
+            let is_missing = matches!(request, GroupRequest::Join(_))
+                && describe_classic(&mut self.groups, self.now)?.is_none();
+            model.request(token, &request, uuid, !is_missing);
+        }
+        let is_checked = self.config.checks_heartbeats
+            && match request {
+                GroupRequest::Consumer(_) | GroupRequest::Streams(_) | GroupRequest::Share(..) => true,
+                GroupRequest::Join(_) | GroupRequest::Leave(_) | GroupRequest::Heartbeat(_) => {
+                    !self.is_classic_only
+                }
+                _ => false,
+            };
+        let before = if is_checked { Some((self.describe()?, request.clone())) } else { None };
+        let effects = self.groups.handle(token, request, self.now, wall(self.now), uuid);
+        if let Some(model) = &mut self.rebalances {
+            model.check(&effects, describe_classic(&mut self.groups, self.now)?)?;
+        }
+        if let Some((group, request)) = before {
+            let response = effects.answers.iter().find(|it| it.token == token).map(|it| &it.answer);
+            if response.is_some() || matches!(request, GroupRequest::Consumer(_) | GroupRequest::Streams(_)) {
+                self.check_heartbeat(&group, &request, response.required()?)?;
+            }
+            self.check_target(&group, response)?;
+        }
+        Ok(effects)
     }
 
     pub(super) fn send(&mut self, request: GroupRequest) -> Checked<Token> {
@@ -168,7 +231,7 @@ impl Broker {
                 | GroupRequest::TopicsDeleted(_)
         );
         self.waiting.insert(token);
-        let effects = self.groups.handle(token, request, self.now, wall(self.now), uuid);
+        let effects = self.handle(token, request, uuid)?;
         let changes_offsets = effects.records.iter().any(|it| matches!(it, GroupRecord::Offset(..)));
         ensure!(may_change_offsets || !changes_offsets, "a request changes offsets: {effects:?}");
         if let [OutgoingResponse { when, answer, .. }] = &effects.answers[..] {
@@ -218,18 +281,20 @@ impl Broker {
         while let Some(next) = self.groups.next_deadline().filter(|next| *next <= until) {
             self.now = self.now.max(next);
             let (start, effects) = (self.log.end(), self.groups.tick(self.now, wall(self.now)));
+            self.check_timeouts(&effects)?;
             self.perform(effects)?;
             self.check_expiry(start)?;
             ensure!(self.groups.next_deadline() > Some(self.now), "a tick leaves an expired timer");
         }
         self.now = until;
-        Ok(())
+        self.check_timeouts(&Effects::default())
     }
 
     /// Advances the clock, and ticks the coordinator only at the end.
     pub(super) fn skip(&mut self, time: Duration) -> Checked {
         self.now = self.now + time;
         self.grace_until = self.now + GRACE;
+        self.rebalances = None;
         self.wait(Duration::ZERO)
     }
 
@@ -252,7 +317,10 @@ impl Broker {
     /// Replaces the coordinator with the result of [`Broker::load`].
     pub(super) fn start(&mut self, groups: Groups, effects: Effects) -> Checked {
         (self.groups, self.loaded_at, self.latest_generation) = (groups, self.now, -1);
-        (self.waiting, self.responses) = Default::default();
+        (self.waiting, self.responses, self.heartbeat_version, self.last_assignment) = Default::default();
+        if self.is_classic_only {
+            self.model_classic_protocol();
+        }
         self.perform(effects)
     }
 
@@ -340,8 +408,10 @@ impl Broker {
         if effects.records.is_empty() {
             self.check_restored(&loaded)?;
         }
+        let live = self.describe()?;
+        self.check_member_fetches(&live)?;
         // The descriptions of the other kinds include state that is not in the log.
-        if let live @ (Described::Consumer(_) | Described::Share(_)) = self.describe()? {
+        if let Described::Consumer(_) | Described::Share(_) = live {
             ensure_eq!(live, describe(&mut loaded, self.now)?);
         }
         self.check_fetches()
@@ -356,6 +426,7 @@ impl Broker {
     /// Lets all timeouts and retention periods pass without any client.
     pub(super) fn finish(&mut self) -> Checked {
         self.audit()?;
+        self.check_next_scan()?;
         (0..super::events::PRODUCERS).for_each(|producer| self.write_marker(ProducerId(producer), true));
         // A rebalance ends, then the sessions of its members, then another rebalance, then the retention.
         for _ in 0..5 {
@@ -389,6 +460,13 @@ pub(super) fn read(groups: &mut Groups, request: GroupRequest, now: Instant) -> 
     let mut effects = groups.handle(Token(0), request, now, wall(now), Uuid::ZERO);
     ensure!(effects.records.is_empty() && effects.answers.len() == 1, "a read has {effects:?}");
     effects.answers.pop().required()
+}
+
+fn describe_classic(groups: &mut Groups, now: Instant) -> Checked<Option<Description>> {
+    match read(groups, GroupRequest::Describe(GROUP.into()), now)?.answer {
+        GroupResponse::Described(result) => Ok(result.ok()),
+        other => fail!("DescribeGroups gets {other:?}"),
+    }
 }
 
 fn describe(groups: &mut Groups, now: Instant) -> Checked<Described> {

@@ -168,6 +168,7 @@ impl Machine for ClassicGroup {
             rebalance_timeout_s: u64::MAX,
         };
         it.broker.splits_batches = true;
+        it.broker.model_classic_protocol();
         (0..3).try_for_each(|at| it.apply(Step::Start(at, setup.client)))?;
         if setup.starts_stable {
             it.settle()?;

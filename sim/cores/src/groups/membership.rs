@@ -80,8 +80,8 @@ pub(super) struct Membership<T> {
     rebalance_timeout_s: u64,
     /// Whether a timeout has removed the member. Nothing else may make it unknown.
     has_timed_out: bool,
-    /// For each partition or task, the client's epoch before it last got it.
-    lacked_in: BTreeMap<T, i32>,
+    /// For each partition or task, the client's epoch before it last got it, and its epoch after that.
+    got_between: BTreeMap<T, (i32, i32)>,
 }
 
 impl<T: Ord + Clone + Debug> Membership<T> {
@@ -103,7 +103,7 @@ impl<T: Ord + Clone + Debug> Membership<T> {
             may_revoke_since: None,
             rebalance_timeout_s: config.rebalance_timeout_s,
             has_timed_out: false,
-            lacked_in: BTreeMap::new(),
+            got_between: BTreeMap::new(),
         }
     }
 
@@ -150,8 +150,8 @@ impl<T: Ord + Clone + Debug> Membership<T> {
                 );
                 let previous = std::mem::replace(&mut self.identity.generation, epoch);
                 if let Some(assignment) = assignment {
-                    self.lacked_in
-                        .extend(assignment.difference(&self.owned).map(|it| (it.clone(), previous)));
+                    self.got_between
+                        .extend(assignment.difference(&self.owned).map(|it| (it.clone(), (previous, epoch))));
                     self.owned.extend(assignment.iter().cloned());
                     self.assigned = assignment;
                 }
@@ -160,7 +160,7 @@ impl<T: Ord + Clone + Debug> Membership<T> {
             Err(GroupError::UnknownMemberId | GroupError::GroupIdNotFound)
                 if !joins && self.has_timed_out =>
             {
-                (self.has_timed_out, self.lacked_in) = Default::default();
+                (self.has_timed_out, self.got_between) = Default::default();
                 (self.identity.generation, self.assigned, self.owned) = Default::default();
                 self.sends_all = true;
             }
@@ -185,11 +185,19 @@ impl<T: Ord + Clone + Debug> Membership<T> {
     ) -> Checked {
         let generation = (self.identity.generation - age).max(0);
         let result = broker.commit(Member { generation, ..self.identity.clone() }, fields)?;
-        let lacked = |key| self.lacked_in.get(key).is_some_and(|epoch| generation < *epoch);
+        let lacked = |key| self.got_between.get(key).is_some_and(|it| generation < it.0);
+        let had =
+            |key| self.owned.contains(key) && self.got_between.get(key).is_some_and(|it| it.1 <= generation);
         match member {
             Some((epoch, _)) if generation == epoch => ensure_eq!(result.is_ok(), !fields.is_classic),
             // The result depends on the epoch in which the member got the partition (KIP-1251).
-            Some((epoch, true)) if generation < epoch && !keys.iter().any(lacked) => {}
+            Some((epoch, true)) if generation < epoch && !keys.iter().any(lacked) => {
+                let must_accept = !fields.is_classic && keys.iter().all(had);
+                ensure!(
+                    !must_accept || result.is_ok(),
+                    "the owner cannot commit in epoch {generation}: {self:?}"
+                );
+            }
             _ => ensure!(result.is_err(), "epoch {generation} commits for {member:?}"),
         }
         Ok(())

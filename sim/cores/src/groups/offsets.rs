@@ -62,6 +62,15 @@ fn keys() -> impl Iterator<Item = Key<'static>> {
     GROUPS.into_iter().flat_map(move |group| TOPICS.into_iter().flat_map(move |topic| of_topic(group, topic)))
 }
 
+/// The time at which a classic group became empty, or 0.
+fn emptied_at(log: &[Entry<Option<GroupRecord>>], group: &str) -> i64 {
+    let generation = log.iter().rev().find_map(|entry| match &entry.record {
+        Some(GroupRecord::Group(found, value)) if found.group == group => Some(value.as_ref()),
+        _ => None,
+    });
+    generation.flatten().filter(|it| it.members.is_empty()).map_or(0, |it| it.current_state_timestamp)
+}
+
 /// A partition's offsets since its last tombstone.
 #[derive(Debug, Default)]
 struct Stored<'a> {
@@ -109,7 +118,7 @@ impl Broker {
     /// Commits new offsets, and checks their records. Returns the result of the check of the sender.
     pub(super) fn commit(&mut self, sender: Member, fields: CommitFields) -> Checked<Result<(), GroupError>> {
         let CommitFields { retention_ms, leader_epoch, .. } = fields;
-        let Member { group, member, instance, generation } = sender;
+        let Member { group, member, instance, generation } = sender.clone();
         let (start, now) = (self.log.end(), wall(self.now));
         let (mut offsets, mut expected) = (Vec::new(), Vec::new());
         for (topic, partition, metadata_bytes) in fields.offsets.into_iter().flatten() {
@@ -168,7 +177,11 @@ impl Broker {
             "the log has {:?} instead of {expected:?}",
             Vec::from_iter(written())
         );
-        Ok(rejection.map_or(Ok(()), Err))
+        let result = rejection.map_or(Ok(()), Err);
+        if let Some(model) = self.rebalances.as_mut().filter(|_| sender.group == GROUP) {
+            model.check_commit(&sender, fields.transaction.is_some(), result)?;
+        }
+        Ok(result)
     }
 
     pub(super) fn write_marker(&mut self, producer: ProducerId, commits: bool) {
@@ -193,7 +206,8 @@ impl Broker {
         let (start, partitions) = (self.log.end(), vec![(topic.into(), PartitionIndex(partition))]);
         let response =
             self.call(GroupRequest::DeleteOffsets(DeleteOffsets { group: group.into(), partitions }))?;
-        let deletes = response == GroupResponse::OffsetsDeleted(Ok(vec![Ok(())])) || self.is_empty(group)?;
+        let deletes =
+            response == GroupResponse::OffsetsDeleted(Ok(vec![Ok(())])) || self.is_unused(group, topic)?;
         ensure!(
             !deletes || !self.is_subscribed(group, topic)?,
             "the offset of a subscribed topic is deleted"
@@ -235,6 +249,23 @@ impl Broker {
         Ok(())
     }
 
+    /// Whether the group's description proves that no member reads the topic.
+    fn is_unused(&mut self, group: &str, topic: &str) -> Checked<bool> {
+        if self.is_empty(group)? {
+            return Ok(true);
+        }
+        let shows_topics = match self.describe()? {
+            Described::Classic(it) => {
+                it.state == "Stable"
+                    && it.protocol_type == "consumer"
+                    && it.members.iter().all(|it| !decode_subscription(&it.metadata).topics.is_empty())
+            }
+            Described::Consumer(it) => it.members.iter().all(|it| it.regex.is_empty()),
+            _ => false,
+        };
+        Ok(shows_topics && !self.is_subscribed(group, topic)?)
+    }
+
     /// Whether the group's description shows a member that reads the topic.
     fn is_subscribed(&mut self, group: &str, topic: &str) -> Checked<bool> {
         let (id, has_topic) =
@@ -261,13 +292,8 @@ impl Broker {
             let before = &self.log.history[..at];
             let stored = Stored::read(before, key_of(&key));
             ensure!(!stored.is_pending(), "{key:?} expires during a transaction");
-            let generation = before.iter().rev().find_map(|entry| match &entry.record {
-                Some(GroupRecord::Group(found, value)) if found.group == key.group => Some(value.as_ref()),
-                _ => None,
-            });
-            let emptied =
-                generation.flatten().filter(|it| it.members.is_empty()).map(|it| it.current_state_timestamp);
-            let deadline = self.expiry_time(stored.committed.required()?, emptied.unwrap_or(0));
+
+            let deadline = self.expiry_time(stored.committed.required()?, emptied_at(before, &key.group));
             ensure!(deadline <= wall(self.now).0, "{key:?} expires {} ms early", deadline - wall(self.now).0);
         }
         Ok(())
@@ -280,13 +306,17 @@ impl Broker {
         }
     }
 
-    /// Checks that no expired offset survives the next scan. No group may ever have had members.
+    /// Checks that no expired offset survives the next scan, unless a member may read its topic.
     pub(super) fn check_next_scan(&mut self) -> Checked {
         self.skip(self.settings.expiry_check_every)?;
         for key in keys() {
             let stored = Stored::read(&self.log.history, key);
-            let is_due = stored.committed.is_some_and(|value| self.expiry_time(value, 0) <= wall(self.now).0);
-            ensure!(!is_due || stored.is_pending(), "{key:?} does not expire");
+            let is_due = stored.committed.is_some_and(|value| {
+                self.expiry_time(value, emptied_at(&self.log.history, key.0)) <= wall(self.now).0
+            });
+            if is_due && !stored.is_pending() {
+                ensure!(!self.is_unused(key.0, key.1)?, "{key:?} does not expire");
+            }
         }
         Ok(())
     }

@@ -14,11 +14,20 @@ pub(super) const GROUP: &str = "g";
 /// The changelog topic of the streams application.
 pub(super) const CHANGELOG: &str = "log";
 
+/// How a member of a consumer group subscribes to its topics.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Subscription {
+    Names,
+    Regex,
+    /// The first topic by name and the last by regular expression, so that either field can change alone.
+    Both,
+}
+
 /// A client's settings, from which the fields of its requests follow.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ClientConfig {
     pub(super) topics: &'static [&'static str],
-    pub(super) uses_regex: bool,
+    pub(super) subscription: Subscription,
     pub(super) assignor: Option<&'static str>,
     /// Also selects the host, the endpoint and the tags.
     pub(super) rack: Option<&'static str>,
@@ -30,11 +39,15 @@ pub(crate) struct ClientConfig {
 
 impl ClientConfig {
     pub(super) fn strategy() -> BoxedStrategy<ClientConfig> {
-        (0..4usize, 0..4u8, 0..3usize, 0..3usize, 6..30u64, 6..60u64, 0..16u8)
+        (0..4usize, 0..5u8, 0..3usize, 0..3usize, 6..30u64, 6..60u64, 0..16u8)
             .prop_map(|(topics, regex, assignor, rack, session_timeout_s, rebalance_timeout_s, version)| {
                 ClientConfig {
                     topics: [&TOPICS[..1], &TOPICS[..1], &TOPICS, &TOPICS[1..]][topics],
-                    uses_regex: regex == 3,
+                    subscription: match regex {
+                        0 | 1 => Subscription::Names,
+                        2 => Subscription::Regex,
+                        _ => Subscription::Both,
+                    },
                     assignor: [None, Some("uniform"), Some("range")][assignor],
                     rack: [None, Some("a"), Some("b")][rack],
                     session_timeout_s,
@@ -99,9 +112,13 @@ impl ClientConfig {
         if is_full {
             (it.rack, it.assignor) = (self.rack.map(Into::into), self.assignor.map(Into::into));
             it.rebalance_timeout_ms = Some(self.rebalance_timeout_s as i32 * 1000);
-            (it.topics, it.regex) = match self.uses_regex {
-                true => (Some([].into()), Some(regex_matches(self.topics.join("|"), cluster))),
-                false => (Some(self.names()), Some(RegexMatches::default())),
+            (it.topics, it.regex) = match self.subscription {
+                Subscription::Both => (
+                    Some([self.topics[0].into()].into()),
+                    self.topics.last().map(|name| regex_matches(name.to_string(), cluster)),
+                ),
+                Subscription::Regex => (Some([].into()), Some(regex_matches(self.topics.join("|"), cluster))),
+                Subscription::Names => (Some(self.names()), Some(RegexMatches::default())),
             };
         }
         it

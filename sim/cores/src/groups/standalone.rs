@@ -48,7 +48,6 @@ impl Machine for Standalone {
     }
 
     fn finish(&mut self) -> Checked {
-        self.0.check_next_scan()?;
         self.0.finish()
     }
 

@@ -26,7 +26,8 @@ pub(crate) enum Message {
 pub(crate) struct Cluster {
     pub(crate) replicas: Vec<Replica>,
     timeouts: Timeouts,
-    voters: usize,
+    /// The number of voters at the start.
+    pub(crate) voters: usize,
     pub(crate) network: VecDeque<Message>,
     /// Directed links that are partitioned.
     pub(crate) partitioned: BTreeSet<(usize, usize)>,
@@ -80,6 +81,7 @@ impl Cluster {
             tokens: BTreeMap::new(),
             next_token: 0,
             intact: formatted,
+            received: Default::default(),
         };
         let mut cluster = Cluster {
             replicas: (0..nodes).map(replica).collect(),
@@ -310,11 +312,13 @@ impl Cluster {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
             let (now, random) = (self.now, self.next_random());
+            let expected = self.replicas[at].expect(&input, now);
             let Some(quorum) = &mut self.replicas[at].quorum else { return Ok(()) };
             let before = (quorum.epoch(), quorum.high_watermark());
             let effects = quorum.step(now, random, input);
             ensure!(quorum.epoch() >= before.0, "the epoch decreased");
             ensure!(quorum.high_watermark() >= before.1, "the high watermark decreased");
+            self.replicas[at].check(expected, &effects, now)?;
             for effect in effects {
                 inputs.extend(self.perform(at, effect)?);
                 if self.replicas[at].quorum.is_none() {

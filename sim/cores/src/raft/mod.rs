@@ -2,7 +2,9 @@
 //! through voter changes.
 
 mod cluster;
+mod expected;
 mod replica;
+mod steady;
 mod voter_changes;
 
 use crate::check::Checked;
@@ -47,6 +49,9 @@ pub(crate) enum Step {
     Pause(u8),
     /// The leaders are asked to add or remove a voter, if the voters are in the log.
     ToggleVoter(u8),
+    /// The first replica is down while the others add or remove the second as a voter, append records and
+    /// replace their logs with snapshots.
+    FallBehind(u8, u8),
     /// This many milliseconds pass, in which all messages arrive at once.
     Run(u16),
     /// This many milliseconds pass, in which no replica runs.
@@ -73,6 +78,7 @@ fn steps() -> Kinds<Step> {
         1 => any::<u8>().prop_map(Step::FailAppend),
         2 => any::<u8>().prop_map(Step::Pause),
         8 => any::<u8>().prop_map(Step::ToggleVoter),
+        1 => (any::<u8>(), any::<u8>()).prop_map(|(replica, voter)| Step::FallBehind(replica, voter)),
         1 => (0..3000u16).prop_map(Step::Run),
         1 => (0..10_000u16).prop_map(Step::Skip),
     ]
@@ -124,6 +130,19 @@ fn apply(cluster: &mut Cluster, step: Step) -> Checked {
         Step::Snapshot(replica, advance_start) => cluster.snapshot(pick(cluster, replica), advance_start)?,
         Step::ToggleVoter(_) if cluster.dynamic.is_none() => {}
         Step::ToggleVoter(replica) => cluster.toggle_on_all_leaders(pick(cluster, replica))?,
+        Step::FallBehind(replica, voter) => {
+            for step in [
+                Step::Run(0),
+                Step::Crash(replica, 100),
+                Step::ToggleVoter(voter),
+                Step::Propose(0, 1),
+                Step::Run(0),
+            ] {
+                apply(cluster, step)?;
+            }
+            (0..cluster.replicas.len()).try_for_each(|at| cluster.snapshot(at, true))?;
+            cluster.restart(pick(cluster, replica))?;
+        }
         Step::Run(ms) => cluster.run_for(Duration::from_millis(ms.into()))?,
         Step::Skip(ms) => cluster.wait_until(cluster.now + Duration::from_millis(ms.into()))?,
         // The model has no new directory IDs.
@@ -193,11 +212,14 @@ impl Machine for Cluster {
     }
 
     fn apply(&mut self, step: Step) -> Checked {
-        apply(self, step)
+        apply(self, step)?;
+        self.check_voters()
     }
 
     fn finish(&mut self) -> Checked {
-        self.heal()
+        self.heal()?;
+        self.check_voters()?;
+        self.check_steady_state()
     }
 
     fn effects(&self) -> String {

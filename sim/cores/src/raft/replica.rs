@@ -32,6 +32,7 @@ pub(crate) struct Replica {
     /// Whether the disk has the voter's complete election state. False from a replacement until the next
     /// persist.
     pub(crate) intact: bool,
+    pub(crate) received: super::expected::Received,
 }
 
 impl Replica {
@@ -41,6 +42,10 @@ impl Replica {
 
     pub(crate) fn end(&self) -> usize {
         self.snapshot_epochs.len() + self.log.len()
+    }
+
+    pub(crate) fn epoch_at(&self, at: Offset) -> Option<LeaderEpoch> {
+        self.snapshot_epochs.iter().chain(&self.log).nth(at.0 as usize).copied()
     }
 
     pub(crate) fn view(&self) -> LogView {

@@ -89,11 +89,22 @@ impl Cluster {
         change: VoterChange,
     ) -> Checked<Result<(), VoterChangeError>> {
         let quorum = self.replicas[leader].quorum.as_mut().unwrap();
+        let (committed, timeout) = (quorum.high_watermark(), quorum.config().timeouts.fetch);
+        let last_change = quorum.voter_history().latest().map(|it| it.0);
+        let added = if let VoterChange::Add(it) = &change { Some(BrokerId(it.voter_id)) } else { None };
         let (placed, mut records) = match quorum.propose_voters(self.now, change) {
             Ok(Some(proposed)) => proposed,
             other => return Ok(other.map(drop)),
         };
         let Some(ControlRecord::Voters(record)) = records.pop() else { fail!("no voter set") };
+        let received = &mut self.replicas[leader].received;
+        ensure!(
+            committed > last_change.max(Some(received.epoch_start)),
+            "the voters change before the election or the last change is committed"
+        );
+        let is_fetching = |id| received.fetches.get(&id).is_some_and(|it| self.now <= it.1 + timeout);
+        ensure!(added.is_none_or(is_fetching), "the leader adds a voter that does not fetch");
+        received.voters_since = self.now;
         if !self.replicas[leader].fail_append {
             self.dynamic.as_mut().unwrap().proposed.insert((Offset(placed.end.0 - 1), placed.epoch), record);
         }
@@ -114,6 +125,27 @@ impl Cluster {
                 Some(_) => VoterChange::Add(voter(node)),
             };
             let _ = self.change_voters(leader, change)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that each replica uses the last voter set in its log or snapshot, or else its initial one.
+    pub(crate) fn check_voters(&self) -> Checked {
+        let Some(records) = &self.dynamic else { return Ok(()) };
+        for (at, replica) in self.replicas.iter().enumerate().filter(|(_, it)| it.quorum.is_some()) {
+            let last = records
+                .proposed
+                .iter()
+                .rfind(|((position, epoch), _)| replica.epoch_at(*position) == Some(*epoch));
+            let mut expected: Vec<usize> = match last {
+                Some((_, record)) => record.voters.iter().map(|voter| voter.voter_id as usize).collect(),
+                None if records.initial.is_some() && at >= self.voters => Vec::new(),
+                None => (0..self.voters).collect(),
+            };
+            let mut found = self.voters_of(at);
+            found.sort_unstable();
+            expected.sort_unstable();
+            ensure_eq!(found, expected, "{at} does not use the voters of its log");
         }
         Ok(())
     }

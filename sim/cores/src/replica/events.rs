@@ -17,6 +17,8 @@ pub(crate) enum Event {
     Hold(usize),
     Late,
     Tick(usize, u8),
+    /// The leader appends and all followers fetch several times, at an interval of this many milliseconds.
+    Load(u8),
     /// A leader's proposal reaches the controller. The flag is whether the response is delivered.
     Propose(usize, bool),
     /// A copy of a leader's proposal is delayed in the network until `LateProposal`.
@@ -52,7 +54,7 @@ impl Event {
             | Event::Kill(at)
             | Event::PowerCut(at)
             | Event::Start(at) => Some(at),
-            Event::Late | Event::LateProposal | Event::Min(_) => None,
+            Event::Late | Event::LateProposal | Event::Min(_) | Event::Load(_) => None,
         }
     }
 }
@@ -67,6 +69,7 @@ pub(super) fn events() -> Kinds<Event> {
         9 => (at.clone(), prop::bool::weighted(0.8)).prop_map(|(at, delivered)| Event::Fetch(at, delivered)),
         2 => at.clone().prop_map(Event::Hold),
         2 => Just(Event::Late),
+        1 => (1..200u8).prop_map(Event::Load),
         2 => (at.clone(), 1..200u8).prop_map(|(at, ms)| Event::Tick(at, ms)),
         4 => (at.clone(), any::<bool>()).prop_map(|(at, delivered)| Event::Propose(at, delivered)),
         2 => at.clone().prop_map(Event::HoldProposal),

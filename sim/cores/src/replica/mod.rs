@@ -1,5 +1,5 @@
 //! Replication with up to three replicas and a model controller: every record that a leader
-//! commits is in the log of every later leader.
+//! commits is in the log of every later leader, and each leader decides as the model in [`expected`] does.
 //!
 //! Fsyncs and message deliveries are separate steps, and a power cut loses data that was not fsynced.
 //! Messages between replicas and the controller may be delayed, duplicated or lost. Each replica deletes
@@ -7,11 +7,13 @@
 
 mod controller;
 mod events;
+mod expected;
 mod stored;
 
-use crate::check::Checked;
+use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
 use events::{Event, events};
+use expected::{Expected, Input, acknowledged_end};
 use model::config::Durability;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionEpoch};
@@ -22,6 +24,8 @@ use stored::{Log, Record};
 const ALL: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 /// Maximum number of fault-free rounds in which the replicas must converge.
 const ROUNDS_MAX: usize = 60;
+/// The number of appends in [`Event::Load`].
+const LOAD_ROUNDS: usize = 4;
 
 #[derive(Debug)]
 enum Role {
@@ -37,6 +41,8 @@ struct Replica {
     up: Option<(BrokerEpoch, Role)>,
     /// Checkpointed high watermark.
     checkpoint: Offset,
+    /// The model of its last leadership.
+    expected: Option<Expected>,
 }
 
 impl Replica {
@@ -92,11 +98,13 @@ pub(crate) struct Cluster {
     now: Instant,
     incarnations: i64,
     values: u32,
+    /// The batches of [`Event::Load`]. A follower may need a further round to fetch each.
+    load_batches: usize,
 }
 
 impl Cluster {
     fn new(durability: Durability, min: usize, count: usize, lag_max: Duration) -> Checked<Cluster> {
-        let replica = || Replica { log: Log::new(), up: None, checkpoint: Offset::ZERO };
+        let replica = || Replica { log: Log::new(), up: None, checkpoint: Offset::ZERO, expected: None };
         let controller = ControllerState {
             leader: None,
             isr: ALL[..count].to_vec(),
@@ -118,6 +126,7 @@ impl Cluster {
             now: Instant(1),
             incarnations: 0,
             values: 0,
+            load_batches: 0,
         };
         (0..count).try_for_each(|at| cluster.start(at))?;
         (0..count).try_for_each(|at| cluster.publish_metadata(at))?;
@@ -146,19 +155,9 @@ impl Cluster {
             }
             Event::Tick(at, ms) => {
                 self.now = self.now + Duration::from_millis(ms.into());
-                let now = self.now;
-                let mut idle_step = None;
-                self.lead(at, |leader| {
-                    let (idle, step) = (leader.is_idle(), leader.tick(now));
-                    idle_step = idle.then(|| step.clone());
-                    step
-                })?;
-                ensure_eq!(
-                    idle_step.unwrap_or_default(),
-                    Step::default(),
-                    "an idle leader's tick has an effect"
-                );
+                self.lead(at, Input::Tick)?;
             }
+            Event::Load(ms) => self.load(ms)?,
             Event::Propose(at, delivered) => self.propose(at, delivered)?,
             Event::HoldProposal(at) => {
                 if let Some((_, Role::Leader(leader))) = &self.replicas[at].up {
@@ -199,20 +198,42 @@ impl Cluster {
         Ok(())
     }
 
-    /// Applies an input to a leader, and checks a high watermark advance against the records committed so
-    /// far.
-    fn lead(&mut self, at: usize, input: impl FnOnce(&mut Leader) -> Step) -> Checked {
-        let Some((_, Role::Leader(leader))) = &mut self.replicas[at].up else { return Ok(()) };
-        let step = input(leader);
-        if let Some(Advance { to, .. }) = step.advance {
-            let log = &self.replicas[at].log;
-            let both = to.0.min(self.committed.len() as i64);
-            ensure!(
-                log.contains_prefix(&self.committed[..both as usize]),
-                "conflicting records are committed"
-            );
-            self.committed.extend((both..to.0).map(|offset| log.at(offset)));
+    /// The leader appends before each fetch, so no follower fetches from the log end.
+    fn load(&mut self, interval_ms: u8) -> Checked {
+        let Some(leader) = self.controller.leader.map(|id| id.0 as usize) else { return Ok(()) };
+        self.load_batches += LOAD_ROUNDS;
+        for _ in 0..LOAD_ROUNDS {
+            self.produce(leader, 1)?;
+            for at in 0..self.count {
+                self.fetch(at, true)?;
+                self.sync(at)?;
+            }
+            self.run(Event::Tick(leader, interval_ms))?;
         }
+        Ok(())
+    }
+
+    /// Applies an input to a leader, and compares the result with the model.
+    fn lead(&mut self, at: usize, input: Input) -> Checked {
+        let Replica { log, up: Some((_, Role::Leader(leader))), expected, .. } = &mut self.replicas[at]
+        else {
+            return Ok(());
+        };
+        let (expected, ends, now) = (expected.as_mut().required()?, log.ends(), self.now);
+        let is_idle_tick = matches!(input, Input::Tick) && leader.is_idle();
+        let step = input.apply(leader, ends, now);
+        ensure!(!is_idle_tick || step == Step::default(), "an idle leader's tick has an effect: {step:?}");
+        ensure_eq!(step, expected.step(&input, ends, now), "leader {at} handles {input:?} wrongly");
+        expected.check(leader, ends, now)?;
+        step.advance.map_or(Ok(()), |advance| self.commit(at, advance.to))
+    }
+
+    /// Checks a leader's high watermark against the records committed so far.
+    fn commit(&mut self, at: usize, to: Offset) -> Checked {
+        let log = &self.replicas[at].log;
+        let both = to.0.min(self.committed.len() as i64);
+        ensure!(log.contains_prefix(&self.committed[..both as usize]), "conflicting records are committed");
+        self.committed.extend((both..to.0).map(|offset| log.at(offset)));
         Ok(())
     }
 
@@ -222,9 +243,7 @@ impl Cluster {
         let first = self.values + 1;
         self.values += u32::from(records);
         replica.log.append(leader.epoch().0, first..=self.values)?;
-        let (end, now) = (replica.log.ends().log, self.now);
-        self.lead(at, |leader| leader.local_appended(end, now))?;
-        Ok(())
+        self.lead(at, Input::Appended)
     }
 
     fn sync(&mut self, at: usize) -> Checked {
@@ -237,9 +256,7 @@ impl Cluster {
         if let Some((_, Role::Follower(follower))) = &mut replica.up {
             follower.synced(end);
         }
-        let now = self.now;
-        self.lead(at, |leader| leader.local_synced(end, now))?;
-        Ok(())
+        self.lead(at, Input::Synced)
     }
 
     fn advance_start(&mut self, at: usize, share: u8) -> Checked {
@@ -295,8 +312,7 @@ impl Cluster {
         if let FetchOutcome::Records { .. } = found {
             let fetched =
                 Fetched { from: fetch.from, start: fetch.start, broker: Some(fetch.broker), eligible };
-            let (id, now) = (fetch.follower, self.now);
-            self.lead(leader, |leader| leader.follower_fetched(id, &fetched, now).unwrap_or_default())?;
+            self.lead(leader, Input::Fetched(fetch.follower, fetched))?;
         }
         let Some((_, Role::Leader(leading))) = &self.replicas[leader].up else {
             unreachable!("the replica is the leader")
@@ -334,10 +350,14 @@ impl Cluster {
             log.copy(&records)?;
             follower.appended(log.ends().log);
         }
-        if matches!(response.found, FetchOutcome::Records { .. })
-            && let (_, Some(start)) = follower.update_offsets(&response)
-            && start.0 <= log.durable
-        {
+        if !matches!(response.found, FetchOutcome::Records { .. }) {
+            return Ok(());
+        }
+        let (from, ends) = (follower.high_watermark(), follower.ends());
+        let to = response.high_watermark.min(acknowledged_end(self.durability, ends)).max(from);
+        let start = Some(response.start.min(to)).filter(|start| *start > ends.start);
+        ensure_eq!(follower.update_offsets(&response), ((to > from).then_some(Advance { from, to }), start));
+        if let Some(start) = start.filter(|start| start.0 <= log.durable) {
             log.advance_start(start.0)?;
             follower.start_moved(start);
         }
@@ -348,11 +368,8 @@ impl Cluster {
         let Some((_, Role::Leader(leader))) = &self.replicas[at].up else { return Ok(()) };
         let Some(proposal) = leader.proposal().cloned() else { return Ok(()) };
         let result = self.decide(ALL[at], &proposal);
-        if delivered {
-            let now = self.now;
-            self.lead(at, |leader| leader.proposal_completed(proposal.partition_epoch, &result, now))?;
-        }
-        Ok(())
+        let result = if delivered { result } else { ProposalResult::Unheard };
+        self.lead(at, Input::Completed(proposal.partition_epoch, result))
     }
 
     /// Stops the process and fences the broker.
@@ -391,16 +408,12 @@ impl Cluster {
         let known = replica.role_epoch();
         let Some((_, role)) = &mut replica.up else { return Ok(()) };
         let (mine, known) = (leader == Some(ALL[at]), known.expect("a running replica has a role"));
-        let eligible = |id: BrokerId, broker_epoch: Option<BrokerEpoch>| {
-            broker_epoch.is_some() && alive[id.0 as usize] == broker_epoch
-        };
-        let leadership = Leadership { epoch, isr: isr.clone(), partition_epoch };
+        let leadership = Leadership { epoch, isr, partition_epoch };
         match role {
-            Role::Leader(_) if mine && epoch == known => {
-                self.lead(at, |leader| leader.isr_changed(isr, partition_epoch, now))?;
-                self.lead(at, |leader| leader.brokers_changed(eligible, now))?;
+            Role::Leader(_) if mine => {
+                self.lead(at, Input::Partition(leadership))?;
+                self.lead(at, Input::Brokers(alive))?;
             }
-            Role::Leader(_) if mine => self.lead(at, |leader| leader.bump_epoch(leadership, now))?,
             Role::Leader(leader) if epoch > known => {
                 let committed = leader.high_watermark();
                 let leader_id = self.controller.leader;
@@ -409,13 +422,13 @@ impl Cluster {
             Role::Follower(follower) if epoch > known => {
                 let committed = follower.high_watermark();
                 if mine {
+                    let expected = Expected::new(ALL[at], leadership.clone(), config, ends, committed, now);
                     let leader = Leader::new(ALL[at], leadership, config, ends, committed, now);
+                    expected.check(&leader, ends, now)?;
+                    let high_watermark = leader.high_watermark();
                     *role = Role::Leader(leader);
-                    // Check a new leader's initial high watermark like any other advance.
-                    self.lead(at, |leader| Step {
-                        advance: Some(Advance { from: Offset::ZERO, to: leader.high_watermark() }),
-                        propose: None,
-                    })?;
+                    replica.expected = Some(expected);
+                    self.commit(at, high_watermark)?;
                 } else {
                     *role = Role::Follower(Follower::new(epoch, leader, config.durability, ends, committed));
                 }
@@ -433,7 +446,7 @@ impl Cluster {
     fn settle(&mut self) -> Checked {
         (0..self.count).try_for_each(|at| self.run(Event::Start(at)))?;
         (0..self.count).try_for_each(|at| self.run(Event::Unfence(at)))?;
-        for _ in 0..ROUNDS_MAX {
+        for _ in 0..ROUNDS_MAX + self.load_batches {
             let same =
                 |log: &Log| log.end() == self.committed.len() as i64 && log.contains_prefix(&self.committed);
             let agreed = self.replicas.iter().all(|replica| same(&replica.log));

@@ -74,6 +74,14 @@ impl History {
         };
         ensure!(is_valid && producer_of(new) >= producer_of(old), "invalid change from {old:?} to {new:?}");
         ensure!(new.state == old.state || new.updated == wall, "the expiry does not start again: {new:?}");
+        ensure!(new.state == Empty || new.timeout_ms == old.timeout_ms, "the timeout changes: {new:?}");
+        if new.producer_id != old.producer_id {
+            ensure!(old.producer_epoch >= i16::MAX - 1, "the producer id changes early: {old:?}");
+            ensure_eq!((new.previous_producer_id, new.producer_epoch), (Some(old.producer_id), 0));
+        }
+        if old.state.is_completing() && old.client_version == 2 {
+            ensure_eq!((new.last_producer_epoch, new.client_version), (old.last_producer_epoch, 2));
+        }
         if timed_out {
             ensure!(wall.0 - old.started.0 >= old.timeout_ms.into(), "the timeout is early: {old:?}");
             ensure!(

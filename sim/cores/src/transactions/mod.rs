@@ -2,13 +2,14 @@
 //!
 //! A request may use any producer id and epoch that a response has ever named, under either protocol, so
 //! every late copy of a request is included. [`history`] checks each record and each successful response.
-//! Besides:
+//! [`expected`] gives the outcome of each request. Besides:
 //!
 //! * replaying the log gives the coordinator's state;
 //! * markers are written exactly for the decisions that are committed and not yet completed;
 //! * transactions time out, and ids expire, at their deadlines;
 //! * once the requests stop, every transaction completes and every request has exactly one response.
 
+mod expected;
 mod history;
 
 use crate::check::{Checked, Required};
@@ -26,6 +27,8 @@ use std::collections::BTreeMap;
 
 const IDS: [&str; 2] = ["orders", "payments"];
 const TIMEOUT_MS_MAX: i32 = 60_000;
+/// Maximum requests that wait for one transaction.
+const HELD_MAX: usize = 128;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Setup {
@@ -74,13 +77,27 @@ impl TransactionCoordinator {
         let (token, operation) =
             (Token(self.requests), operation(self.histories[sender.id].producer(sender.age)));
         self.unanswered.insert(token, (sender.id, operation.clone()));
-        let mut request =
-            Request { transactional_id: IDS[sender.id].into(), operation, new_producer_id: None };
+        let old = self.core.describe(IDS[sender.id]).cloned();
+        let mut request = Request {
+            transactional_id: IDS[sender.id].into(),
+            operation: operation.clone(),
+            new_producer_id: None,
+        };
         let mut effects = self.core.handle(token, request.clone(), &self.environment);
         if effects.responses.iter().any(|it| it.result == Err(TransactionError::NeedsProducerId)) {
             ensure_eq!(effects.records, []);
             request.new_producer_id = Some(ProducerId(100 + self.requests as i64));
             effects = self.core.handle(token, request, &self.environment);
+        }
+        let is_recent = old.as_ref().is_some_and(|it| {
+            !it.state.is_completing() || self.environment.wall.0 - it.updated.0 < HOLD_TIME.as_millis() as i64
+        });
+        expected::check(old.as_ref(), &operation, &effects, is_recent && self.unanswered.len() <= HELD_MAX)?;
+        if self.histories[sender.id].values.last().is_some_and(|it| it.0 >= self.log.high_watermark) {
+            ensure!(
+                effects.responses.iter().all(|it| it.when == When::Committed),
+                "a response depends on a record that may be lost: {effects:?}"
+            );
         }
         self.perform(effects)
     }
@@ -90,6 +107,14 @@ impl TransactionCoordinator {
             let timed_out = effects.timed_out.contains(&record.transactional_id);
             let history = &mut self.histories[usize::from(record.transactional_id == IDS[1])];
             history.check_record(record.value.as_ref(), timed_out, self.environment.wall, &self.settings)?;
+            if let Some(new) = record.value.as_ref().filter(|_| timed_out) {
+                // Only at `transaction.version` 2 may the producer continue.
+                let bumps = self.environment.transaction_version == 2;
+                ensure_eq!(
+                    (new.client_version == 2, new.last_producer_epoch),
+                    (bumps, bumps.then_some(new.producer_epoch - 1))
+                );
+            }
             let (key, value) = record.encode(self.environment.transaction_version).required()?;
             history.values.push((self.log.end(), record.value));
             self.log.append(Header::of(&key, &value), TransactionRecord::decode(key, value).required()?);
@@ -111,6 +136,10 @@ impl TransactionCoordinator {
             let effects = self.core.tick(&self.environment);
             self.perform(effects)?;
         }
+        ensure!(
+            time < HOLD_TIME || self.unanswered.len() == self.responses.len(),
+            "a request waits too long"
+        );
         let retention = self.settings.id_expiration + self.settings.expiration_check_interval;
         for value in self.histories.iter().filter_map(History::latest) {
             let deadline = match value.state {
@@ -138,6 +167,7 @@ impl TransactionCoordinator {
                 ensure!(value.state.is_completing(), "{markers:?} without a committed decision: {value:?}");
                 ensure_eq!((outcome(value), producer_of(value)), (Some(markers.commit), markers.producer));
                 ensure_eq!(value.partitions, markers.partitions);
+                ensure_eq!(value.client_version, markers.transaction_version);
             }
         }
         Ok(())

@@ -1,9 +1,9 @@
 //! The harness's steps for the settings of a run: administrators and a quiet period in the fault phase, and
-//! the checks of racks and of UnregisterBroker after it.
+//! the checks of racks, UnregisterBroker and conformance after it.
 
 use super::{PhaseFailed, Run};
 use crate::workload::administrators::{self, Targets};
-use crate::workload::{ClientContext, QuietPeriod};
+use crate::workload::{ClientContext, QuietPeriod, conformance};
 use sim_checkers::checkers::support::conditions::MS;
 use sim_scenario::scenario::Scenario;
 
@@ -68,6 +68,17 @@ impl Run {
         unregistered.await.ok_or_else(|| self.step_failed(&format!("broker {id} stays registered")))?;
         broker.start();
         self.read_records(4).await
+    }
+
+    /// Call it after the last read-back. Permanent packet loss would break the models' time limits.
+    pub(super) async fn check_conformance(&self) {
+        if self.scenario.settings().checks_conformance && self.scenario.net.link.loss_ppm == 0 {
+            self.world.note("checking conformance");
+            self.as_client("conformance-requests".into(), conformance::check_requests).await;
+            // Retention treats a long downtime as a clock jump, which it ignores for an hour.
+            let is_steady = self.scenario.has_steady_clocks() && self.scenario.extremes.downtime_h == 0;
+            self.as_client("conformance".into(), move |client| conformance::run(client, is_steady)).await;
+        }
     }
 
     fn step_failed(&self, why: &str) -> PhaseFailed {

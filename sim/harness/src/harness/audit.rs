@@ -30,6 +30,9 @@ impl Run {
             return;
         }
         self.world.note("starting the audit phase");
+        // No broker can know that the network has dropped an idle connection, so its next request would time
+        // out. A connection with lost data stays dropped, because the broker must replace it.
+        self.world.net().restore_idle_connections();
         if self.scenario.audits(Audit::Cleanup) {
             self.wait_for_cleanup().await;
         }

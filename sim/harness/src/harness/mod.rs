@@ -214,6 +214,7 @@ impl Run {
         self.start_share_group().await?;
         self.chaos(timed).await;
         self.wait_for_throttled_requests().await;
+        self.wait_for_slow_replication().await;
         self.run_unclean_elections().await;
         self.read_all(1).await?;
         self.check_voters(1).await?;
@@ -246,6 +247,7 @@ impl Run {
         self.read_all(3).await?;
         self.cut_one_voter().await;
         self.unregister_broker().await?;
+        self.check_conformance().await;
         // Scrub again: no later recovery has repaired what the last startup wrote.
         self.stop_and_scrub().await
     }
@@ -364,6 +366,18 @@ impl Run {
             self.world.sleep(Duration::from_millis(100)).await;
         }
         self.clients.iter().for_each(NodeHandle::kill);
+    }
+
+    /// Lets followers with small fetches on a slow network catch up before the time limit for recovery.
+    async fn wait_for_slow_replication(&self) {
+        const WAIT_S_MAX: u32 = 1_800;
+        for _ in 0..WAIT_S_MAX {
+            let now = self.world.now_nanos();
+            if !self.recorder.conditions(|run| run.is_replicating_slowly(now)) {
+                return;
+            }
+            self.world.sleep(Duration::from_secs(1)).await;
+        }
     }
 
     /// Runs unclean leader elections, if the scenario has an operator.

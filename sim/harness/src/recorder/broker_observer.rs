@@ -1,12 +1,13 @@
-//! Passes a broker's replay checks to the checkers, and the logs that would survive a power loss after each
-//! of its file removals.
+//! Passes a broker's replay checks to the checkers, the logs that would survive a power loss after each of
+//! its file removals, and the comparisons of its reports with its files.
 
 use super::Recorder;
-use runtime::ReplayCheck;
+use runtime::{Event, ReplayCheck};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::{Audited, Seen};
 use sim_checkers::oracle::data_dir::power_loss::{self, FileKind};
-use sim_runtime::disk::Removal;
+use sim_checkers::oracle::data_dir::reports::{Reports, Verdict};
+use sim_runtime::disk::{DiskView, Removal};
 use sim_runtime::runtime::{MachineObserver, NodeHandle};
 use std::sync::{Arc, Weak};
 
@@ -14,16 +15,27 @@ struct BrokerObserver {
     broker: i32,
     /// Weak, because the world owns the observer.
     recorder: Weak<Recorder>,
+    reports: Reports,
 }
 
 impl Recorder {
     /// Starts to observe a broker's machine, before its first process.
     pub(crate) fn observe_broker(self: &Arc<Recorder>, node: &NodeHandle, broker: i32) {
-        node.set_observer(BrokerObserver { broker, recorder: Arc::downgrade(self) });
+        node.set_observer(BrokerObserver {
+            broker,
+            recorder: Arc::downgrade(self),
+            reports: Reports::default(),
+        });
     }
 }
 
 impl BrokerObserver {
+    fn report_verdicts(&self, now: u64, verdicts: Vec<Verdict>) {
+        if !verdicts.is_empty() {
+            self.report(now, Observation::StoredFiles(self.broker, verdicts));
+        }
+    }
+
     /// As [`Recorder::audited`], which would lock the world to read the time.
     fn report(&self, now: u64, what: Observation) {
         let Some(recorder) = self.recorder.upgrade() else { return };
@@ -36,6 +48,16 @@ impl BrokerObserver {
 impl MachineObserver for BrokerObserver {
     fn replay_checked(&mut self, now: u64, check: ReplayCheck) {
         self.report(now, Observation::Replay(self.broker, check));
+    }
+
+    fn renamed(&mut self, now: u64, path: &str, disk: DiskView<'_>) {
+        let verdicts = self.reports.renamed(path, disk);
+        self.report_verdicts(now, verdicts);
+    }
+
+    fn reported(&mut self, now: u64, event: &Event, disk: DiskView<'_>) {
+        let verdicts = self.reports.event(event, disk);
+        self.report_verdicts(now, verdicts);
     }
 
     fn removed(&mut self, now: u64, removal: &Removal<'_>) {

@@ -27,12 +27,14 @@ pub(super) struct ClientErrors {
 }
 
 impl Recorder {
-    /// Reports the errors of the harness and of the clients that follow the protocol.
+    /// Reports the errors of the harness and of the clients that follow the protocol. `clients` has the
+    /// machines of `specs`, and then that of the administrators.
     pub(crate) fn watch_errors(&self, specs: &[ClientSpec], clients: &[NodeHandle], harness: &NodeHandle) {
         let is_regular =
             |spec: &ClientSpec| !matches!(spec.kind, ClientKind::Hostile { .. } | ClientKind::Staller { .. });
         let regular = specs.iter().zip(clients).filter_map(|(spec, node)| is_regular(spec).then_some(node));
-        let names = regular.chain([harness]).map(|node| (node.id(), node.name())).collect();
+        let others = clients[specs.len()..].iter().chain([harness]);
+        let names = regular.chain(others).map(|node| (node.id(), node.name())).collect();
         self.lock().client_errors.names = names;
     }
 }

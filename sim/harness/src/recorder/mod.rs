@@ -257,6 +257,12 @@ impl Recorder {
         self.lock().cleaned.get(&(broker, partition)).copied().unwrap_or_default()
     }
 
+    /// The offsets up to which a broker has compacted its other logs.
+    pub(crate) fn cleaned_except(&self, broker: i32, partition: PartitionKey) -> Vec<Offset> {
+        let is_other = |(id, key): &(i32, PartitionKey)| *id == broker && *key != partition;
+        self.lock().cleaned.iter().filter_map(|(log, to)| is_other(log).then_some(*to)).collect()
+    }
+
     /// Adds a note to the history, for the checkers.
     pub fn note(&self, note: Note) {
         let time = self.world.now_nanos();

@@ -33,8 +33,8 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use auditors::{
-    Facts, administrators, cluster_state, elect_preferred, group_with_members, membership, misplaced_leader,
-    read_registry, security, settle_voters, share,
+    Facts, administrators, cluster_state, conformance, elect_preferred, group_with_members, membership,
+    misplaced_leader, read_registry, security, settle_voters, share,
 };
 pub(crate) use batches::Batches;
 pub(crate) use config_admin::describe_configs;
@@ -195,6 +195,13 @@ impl Client {
             operations_left,
             quiet: QuietPeriod::default(),
         }
+    }
+
+    /// A copy with its own random stream, for concurrent requests.
+    fn fork(&mut self) -> Client {
+        let (context, runtime) = (self.context.clone(), self.runtime.clone());
+        let stream = self.stream.fork("concurrent");
+        Client { context, runtime, name: self.name.clone(), stream, ..*self }
     }
 
     /// The client's name.

@@ -24,6 +24,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("committed_reads", "A consumer read something of an open or aborted transaction as committed."),
     ("complete_leader", "A broker became leader without all the committed records."),
     ("configs", "A broker returned a topic config that a later change had replaced."),
+    ("conformance", "A response of the healthy cluster differs from the one that a model predicts."),
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
     ("corrupt_journal", "A broker opened a log without records that its corrupt journal had held."),
@@ -35,6 +36,10 @@ const SENTENCES: &[(&str, &str)] = &[
     ("fetch_sessions", "An incremental fetch response left out a change."),
     ("fetch_waits", "A fetch did not wait for as long as its request and the log require, or waited longer."),
     ("file_removals", "A broker removed or reused a file that fsynced records still depended on."),
+    (
+        "stored_files",
+        "A broker's files did not have what it had just reported, or its cleaner lost a record.",
+    ),
     ("group_descriptions", "A coordinator described a group in a state that it must never have."),
     (
         "group_timeouts",

@@ -21,6 +21,9 @@ const MEANT_TO_FAIL: &[&str] = &[
     "auditor.restricted_user",
     // Only fenced members and members that have left send it.
     "auditor.groups/Heartbeat",
+    // The conformance checks send them only for unknown partitions or without the required ACLs.
+    "harness/OffsetDelete",
+    "harness/TxnOffsetCommit",
     // The marker of an earlier transaction.
     "transactional.producer/WriteTxnMarkers",
 ];

@@ -19,12 +19,15 @@ mod perform;
 mod removal;
 mod state;
 mod tree;
+mod view;
 
 pub use adapter::{SimDisk, SimFile, SimLock};
 pub use control::{DiskControl, Rot, Snapshot};
 pub use params::{DiskOp, DiskParams, NextFailure};
 #[doc(hidden)]
 pub use removal::Removal;
+#[doc(hidden)]
+pub use view::DiskView;
 
 pub(crate) use state::DiskState;
 

@@ -209,6 +209,7 @@ impl State {
         let fails = self.disk_fails(node, &request);
         let wall_ms = self.machine(node).clock.wall_ms(now);
         let disk = &mut self.machine_mut(node).disk;
+        disk.tree.broke_fsync |= request.op() == DiskOp::Sync && (disk.params.lies || disk.misdirect);
         let io = |request: &DiskRequest| Err(request.error(DiskErrorKind::Io, "injected input/output error"));
         let outcome = match &request {
             DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. } if fails => {

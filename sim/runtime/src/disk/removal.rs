@@ -4,6 +4,7 @@
 use super::directory::{DirNode, Inode, NameChange, Names, apply};
 use super::perform::DiskRequest;
 use super::tree::Tree;
+use super::view::DiskView;
 use crate::runtime::{NodeId, State};
 use ::runtime::OpenMode;
 use bytes::Bytes;
@@ -95,7 +96,7 @@ impl<'a> Removal<'a> {
     }
 }
 
-fn join(dir: &str, name: &str) -> String {
+pub(super) fn join(dir: &str, name: &str) -> String {
     if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
 }
 
@@ -124,6 +125,10 @@ impl State {
             && let Some(removal) = Removal::of(request, &machine.disk.tree)
         {
             observer.removed(now, &removal);
+            if let Some((to, disk)) = removal.renamed_to.zip(DiskView::of(removal.tree, machine.incarnation))
+            {
+                observer.renamed(now, &to.to_string_lossy(), disk);
+            }
         }
     }
 }

@@ -32,6 +32,8 @@ pub(super) struct Tree {
     unlinked: usize,
     /// Whether the last walk found an unlinked file that was still open.
     has_open_unlinked: bool,
+    /// Whether the disk has ever ignored or misdirected an fsync.
+    pub(super) broke_fsync: bool,
 }
 
 enum Node {
@@ -42,7 +44,13 @@ enum Node {
 impl Tree {
     pub(super) fn new() -> Tree {
         let root = (ROOT, Node::Dir(DirNode::default()));
-        Tree { nodes: BTreeMap::from([root]), next: ROOT + 1, unlinked: 0, has_open_unlinked: false }
+        Tree {
+            nodes: BTreeMap::from([root]),
+            next: ROOT + 1,
+            unlinked: 0,
+            has_open_unlinked: false,
+            broke_fsync: false,
+        }
     }
 
     pub(super) fn file(&mut self, inode: Inode) -> &mut FileNode {

@@ -1,6 +1,6 @@
 //! Network fault injection for the harness.
 
-use super::connection::Handshake;
+use super::connection::{Handshake, Segment};
 use super::params::{LinkParams, NetParams};
 use super::traffic::Traffic;
 use crate::runtime::{NodeId, World};
@@ -116,6 +116,19 @@ impl NetControl {
             }
         }
         ids.len()
+    }
+
+    /// Undoes `forget` for the connections that have no lost data to retransmit.
+    #[doc(hidden)]
+    pub fn restore_idle_connections(&self) {
+        let mut state = self.world.shared.lock();
+        let connections = &mut state.net.connections;
+        let ids: Vec<u64> = connections.iter().map(|(id, _)| id).collect();
+        for id in ids {
+            let connection = connections.get_mut(id).expect("the connection was listed above");
+            let mut unsent = connection.pipes.iter().flat_map(|pipe| &pipe.unsent);
+            connection.forgotten &= unsent.any(|segment| matches!(segment, Segment::Data(_)));
+        }
     }
 
     /// The number of connections that are still known to a kernel.

@@ -34,6 +34,23 @@ fn breaking_link_resets_connection_on_first_data() {
 }
 
 #[test]
+fn forgotten_connection_is_restored_only_if_it_has_lost_no_data() {
+    with_pair(
+        |_| {},
+        |pair| async move {
+            let (mut idle, mut idle_peer) = pair.connected().await;
+            let (mut used, mut used_peer) = pair.connected().await;
+            assert_eq!(pair.world.net().forget(pair.a.id(), pair.b.id()), 2);
+            write(&mut used, b"lost").await.unwrap();
+            pair.world.net().restore_idle_connections();
+            write(&mut idle, b"found").await.unwrap();
+            assert_eq!(read(&mut idle_peer).await.unwrap(), b"found");
+            assert_eq!(pair.within(100, read(&mut used_peer)).await, None);
+        },
+    );
+}
+
+#[test]
 fn forgotten_connection_is_half_open_and_new_connections_work() {
     with_pair(
         |_| {},

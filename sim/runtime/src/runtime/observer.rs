@@ -1,7 +1,7 @@
 //! Shows the harness what a machine does beyond its trace records. Nothing here changes the trace hash.
 
-use crate::disk::Removal;
-use ::runtime::ReplayCheck;
+use crate::disk::{DiskView, Removal};
+use ::runtime::{Event, ReplayCheck};
 
 /// Observes one machine. The world is locked during each call, so an observer must not call it. Times are
 /// true nanoseconds.
@@ -11,4 +11,10 @@ pub trait MachineObserver: Send {
 
     /// The process has removed, renamed or truncated a file, on a disk that honors fsync.
     fn removed(&mut self, now: u64, removal: &Removal<'_>);
+
+    /// The process has given a file the name `path`.
+    fn renamed(&mut self, _now: u64, _path: &str, _disk: DiskView<'_>) {}
+
+    /// The process reports an event.
+    fn reported(&mut self, _now: u64, _event: &Event, _disk: DiskView<'_>) {}
 }

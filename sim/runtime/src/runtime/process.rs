@@ -162,6 +162,7 @@ impl Runtime for SimRuntime {
     fn observe(&self, event: Event) {
         let mut state = self.inner.process.shared.lock();
         if state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
+            state.disk_observe_event(self.inner.process.node, &event);
             state.record(self.inner.process.node, RecordKind::Event(event));
         }
     }

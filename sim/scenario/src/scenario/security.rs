@@ -24,6 +24,9 @@ pub const NODE: &str = "node";
 pub const ADMIN: &str = "admin";
 /// The user of all other workloads. Its rights come from ACLs. It is a super user if a client changes ACLs.
 pub const WORKLOAD: &str = "workload";
+/// The user whose ACLs the conformance models set.
+#[doc(hidden)]
+pub const UNPRIVILEGED: &str = "unprivileged";
 /// The start of the names of restricted users. Each has the name of its client.
 pub const RESTRICTED: &str = "user";
 /// Every user's PLAIN password, and the nodes' SCRAM password.
@@ -141,7 +144,7 @@ impl Scenario {
             matches!(client.kind, ClientKind::Auditor { audit: Audit::RestrictedUser, .. })
                 .then_some(client.name.as_str())
         });
-        let users = [NODE, ADMIN, WORKLOAD].into_iter().chain(restricted);
+        let users = [NODE, ADMIN, WORKLOAD, UNPRIVILEGED].into_iter().chain(restricted);
         let users: Vec<String> = users.map(|user| format!(r#"user_{user}="{STATIC_PASSWORD}""#)).collect();
         format!("org.apache.kafka.common.security.plain.PlainLoginModule {login} {};", users.join(" "))
     }

@@ -32,6 +32,11 @@ pub const LOG_DIRS: Rule =
     Rule::new("log_dirs", "AlterReplicaLogDirs accepts the directory that DescribeLogDirs returns.");
 pub const COMMIT_FIELDS: Rule =
     Rule::new("commit_fields", "OffsetFetch returns the leader epoch and the metadata of the commit.");
+pub const SEARCHES: Rule = Rule::new(
+    "searches",
+    "A search by timestamp returns no offset below the earliest, and none from the latest of its \
+     isolation level on.",
+);
 
 /// The state of the `admin_responses` checker.
 pub(crate) struct AdminResponses;
@@ -46,7 +51,7 @@ impl Checker for AdminResponses {
     }
 
     fn rules(&self) -> &'static [Rule] {
-        &[NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, LOG_DIRS, COMMIT_FIELDS]
+        &[NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, LOG_DIRS, COMMIT_FIELDS, SEARCHES]
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {

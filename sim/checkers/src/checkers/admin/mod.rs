@@ -1,6 +1,7 @@
 //! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe.
 
 pub mod admin_responses;
+pub mod conformance;
 pub mod group_descriptions;
 pub mod offset_writes;
 pub(crate) mod racks;
@@ -14,6 +15,8 @@ use super::{Rule, Seen, TopicPartition};
 pub enum Observed {
     /// A response was compared with a rule of [`admin_responses`]. The text describes a difference.
     Compared(Rule, Option<String>),
+    /// The same for a rule of [`conformance`].
+    Conformance(Rule, Option<String>),
     Group(group_descriptions::Description),
     ShareRead(share_reads::ShareRead),
     /// A request for the offsets of this group has ended.

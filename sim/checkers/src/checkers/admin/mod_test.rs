@@ -19,6 +19,12 @@ fn difference_in_a_response_is_reported() {
 }
 
 #[test]
+fn difference_from_a_model_is_reported() {
+    after(Observed::Conformance(conformance::FETCH, None)).assert_violations(&[]);
+    after(Observed::Conformance(conformance::FETCH, Some("x".into()))).assert_violations(&["conformance"]);
+}
+
+#[test]
 fn replicas_in_too_few_racks_are_reported() {
     let placed =
         |replicas| after(Observed::Placed { partition: ("t".into(), 0), replicas, brokers: vec![1, 2, 3] });

@@ -11,6 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const LEAVES_ISR: Rule =
     Rule::new("leaves_isr", "A broker of a healthy cluster leaves every shared ISR before it stops.");
+const NOT_FENCED_AS_DEAD: Rule = Rule::new(
+    "not_fenced_as_dead",
+    "The controller grants that shutdown. It does not fence the broker for a failed probe or an expired session.",
+);
 
 /// The state of the `controlled_shutdown` checker.
 #[derive(Default)]
@@ -33,7 +37,7 @@ impl Checker for ControlledShutdown {
     }
 
     fn rules(&self) -> &'static [Rule] {
-        &[LEAVES_ISR]
+        &[LEAVES_ISR, NOT_FENCED_AS_DEAD]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -73,9 +77,18 @@ impl ControlledShutdown {
                     left.remove(partition);
                 }
             }
+            // This also shrinks the ISRs, but only after the broker has closed its listeners as their leader.
+            Event::BrokerFenced { broker, sign, .. }
+                if self.stopping.as_ref().is_some_and(|(id, _)| id == broker) =>
+            {
+                report.violation(format!(
+                    "broker {broker} was fenced during its controlled shutdown: {sign:?}"
+                ));
+            }
             Event::Stopped { broker } => {
                 let Some((_, left)) = self.stopping.take().filter(|(id, _)| id == broker) else { return };
                 report.evaluated(LEAVES_ISR);
+                report.evaluated(NOT_FENCED_AS_DEAD);
                 if let Some(partition) = left.first() {
                     let name = context.name(*partition);
                     report.violation(format!("{name}: broker {broker} shut down while it was in the ISR"));

@@ -3,7 +3,8 @@
 use super::*;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
-use model::LeaderEpoch;
+use model::{BrokerEpoch, LeaderEpoch};
+use runtime::FencingReason;
 
 #[test]
 fn broker_leaves_a_shared_isr_before_it_stops() {
@@ -18,4 +19,19 @@ fn broker_leaves_a_shared_isr_before_it_stops() {
     requested(&[1]).event(stopped()).assert_violations(&[]);
     requested(&[1, 2]).event(shrunk).event(stopped()).assert_violations(&[]);
     requested(&[1, 2]).event(stopped()).assert_violations(&["controlled_shutdown"]);
+}
+
+#[test]
+fn stopping_broker_is_not_fenced_as_dead() {
+    let fenced = |id| {
+        HistoryBuilder::with(Checkers::only(ControlledShutdown::default()))
+            .audited(0, Observation::ShutdownRequested(1))
+            .event(Event::BrokerFenced {
+                broker: BrokerId(id),
+                epoch: BrokerEpoch(1),
+                sign: FencingReason::Refused,
+            })
+    };
+    fenced(2).assert_violations(&[]);
+    fenced(1).assert_violations(&["controlled_shutdown"]);
 }

@@ -28,8 +28,11 @@ const LEADER: Rule = Rule::new(
     "A leader reports that it does not lead or know its partition only around a leader change or a fault. \
      The same holds for a missing leader or controller.",
 );
-const COORDINATOR: Rule =
-    Rule::new("coordinator", "A coordinator is unavailable only around its election or a fault.");
+const COORDINATOR: Rule = Rule::new(
+    "coordinator",
+    "A coordinator is unavailable only around its election or a fault. It lacks a new producer ID only \
+     around the controller's election.",
+);
 const REPLICAS: Rule =
     Rule::new("replicas", "Too few replicas are in sync only after a start, a fault or a reassignment.");
 const TIMEOUT: Rule = Rule::new(
@@ -37,10 +40,13 @@ const TIMEOUT: Rule = Rule::new(
     "A request with a timeout of 3 s or more times out only with a fault or a leader change.",
 );
 
+const METADATA_TOPIC: &str = "__cluster_metadata";
 /// An error is checked this much later, because a broker may respond before it reports the cause.
 const CHECKED_AFTER: u64 = 1_500 * MS;
 /// Time for which a leader repeats a retriable error for the batches that follow a missing one.
 const SEQUENCE_GATE_MS: u64 = 60_000;
+/// Time for which a new group coordinator waits for a deletion of share state that it finds in its log.
+const SHARE_DELETION_MS: u64 = 10_000;
 /// The history's text for a request that got no response before the client's deadline.
 const NO_RESPONSE: &str = "request timed out";
 
@@ -242,8 +248,23 @@ impl ClientError {
             ErrorCode::LeaderNotAvailable => {
                 (LEADER, !conditions.undisturbed_since(since) || leads() == Some(false))
             }
-            ErrorCode::NotController => {
-                (LEADER, has_fault || !self.leads("__cluster_metadata", 0, since, context))
+            ErrorCode::NotController => (LEADER, has_fault || !self.leads(METADATA_TOPIC, 0, since, context)),
+            // The controller allocates producer IDs. EndTxn needs one when the epochs are exhausted.
+            ErrorCode::CoordinatorLoadInProgress
+                if matches!(request.api, ApiKey::InitProducerId | ApiKey::EndTxn)
+                    && context.leader_changed(METADATA_TOPIC, None, since) =>
+            {
+                (COORDINATOR, true)
+            }
+            ErrorCode::CoordinatorLoadInProgress
+                if request.api == ApiKey::DeleteShareGroupOffsets
+                    && context.leader_changed(
+                        OFFSETS_TOPIC,
+                        None,
+                        since.saturating_sub(SHARE_DELETION_MS * MS),
+                    ) =>
+            {
+                (COORDINATOR, true)
             }
             ErrorCode::NotCoordinator
             | ErrorCode::CoordinatorNotAvailable

@@ -1,6 +1,7 @@
 //! Errors with and without a cause.
 
 use super::*;
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, fetch};
 use crate::history::Step;
 
@@ -44,6 +45,39 @@ fn stable_leader_or_coordinator_serves_its_clients() {
 }
 
 #[test]
+fn controller_election_explains_only_a_missing_producer_id() {
+    for (api, seconds, expected) in [
+        (ApiKey::InitProducerId, 0, &[][..]),
+        (ApiKey::InitProducerId, 4, &["error_causes"]),
+        (ApiKey::OffsetCommit, 0, &["error_causes"]),
+    ] {
+        let (request, code) = (RequestFields::of(api), ErrorCode::CoordinatorLoadInProgress);
+        stable()
+            .elected(METADATA_TOPIC, 1, 1)
+            .later(seconds)
+            .audited(1, Observation::Error(ErrorResponse { broker: 1, request, code, partition: None }))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(expected);
+    }
+}
+
+#[test]
+fn new_group_coordinator_delays_only_a_deletion_of_share_state() {
+    for (api, seconds, expected) in [
+        (ApiKey::DeleteShareGroupOffsets, 10, &[][..]),
+        (ApiKey::DeleteShareGroupOffsets, 14, &["error_causes"]),
+        (ApiKey::DescribeShareGroupOffsets, 10, &["error_causes"]),
+    ] {
+        let (request, code) = (RequestFields::of(api), ErrorCode::CoordinatorLoadInProgress);
+        let history = stable().elected(SHARE_STATE_TOPIC, 1, 0).elected(OFFSETS_TOPIC, 1, 1).later(seconds);
+        history
+            .audited(1, Observation::Error(ErrorResponse { broker: 1, request, code, partition: None }))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(expected);
+    }
+}
+
+#[test]
 fn timeout_or_short_isr_needs_a_fault() {
     for code in [ErrorCode::RequestTimedOut, ErrorCode::NotEnoughReplicas] {
         check(stable(), 1, code, false);
@@ -67,6 +101,20 @@ fn voter_change_may_be_rejected_at_once_but_not_time_out() {
         let error = ErrorResponse { broker: 1, request, code: ErrorCode::RequestTimedOut, partition: None };
         stable()
             .audited(took_ms, Observation::Error(error))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(expected);
+    }
+}
+
+#[test]
+fn share_partition_without_a_delivery_may_lack_state() {
+    let partition = Some((Topic::Name("t".into()), 0));
+    let request = RequestFields::of(ApiKey::ShareFetch);
+    let error = ErrorResponse { broker: 1, request, code: ErrorCode::UnknownServerError, partition };
+    for (delivered_from, expected) in [(1, &[][..]), (0, &["error_causes"])] {
+        let delivered = BTreeMap::from([(("t".to_owned(), delivered_from), 0)]);
+        HistoryBuilder::with(Checkers::only(ErrorCauses { delivered, ..ErrorCauses::default() }))
+            .audited(1, Observation::Error(error.clone()))
             .audited(2_000, Observation::WorkDone)
             .assert_violations(expected);
     }

@@ -90,6 +90,8 @@ pub enum Observation {
     Replay(i32, runtime::ReplayCheck),
     /// A power loss would leave this log, just after the file operation that the text describes.
     Removal { broker: i32, operation: String, kind: FileKind, log: SurvivingLog },
+    /// The files of this broker were compared with its report.
+    StoredFiles(i32, Vec<crate::oracle::data_dir::reports::Verdict>),
     /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
     JournalCorrupted { broker: i32, partition: PartitionKey, end: Offset },
     /// The harness or an operator has observed the voters of a dynamic quorum.

@@ -18,8 +18,8 @@ const WITHOUT_FAULTS: Rule = Rule::new(
 );
 const DURING_FAULTS: Rule = Rule::new(
     "during_faults",
-    "They do so during faults too, unless a leader change, a wrong clock, a timeout or a late request \
-     explains the difference.",
+    "They do so during faults too, unless a leader change, a coordinator's reload, a wrong clock, a \
+     timeout or a late request explains the difference.",
 );
 const IN_TIME: Rule = Rule::new(
     "in_time",
@@ -35,6 +35,8 @@ pub struct Assumptions {
     pub same_leader: bool,
     /// No group coordinator or transaction coordinator has changed.
     pub same_coordinators: bool,
+    /// The group coordinator has not reloaded its log, which it does after a disk error fails an append.
+    pub no_reload: bool,
     /// The wall clocks are right.
     pub wall_clocks: bool,
     /// A timeout of this many milliseconds, which started during the round, has not expired.
@@ -52,6 +54,7 @@ impl Assumptions {
         !(self.time_limit
             || self.same_leader && has_moved(client)
             || self.same_coordinators && (has_moved(OFFSETS_TOPIC) || has_moved(STATE_TOPIC))
+            || self.no_reload && conditions.faults.kinds_since(&[FaultKind::DiskError], began)
             || self.wall_clocks
                 && conditions.faults.kinds_since(&[FaultKind::ClockJump, FaultKind::ClockDrift], began)
             || self.timeout_ms.is_some_and(may_expire)

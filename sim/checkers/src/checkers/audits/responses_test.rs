@@ -41,3 +41,12 @@ fn assumption_is_suspended_only_by_its_own_cause() {
     check(delayed(), Assumptions { timeout_ms: Some(5), ..none }, false);
     check(delayed(), Assumptions { abandoned_at: Some(0), ..none }, false);
 }
+
+#[test]
+fn disk_error_suspends_only_predictions_that_assume_no_reload() {
+    let persisted = Assumptions { same_coordinators: true, ..Default::default() };
+    let in_memory = Assumptions { no_reload: true, ..persisted };
+    check(faulty(FaultKind::DiskError), in_memory, false);
+    check(faulty(FaultKind::DiskError), persisted, true);
+    check(faulty(FaultKind::Network), in_memory, true);
+}

@@ -9,3 +9,4 @@ pub(crate) mod file_removals;
 pub(crate) mod log_dir_failures;
 pub(crate) mod recovered;
 pub(crate) mod replayed_state;
+pub(crate) mod stored_files;

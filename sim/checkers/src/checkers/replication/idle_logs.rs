@@ -7,6 +7,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::support::conditions::{MS, SLACK_MS};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, Offset, PartitionKey};
@@ -35,6 +36,8 @@ struct Leader {
     epoch: LeaderEpoch,
     broker: i32,
     committed: Offset,
+    /// When it last appended to a log without uncommitted records.
+    waiting_since: Option<u64>,
 }
 
 impl Checker for IdleLogs {
@@ -60,7 +63,7 @@ impl Checker for IdleLogs {
                 let name = context.name(*partition);
                 report.violation(format!("{name}: broker {broker} compacted the log up to {to} twice"));
             }
-            Seen::Event { broker, event } => self.event(*broker, event),
+            Seen::Event { broker, event } => self.event(*broker, event, context.now),
             Seen::Invoked(operation) => {
                 if let Call::DeleteTopic { topic } = &operation.call {
                     self.deleted.insert(topic.clone());
@@ -73,7 +76,13 @@ impl Checker for IdleLogs {
 }
 
 impl IdleLogs {
-    fn event(&mut self, broker: i32, event: &Event) {
+    fn event(&mut self, broker: i32, event: &Event, now: u64) {
+        if let Event::Appended { partition, .. } = event
+            && let Some(leader) = self.leaders.get_mut(partition).filter(|leader| leader.broker == broker)
+            && self.ends.get(&(broker, *partition)).is_none_or(|end| *end <= leader.committed)
+        {
+            leader.waiting_since = Some(now);
+        }
         if let Event::Recovered { partition, .. } | Event::Truncated { partition, .. } = event {
             self.cleaned.remove(&(broker, *partition));
         }
@@ -86,7 +95,8 @@ impl IdleLogs {
             Event::BecameLeader { partition, epoch } if *partition != METADATA => {
                 let known = self.leaders.get(partition);
                 if known.is_none_or(|known| known.epoch < *epoch) {
-                    let leader = Leader { epoch: *epoch, broker, committed: Offset::ZERO };
+                    let leader =
+                        Leader { epoch: *epoch, broker, committed: Offset::ZERO, waiting_since: None };
                     self.leaders.insert(*partition, leader);
                 }
             }
@@ -101,11 +111,14 @@ impl IdleLogs {
     }
 
     fn check(&self, context: &Context, report: &mut Report) {
-        for (partition, Leader { broker, committed, .. }) in &self.leaders {
+        for (partition, Leader { broker, committed, waiting_since, .. }) in &self.leaders {
             let end = self.ends.get(&(*broker, *partition)).copied().unwrap_or_default();
             let is_deleted = context.topic(*partition).is_some_and(|topic| self.deleted.contains(topic));
             report.evaluated_if(!is_deleted, COMMITTED);
-            if *committed < end && !is_deleted {
+            // The coordinators' timers append without requests, to prune or expire state.
+            let is_recent = context.topic(*partition).is_some_and(|topic| topic.starts_with("__"))
+                && waiting_since.is_some_and(|at| context.now < at + SLACK_MS * MS);
+            if *committed < end && !is_deleted && !is_recent {
                 report.violation(format!(
                     "{}: leader {broker} has log end offset {end}, but its high watermark is stuck at \
                      {committed}",

@@ -2,9 +2,10 @@
 
 use super::IdleLogs;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, recovered};
+use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note};
-use model::LeaderEpoch;
+use model::{LeaderEpoch, LogEnd, Offset};
 use runtime::Event;
 
 /// Broker 1 leads, with a log that ends at 5, and commits up to `to`.
@@ -19,6 +20,24 @@ fn uncommitted_records_after_idle_phase_are_reported() {
     commits(5).note(Note::RestEnds).assert_violations(&[]);
     commits(4).note(Note::RestBegins).assert_violations(&[]);
     commits(4).note(Note::RestEnds).assert_violations(&["idle_logs"]);
+}
+
+#[test]
+fn only_a_recent_append_of_a_coordinator_may_be_uncommitted() {
+    for (topic, committed, seconds, expected) in [
+        (SHARE_STATE_TOPIC, 5, 0, &[][..]),
+        (SHARE_STATE_TOPIC, 5, 3, &["idle_logs"]),
+        (SHARE_STATE_TOPIC, 4, 0, &["idle_logs"]),
+        ("t", 5, 0, &["idle_logs"]),
+    ] {
+        let (epoch, base, end) = (LeaderEpoch(1), Offset(5), LogEnd(Offset(6)));
+        commits(committed)
+            .named(T0.topic, topic)
+            .event(Event::Appended { partition: T0, epoch, base, end, crc: 0 })
+            .later(seconds)
+            .note(Note::RestEnds)
+            .assert_violations(expected);
+    }
 }
 
 #[test]

@@ -5,7 +5,9 @@
 //! leader change that can explain an exception.
 
 use super::faults::{FaultKind, Faults};
+use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
+use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
 use runtime::Event;
 use sim_runtime::runtime::Scheduler;
@@ -21,6 +23,14 @@ pub const SLACK_MS: u64 = 3_000;
 const SCHEDULER: &str = "delayed tasks";
 /// The name of the fault that stalled and hostile clients are.
 const OVERLOAD: &str = "overload";
+/// The name of the fault that small replica fetches on a wide-area network are. A follower may get only one
+/// batch per round trip, which is less than the producers send.
+const SLOW_REPLICATION: &str = "slow replication";
+/// The largest `replica.fetch.response.max.bytes`, and the least latency, that make replication slow.
+const SLOW_REPLICATION_BYTES_MAX: u64 = 16 << 10;
+const SLOW_REPLICATION_LATENCY_US_MIN: u64 = 2_000;
+/// The largest `controller.quorum.fetch.snapshot.max.bytes` that makes a snapshot download slow.
+const SLOW_DOWNLOAD_BYTES_MAX: u64 = 16;
 
 /// What the scenario says about the run, and what has disturbed it.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +50,10 @@ pub struct Conditions {
     pub(crate) brokers_joined_at: u64,
     /// The time of the last leader change of any partition.
     leader_changed_at: u64,
+    /// Present if snapshot downloads are slow.
+    downloads: Option<SnapshotDownloads>,
+    /// Present if replication is slow: when a replica of a topic has last appended a batch.
+    slow_append_at: Option<u64>,
 }
 
 impl Conditions {
@@ -61,6 +75,27 @@ impl Conditions {
             configs: scenario.knobs.configs.clone(),
             ..Conditions::default()
         }
+        .with_fetch_limits(scenario.net.link.latency.min_us)
+    }
+
+    /// Allows for the configs that limit what a follower gets per round trip.
+    fn with_fetch_limits(mut self, latency_us: u64) -> Conditions {
+        if self.config("controller.quorum.fetch.snapshot.max.bytes", u64::MAX) <= SLOW_DOWNLOAD_BYTES_MAX {
+            self.downloads = Some(SnapshotDownloads::default());
+        }
+        if self.config("replica.fetch.response.max.bytes", u64::MAX) <= SLOW_REPLICATION_BYTES_MAX
+            && latency_us >= SLOW_REPLICATION_LATENCY_US_MIN
+        {
+            self.faults.begin(SLOW_REPLICATION, FaultKind::Delay, None, 0);
+            self.slow_append_at = Some(0);
+        }
+        self
+    }
+
+    /// Whether replication is slow, and the replicas are still appending batches at `now`.
+    #[doc(hidden)]
+    pub fn is_replicating_slowly(&self, now: u64) -> bool {
+        self.slow_append_at.is_some_and(|at| now < at + SLACK_MS * MS)
     }
 
     /// A numeric broker config, or `default` if the scenario does not set it.
@@ -71,7 +106,13 @@ impl Conditions {
     /// Follows the processes, the leader changes and the phases.
     pub(crate) fn observe(&mut self, now: u64, seen: &Seen<'_>) {
         let down = |broker: &i32| format!("b{broker} is down");
+        if let (Some(downloads), Seen::Event { broker, event }) = (&mut self.downloads, seen) {
+            downloads.observe(now, *broker, event, &mut self.faults);
+        }
         match seen {
+            Seen::Event { event: Event::Appended { partition, .. }, .. } if *partition != METADATA => {
+                self.slow_append_at = self.slow_append_at.and(Some(now));
+            }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 self.faults.begin(&down(broker), FaultKind::Process, Some(*broker), now);
             }
@@ -91,7 +132,9 @@ impl Conditions {
             } if epoch.0 > 0 => self.leader_changed_at = now,
             // The fault phase and its clients have ended.
             Seen::Note(Note::ReadAll { round: 1 }) => {
-                [OVERLOAD, SCHEDULER].into_iter().for_each(|name| self.faults.heal(name, now));
+                [OVERLOAD, SCHEDULER, SLOW_REPLICATION]
+                    .into_iter()
+                    .for_each(|name| self.faults.heal(name, now));
             }
             _ => {}
         }
@@ -135,3 +178,7 @@ impl Conditions {
         now.checked_sub(allowed_ms * MS).is_some_and(|from| due < from && self.undisturbed_since(from))
     }
 }
+
+#[cfg(test)]
+#[path = "conditions_test.rs"]
+mod tests;

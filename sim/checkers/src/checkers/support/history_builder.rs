@@ -213,7 +213,8 @@ impl HistoryBuilder {
 
     /// A broker becomes the leader of partition 0 of a topic, whose ID depends on the length of its name.
     pub(crate) fn elected(self, topic: &str, broker: i32, epoch: i32) -> HistoryBuilder {
-        let id = if topic == "t" { TOPIC } else { TopicId(Uuid([topic.len() as u8 + 100; 16])) };
+        let from_name = std::array::from_fn(|at| topic.as_bytes()[at % topic.len()]);
+        let id = if topic == "t" { TOPIC } else { TopicId(Uuid(from_name)) };
         let event =
             Event::BecameLeader { partition: PartitionKey { topic: id, ..T0 }, epoch: LeaderEpoch(epoch) };
         self.named(id, topic).seen(&Seen::Event { broker, event: &event })

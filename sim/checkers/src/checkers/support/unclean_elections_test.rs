@@ -1,7 +1,7 @@
 //! Tests of which events may lose records when unclean elections are enabled.
 
 use super::*;
-use model::{Offset, PartitionEpoch, PartitionIndex};
+use model::{Offset, PartitionIndex};
 
 fn key() -> PartitionKey {
     PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) }
@@ -14,6 +14,16 @@ fn isr(epoch: i32, members: &[i32]) -> Event {
         epoch: LeaderEpoch(epoch),
         partition_epoch: PartitionEpoch(epoch),
         members,
+    }
+}
+
+/// The report of a leader that is alone in its ISR.
+fn applied(epoch: i32, leader: i32) -> Event {
+    Event::InSync {
+        partition: key(),
+        epoch: LeaderEpoch(epoch),
+        partition_epoch: PartitionEpoch(epoch),
+        members: vec![BrokerId(leader)],
     }
 }
 
@@ -41,5 +51,54 @@ fn an_unreported_election_loses_records_only_if_the_leader_is_outside_the_isr() 
         elections.observe(1, &isr(0, &[1, 2]));
         elections.observe(leader, &Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) });
         assert_eq!(elections.losses().values().sum::<u32>(), losses, "broker {leader} in epoch {epoch}");
+    }
+}
+
+#[test]
+fn the_first_election_loses_records_only_if_the_leader_is_outside_the_initial_isr() {
+    let initial = applied(0, 1);
+    for (leader, lost) in [(1, None), (2, Some(key()))] {
+        let mut elections = UncleanElections::default();
+        assert_eq!([elections.observe(1, &initial), elections.observe(3, &isr(1, &[]))], [None, None]);
+        assert_eq!(elections.observe(3, &isr(2, &[leader])), lost, "broker {leader}");
+    }
+}
+
+#[test]
+fn an_election_is_compared_with_an_isr_that_only_the_leader_reported() {
+    for (before, leader, lost) in [(&[2][..], 2, Some(key())), (&[1, 2], 2, Some(key())), (&[2], 1, None)] {
+        let mut elections = UncleanElections::default();
+        elections.observe(3, &isr(0, before));
+        elections.observe(1, &applied(1, 1));
+        assert_eq!(elections.observe(3, &isr(2, &[leader])), lost, "broker {leader} after {before:?}");
+    }
+}
+
+#[test]
+fn a_late_report_reveals_an_unclean_election_once() {
+    let mut elections = UncleanElections::default();
+    let events = [isr(0, &[1, 2]), isr(2, &[2]), applied(1, 1), applied(1, 1)];
+    assert_eq!(events.map(|event| elections.observe(1, &event)), [None, None, Some(key()), None]);
+}
+
+#[test]
+fn the_last_isr_member_loses_records_once_if_it_has_lost_its_page_cache() {
+    let last_member = [isr(1, &[2]), isr(2, &[]), isr(3, &[2])];
+    let caught_up = [isr(1, &[1]), isr(2, &[1, 2]), isr(3, &[2])];
+    let never_removed = [isr(3, &[1, 2])];
+    for (changes, is_durable, lost) in [
+        (&last_member[..], false, Some(key())),
+        (&last_member, true, None),
+        (&caught_up, false, None),
+        (&never_removed, false, None),
+    ] {
+        let mut elections = UncleanElections::default();
+        elections.observe(3, &isr(0, &[1, 2]));
+        elections.cache_lost(BrokerId(2), |_| is_durable);
+        for change in changes {
+            assert_eq!(elections.observe(3, change), None);
+        }
+        let leads = |epoch| Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) };
+        assert_eq!([3, 4].map(|epoch| elections.observe(2, &leads(epoch))), [lost, None], "{changes:?}");
     }
 }

@@ -111,14 +111,19 @@ impl Reader<'_> {
         let mut files =
             Files::from_iter(removal.surviving_files(dir, |name| FileKind::of_name(name).is_some()));
         files.extend(removal.surviving_files("", |name| name == LOG_STARTS));
+        let is_swap = removal.renamed_to.is_some_and(|to| to.to_string_lossy().ends_with(".log.swap"));
+        if is_swap {
+            // The worst case has the renames of the indexes too. Without them, recovery rolls the swap back.
+            files.retain(|path, _| !path.ends_with("index.cleaned"));
+        }
         let mut log = logs(&files, &checkpoint(&files, LOG_STARTS)).pop().unwrap_or(Log {
             dir,
             segments: Vec::new(),
             start: 0,
             end: 0,
         });
-        let is_swap = removal.renamed_to.is_some_and(|to| to.to_string_lossy().ends_with(".log.swap"));
-        let lost_keys = is_swap.then(|| self.lost_keys(&files, &log));
+        let commits_swap = is_swap && !files.keys().any(|path| path.ends_with(".cleaned"));
+        let lost_keys = commits_swap.then(|| self.lost_keys(&files, &log));
         let mut end = Some(log.end);
         if files.keys().any(|path| path.ends_with(TOKEN)) {
             end = (log.end < needed_below).then(|| {

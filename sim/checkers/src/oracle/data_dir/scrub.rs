@@ -198,13 +198,7 @@ fn check_time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
 /// Checks a leader epoch checkpoint. It has one line (epoch, start offset) for each epoch change in the
 /// batches, and at most one more for an epoch without batches.
 fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
-    let text = String::from_utf8_lossy(bytes);
-    let checkpointed: Vec<(i32, i64)> = text
-        .lines()
-        .skip(2)
-        .filter_map(|line| line.split_once(' '))
-        .filter_map(|(epoch, start)| Some((epoch.parse().ok()?, start.parse().ok()?)))
-        .collect();
+    let checkpointed = epoch_entries(bytes);
     let mut derived: Vec<(i32, i64)> = Vec::new();
     for batch in log.segments.iter().flat_map(|s| &s.batches).filter(|b| b.last >= log.start) {
         if derived.last().is_none_or(|(epoch, _)| *epoch != batch.epoch) {
@@ -230,4 +224,39 @@ fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
         ));
     }
     None
+}
+
+fn epoch_entries(bytes: &[u8]) -> Vec<(i32, i64)> {
+    let text = String::from_utf8_lossy(bytes);
+    let lines = text.lines().skip(2).filter_map(|line| line.split_once(' '));
+    lines.filter_map(|(epoch, start)| Some((epoch.parse().ok()?, start.parse().ok()?))).collect()
+}
+
+/// Checks the leader epoch checkpoint of an open log against its batches below `below`. Recovery rebuilds a
+/// missing file.
+pub(super) fn check_epochs_below(files: &Files, log: &Log<'_>, below: i64) -> Option<String> {
+    let path = format!("{}/leader-epoch-checkpoint", log.dir);
+    let entries = epoch_entries(files.get(&path)?);
+    let batches = log.segments.iter().flat_map(|segment| &segment.batches);
+    batches.filter(|batch| batch.base >= log.start && batch.last < below).find_map(|batch| {
+        let (epoch, _) = entries.iter().rfind(|(_, start)| *start <= batch.base)?;
+        (*epoch != batch.epoch)
+            .then(|| format!("{path} has {entries:?}, but offset {} has epoch {}", batch.base, batch.epoch))
+    })
+}
+
+/// Checks the indexes of each segment whose batches reach the next segment. Recovery rebuilds a missing file.
+pub(super) fn check_sealed_indexes(files: &Files, log: &Log<'_>) -> Option<String> {
+    log.segments.iter().zip(log.segments.iter().skip(1)).find_map(|(segment, next)| {
+        segment.batches.last().filter(|batch| batch.last + 1 == next.base)?;
+        let offsets = files.get(&format!("{}.index", segment.stem))?;
+        let times = files.get(&format!("{}.timeindex", segment.stem))?;
+        let highest = segment.batches.iter().map(|batch| batch.max_timestamp).max().filter(|it| *it >= 0);
+        let last =
+            times.rchunks_exact(12).next().and_then(|it| it.first_chunk()).map(|it| i64::from_be_bytes(*it));
+        let why = check_offset_index(segment, offsets).or_else(|| check_time_index(segment, times)).or_else(
+            || (last != highest).then(|| format!("the last timestamp is {last:?} instead of {highest:?}")),
+        )?;
+        Some(format!("the fsynced indexes of {}.log: {why}", segment.stem))
+    })
 }

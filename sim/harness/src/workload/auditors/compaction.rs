@@ -3,6 +3,7 @@
 
 use super::Client;
 use super::rounds::{OwnLog, Round, Timeout};
+use model::{Offset, PartitionIndex, PartitionKey};
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::responses::Assumptions;
@@ -10,6 +11,8 @@ use sim_checkers::history::Value;
 
 /// Time limit for two cleanings with `delete.retention.ms` between them.
 const CLEANED_MS: u64 = 12_000;
+/// Twice the topic's `delete.retention.ms`.
+const EXPIRED_MS: u64 = 4_000;
 /// Added to the auditor's producer number for the keys that it never deletes.
 const OTHER_KEYS: u32 = 5_000;
 /// The length of the period in which `Value::tombstone` repeats.
@@ -46,17 +49,25 @@ async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -
     let client = &*client;
     let from = write(client, round, &mut log, vec![pair[0]], 0).await?;
     write(client, round, &mut log, between, 0).await?;
-    write(client, round, &mut log, vec![pair[1]], 0).await?;
-    let timeout = Timeout::of_ms(client, CLEANED_MS);
+    let tombstone = write(client, round, &mut log, vec![pair[1]], 0).await?;
+    let mut cleaner = CleanerProgress::new(client, &log, tombstone);
+    let mut timeout = Timeout::of_ms(client, CLEANED_MS);
     loop {
         // Each batch fills most of a segment, so the log is cleaned again and again.
-        write(client, round, &mut log, vec![other(0)], 1_200).await?;
+        let written = write(client, round, &mut log, vec![other(0)], 1_200).await?;
+        let is_cleaned = cleaner.has_cleaned_after_expiry(client, written);
         let mut left = match log.read(client, from).await? {
             Ok(left) => left,
             Err(code) => return round.expect_success(client, "a fetch from a compacted topic", code),
         };
         left.retain(|value| pair.contains(value));
         if !timeout.waits(client, left.is_empty()).await {
+            // A broker has one cleaner, which takes the dirtiest log first.
+            if !left.is_empty() && !is_cleaned && cleaner.has_cleaned_other_logs(client) {
+                (!client.over()).then_some(())?;
+                timeout = Timeout::of_ms(client, CLEANED_MS);
+                continue;
+            }
             return round.timed().expect(
                 client,
                 "the records of a deleted key after 12 s of cleaning",
@@ -64,6 +75,50 @@ async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -
                 Vec::new(),
             );
         }
+    }
+}
+
+/// Follows the cleaner of the log's leader, to tell a backlog from a tombstone that it fails to remove.
+struct CleanerProgress {
+    leader: i32,
+    partition: PartitionKey,
+    tombstone: i64,
+    /// A time at which the tombstone has expired. It is known after the tombstone's first cleaning.
+    expired_at: Option<model::Instant>,
+    /// The offset of the first write that ended after that time.
+    written_after_expiry: Option<i64>,
+    other_logs: Vec<Offset>,
+}
+
+impl CleanerProgress {
+    fn new(client: &Client, log: &OwnLog, tombstone: i64) -> CleanerProgress {
+        let node = client.nodes().into_iter().find(|(_, addr)| addr.ip() == log.session.addr().ip());
+        let (leader, _) = node.expect("the session is with a node");
+        let topic = client.recorder().topic_ids().remove(&log.topic.name).unwrap_or(log.topic.id);
+        let partition = PartitionKey { topic, index: PartitionIndex(0) };
+        let other_logs = client.recorder().cleaned_except(leader, partition);
+        CleanerProgress {
+            leader,
+            partition,
+            tombstone,
+            expired_at: None,
+            written_after_expiry: None,
+            other_logs,
+        }
+    }
+
+    /// Records a write. Returns whether a cleaning that began after the tombstone's expiry has ended.
+    fn has_cleaned_after_expiry(&mut self, client: &Client, written: i64) -> bool {
+        let cleaned = client.recorder().cleaned(self.leader, self.partition).0;
+        cleaned > self.tombstone
+            && client.runtime.now() >= *self.expired_at.get_or_insert(client.after_ms(EXPIRED_MS))
+            && cleaned > *self.written_after_expiry.get_or_insert(written)
+    }
+
+    /// Whether the cleaner has compacted another log since the last call.
+    fn has_cleaned_other_logs(&mut self, client: &Client) -> bool {
+        let now = client.recorder().cleaned_except(self.leader, self.partition);
+        std::mem::replace(&mut self.other_logs, now) != self.other_logs
     }
 }
 

@@ -103,7 +103,10 @@ impl Audit<'_> {
 
     async fn join(&mut self) -> Option<()> {
         let found = code_of(self.member.join_and_sync().await)?;
-        self.expect("a join", found, ErrorCode::None)?;
+        // The log has no record of a new member until its SyncGroup, so a reload drops the member.
+        let round =
+            if found == ErrorCode::UnknownMemberId { self.round.without_reload() } else { self.round };
+        round.expect(self.client, &format!("group {}: a join", self.group), found, ErrorCode::None)?;
         let id = self.member.join.member_id.clone();
         self.expect("the assignment", &self.member.assignment[..], id.as_bytes())?;
         self.expect_state("Stable", vec![id]).await

@@ -17,7 +17,7 @@ use runtime::Runtime;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::lookups::{Located, Lookup, LookupResult};
 
-const MAX_TIMESTAMP: i64 = -3;
+pub(super) const MAX_TIMESTAMP: i64 = -3;
 /// The first ListOffsets version that has [`MAX_TIMESTAMP`].
 pub(super) const MAX_TIMESTAMP_FROM: i16 = 7;
 /// The replica ID of a consumer.

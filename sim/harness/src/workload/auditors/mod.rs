@@ -3,6 +3,7 @@
 pub(crate) mod administrators;
 mod cluster_state;
 mod compaction;
+pub(crate) mod conformance;
 mod elections;
 mod fetch_sessions;
 mod groups;

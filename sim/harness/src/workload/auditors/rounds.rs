@@ -70,6 +70,12 @@ impl Round {
         self
     }
 
+    /// The same round, for a prediction that depends on state that the group coordinator has only in memory.
+    pub(super) fn without_reload(mut self) -> Round {
+        self.assumptions.no_reload = true;
+        self
+    }
+
     /// The same round, for predictions that hold after its timeout.
     pub(super) fn without_timeout(mut self) -> Round {
         self.assumptions.timeout_ms = None;

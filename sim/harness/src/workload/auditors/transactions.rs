@@ -1,24 +1,29 @@
-//! An auditor that takes a new transactional ID through a commit, an abort, a timeout and its expiry.
+//! An auditor that takes a new transactional ID through a commit, an abort, a timeout and its expiry, or
+//! deletes a topic of its open transaction.
 
+use super::lookups::{MAX_TIMESTAMP, MAX_TIMESTAMP_FROM};
 use super::rounds::{Round, Timeout};
 use super::{Client, Session, call};
+use crate::workload::topic_admin::{self, Created};
 use crate::workload::transactions::consumer::{self, LATEST};
 use crate::workload::transactions::input::offset_fetch;
 use crate::workload::transactions::requests::{self, Api, Identity};
 use crate::workload::transactions::router::{Failure, Router, Target};
 use crate::workload::transactions::{batch_of, transaction_version};
 use client::single::{self, FetchLimits, Topic};
+use model::PartitionIndex;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
+use runtime::Runtime;
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::checkers::support::conditions::{MS, SLACK_MS};
 use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
 use sim_checkers::history::Value;
-use sim_scenario::scenario::TopicSpec;
 use sim_scenario::scenario::transactions::LATEST_VERSION;
+use sim_scenario::scenario::{RECREATED, TopicSpec};
 use std::sync::Arc;
 
 /// The timeout of the transactions that must end in time, and of the one that must time out.
@@ -28,6 +33,8 @@ const SHORT_MS: u64 = 2_000;
 const INTERVAL_MS_MAX: u64 = 1_000;
 /// The longest `transactional.id.expiration.ms` that the auditor waits for.
 const EXPIRATION_MS_MAX: u64 = 5_000;
+/// Time for the brokers to learn of a new topic.
+const METADATA_MS: u64 = 100;
 /// `ConfigResource.Type.BROKER`.
 const BROKER: i8 = 4;
 
@@ -56,7 +63,7 @@ pub(super) async fn run(mut client: Client, number: u32) {
             wall_clocks: true,
             timeout_ms: Some(SHORT_MS),
             abandoned_at,
-            time_limit: false,
+            ..Default::default()
         };
         let round = Round::assuming(&client, assumptions);
         let Some(router) = Router::open(&mut client, 0).await else { return };
@@ -88,7 +95,9 @@ impl Audit<'_> {
         let request = requests::init(&self.identity.id, i32::MAX as u64, None);
         let expected = Failure::Rejected(ErrorCode::InvalidTransactionTimeout);
         self.expect_failure("InitProducerId with the longest timeout", request, &[expected]).await?;
-        if self.client.stream.chance(500_000) {
+        if self.client.stream.chance(250_000) {
+            self.end_after_deletion().await
+        } else if self.client.stream.chance(500_000) {
             self.init(LONG_MS).await?;
             self.commit_and_abort().await
         } else {
@@ -101,10 +110,16 @@ impl Audit<'_> {
     /// Commits a transaction, and aborts the next one at once.
     async fn commit_and_abort(&mut self) -> Option<()> {
         let offset = self.next.counter as i64;
+        let began_ms = self.client.runtime.wall_ms();
         let (base, committed) = self.write().await?;
         self.commit_offset(offset).await?;
         let stable = self.latest(true).await?;
         self.round.expect(self.client, "the last stable offset", stable, base)?;
+        for timestamp in [began_ms, MAX_TIMESTAMP] {
+            let found = self.search_committed(timestamp).await?;
+            let what = format!("a read_committed search for {timestamp} finds the open transaction");
+            self.round.expect(self.client, &what, found >= base, false)?;
+        }
         let first = self.described_first_offset().await?;
         self.round.expect(self.client, "the first offset in DescribeProducers", first, Some(base))?;
         let state = self.described_state().await?;
@@ -134,6 +149,69 @@ impl Audit<'_> {
             fetched = self.fetch_offset(true).await?;
         }
         self.round.expect(self.client, "the offset after the abort", fetched, (ErrorCode::None, offset))
+    }
+
+    /// Deletes a topic for which the open transaction has a record and an offset. The coordinator must still
+    /// complete the transaction.
+    async fn end_after_deletion(&mut self) -> Option<()> {
+        // The read-back skips a topic with this prefix.
+        let name = format!("{RECREATED}-{}", self.identity.id);
+        let replicas = self.client.brokers().min(3) as i16;
+        let spec = TopicSpec { replicas, ..TopicSpec::plain(&name, 1, true) };
+        let mut session = Session::open(self.client).await?;
+        let created = topic_admin::create(self.client, &mut session, &spec).await;
+        let begun = if created == Created::Yes { self.begin_in(&name).await } else { None };
+        let mut session = Session::open(self.client).await?;
+        topic_admin::delete(self.client, &mut session, &name).await;
+        begun?;
+        let (base, written) = self.write().await?;
+        let commits = self.client.stream.chance(500_000);
+        self.end(commits).await?;
+        let timeout = Timeout::of_ms(self.client, SLACK_MS);
+        let is_complete = loop {
+            // The ID may expire once the transaction is complete.
+            let is_complete = self.described_state().await?.is_none_or(|state| state.starts_with("Complete"));
+            if !timeout.waits(self.client, is_complete).await {
+                break is_complete;
+            }
+        };
+        self.round.timed().expect(
+            self.client,
+            "a transaction with a deleted topic is complete",
+            is_complete,
+            true,
+        )?;
+        let is_stable = self.wait_until_stable(SLACK_MS).await?;
+        self.round.timed().expect(self.client, "the remaining topic is stable", is_stable, true)?;
+        let read = self.read_committed(base, 0).await?;
+        let expected = if commits { written } else { Vec::new() };
+        self.round.expect(self.client, "the committed records of the remaining topic", read, expected)
+    }
+
+    /// Begins a transaction with a record and an offset in a new topic. An error only ends the round,
+    /// because a broker may not know the topic yet.
+    async fn begin_in(&mut self, name: &str) -> Option<()> {
+        self.client.rest_ms(METADATA_MS).await;
+        let topic = Session::open(self.client).await?.topic(name)?.clone();
+        self.init(LONG_MS).await?;
+        let (place, coordinator) = ((name.to_owned(), 0), self.coordinator());
+        if !self.router.new_protocol {
+            self.router
+                .send(self.client, &coordinator, None, self.identity.add_partition(&place))
+                .await
+                .ok()?;
+            self.router
+                .send(self.client, &coordinator, None, self.identity.add_offsets(&self.group))
+                .await
+                .ok()?;
+        }
+        let batch = batch_of(self.client, self.identity.batch(0), &[self.next]);
+        self.next.counter += 1;
+        let produce = self.identity.produce(&topic, 0, batch);
+        self.router.send(self.client, &Target::Leader(place), None, produce).await.ok()?;
+        let commit = self.identity.commit_offset(&self.group, (&topic, 0), 1, String::new());
+        let target = Target::GroupCoordinator(self.group.clone());
+        self.router.send(self.client, &target, None, commit).await.ok().map(|_| ())
     }
 
     /// Lets a transaction time out while a fetch waits for it. Returns a time before the abort.
@@ -258,6 +336,15 @@ impl Audit<'_> {
     async fn latest(&mut self, read_committed: bool) -> Option<i64> {
         let session = self.router.session(self.client, &Target::Leader(self.place.clone())).await?;
         consumer::list_offset(self.client, session, (&self.topic, 0), LATEST, read_committed).await
+    }
+
+    /// The offset that ListOffsets finds for a timestamp with `read_committed`, or -1.
+    async fn search_committed(&mut self, timestamp: i64) -> Option<i64> {
+        let mut request = single::list_offsets(&self.topic, PartitionIndex(0), timestamp);
+        request.isolation_level = 1;
+        let target = Target::Leader(self.place.clone());
+        let response = self.router.call(self.client, &target, MAX_TIMESTAMP_FROM, &request).await?;
+        single::listed(&response).filter(|listed| listed.error_code == 0).map(|listed| listed.offset)
     }
 
     /// Returns whether the last stable offset reaches the high watermark in time.

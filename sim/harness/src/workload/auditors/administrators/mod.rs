@@ -10,6 +10,7 @@ mod offset_member;
 mod offset_writer;
 mod quotas;
 mod racks;
+mod searches;
 mod share_reader;
 mod targets;
 mod topics;
@@ -96,6 +97,7 @@ async fn operate(
                 describe_group(client, *group).await;
             }
             describe(client, session).await;
+            searches::search(client, session).await;
             filters::query(client, session).await
         }
     }

@@ -1,10 +1,12 @@
 //! Members that the harness runs in a healthy cluster, until their assignments cover their subscriptions.
 
-use super::super::Client;
 use super::super::administrators::describe_group;
+use super::super::{Client, Session};
 use super::heartbeats::rack_of;
-use super::{Group, Member, Subscription, change_topics, partitions, streams};
+use super::{Group, Member, Subscription, change_topics, partitions, partitions_in, streams};
 use crate::workload::coordinators;
+use futures_util::future::{join, join_all};
+use runtime::Runtime;
 use sim_checkers::checkers::admin::admin_responses::MEMBERS;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{Observed, Partitions};
@@ -99,18 +101,19 @@ async fn await_removals(client: &mut Client, members: &mut [Member]) -> Result<(
     }
 }
 
+/// Sends heartbeats until the group is stable. A round must be shorter than the session timeout on a slow
+/// network too, so it reuses its connections, and its requests are concurrent and count toward the interval.
 async fn settle(client: &mut Client, group: Group, members: &mut [Member]) -> Result<(), String> {
     let standbys = client.recorder().conditions(|run| run.config("group.streams.num.standby.replicas", 0));
     let mut why = "no broker responds".to_owned();
+    let mut metadata = None;
     while !client.over() {
-        let mut failed = None;
-        for member in &mut *members {
-            member.release();
-            if !member.heartbeat(client).await {
-                failed = Some(format!("the heartbeats of {} fail", member.id()));
-            }
-        }
-        if let Some(all) = partitions(client, group).await {
+        let next_round = client.after_ms(INTERVAL_MS);
+        let heartbeats = Vec::from_iter(members.iter_mut().map(|member| reconcile(client.fork(), member)));
+        let (results, all) =
+            join(join_all(heartbeats), refresh_partitions(client, group, &mut metadata)).await;
+        let failed = results.into_iter().find_map(Result::err);
+        if let Some(all) = all {
             let of_kind = || match group {
                 Group::Streams => streams::defect(members, &all, standbys as usize),
                 Group::Share => idle_subscriber(members, &all),
@@ -120,9 +123,31 @@ async fn settle(client: &mut Client, group: Group, members: &mut [Member]) -> Re
             let Some(defect) = defect.or_else(|| differing_epochs(members)) else { return Ok(()) };
             why = defect;
         }
-        client.rest_ms(INTERVAL_MS).await;
+        client.runtime.sleep_until(next_round).await;
     }
     Err(why)
+}
+
+/// Releases the member's revoked partitions, and sends a heartbeat.
+async fn reconcile(mut client: Client, member: &mut Member) -> Result<(), String> {
+    member.release();
+    let has_succeeded = member.heartbeat(&mut client).await;
+    if has_succeeded { Ok(()) } else { Err(format!("the heartbeats of {} fail", member.id())) }
+}
+
+/// Like [`partitions`], but keeps the connection in `kept` until a request fails.
+async fn refresh_partitions(
+    client: &mut Client,
+    group: Group,
+    kept: &mut Option<Session>,
+) -> Option<Partitions> {
+    let mut session = match kept.take() {
+        Some(session) => session,
+        None => Session::open(client).await?,
+    };
+    let metadata = session.refresh(client).await.ok()?;
+    *kept = Some(session);
+    Some(partitions_in(metadata, group))
 }
 
 /// Describes a partition that does not have exactly one owner among its subscribers. In a share group, it

@@ -72,7 +72,7 @@ pub(super) fn random_filter(stream: &mut Stream, acl: &AclBinding) -> Filter {
     }
 }
 
-pub(super) fn create_request(acls: &[AclBinding]) -> CreateAclsRequest {
+pub(crate) fn create_request(acls: &[AclBinding]) -> CreateAclsRequest {
     let creation = |acl: &AclBinding| AclCreation {
         resource_type: acl.resource_type.id(),
         resource_name: acl.resource_name.clone(),
@@ -85,7 +85,7 @@ pub(super) fn create_request(acls: &[AclBinding]) -> CreateAclsRequest {
     CreateAclsRequest { creations: acls.iter().map(creation).collect() }
 }
 
-pub(super) fn delete_request(filter: &Filter) -> DeleteAclsRequest {
+pub(crate) fn delete_request(filter: &Filter) -> DeleteAclsRequest {
     let filter = DeleteAclsFilter {
         resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::id),
         resource_name_filter: filter.name.clone(),
@@ -116,7 +116,7 @@ pub(super) fn describe_request() -> DescribeAclsRequest {
 }
 
 /// All ACLs that the session's broker has, sorted. Returns `None` on any error.
-pub(super) async fn list(client: &Client, session: &mut Session) -> Option<Vec<AclBinding>> {
+pub(crate) async fn list(client: &Client, session: &mut Session) -> Option<Vec<AclBinding>> {
     let response = call(client, session, 0, &describe_request()).await.filter(|all| all.error_code == 0)?;
     let mut acls = Vec::new();
     for resource in response.resources {

@@ -1,7 +1,7 @@
 //! The security workload: administrators that change ACLs, credentials and tokens, and restricted users whose
 //! logins and requests the [checkers](sim_checkers::checkers::security) compare with the committed metadata.
 
-mod acls;
+pub(super) mod acls;
 pub(super) mod admin;
 mod connection;
 mod recovery;
@@ -22,7 +22,7 @@ use sim_scenario::scenario::security::RESTRICTED;
 const PASSWORDS: [&str; 3] = ["password-1", "password-2", "password-3"];
 
 impl Client {
-    fn report_security(&self, began: u64, observed: Observed) {
+    pub(super) fn report_security(&self, began: u64, observed: Observed) {
         self.recorder().security(&self.name, began, observed);
     }
 

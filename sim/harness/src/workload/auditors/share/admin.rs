@@ -54,14 +54,23 @@ pub(in super::super) async fn set_configs(
     (call(client, session, 0, &request).await?.responses.first()?.error_code == 0).then_some(())
 }
 
-/// The start offset and the lag of each partition that has state.
-pub(super) async fn describe(client: &mut Client) -> Option<BTreeMap<Partition, (i64, i64)>> {
-    let mut session = coordinators::session(client, GROUP.id()).await?;
+/// The start offset and the lag of each partition that has state. `kept` has the connection to the
+/// coordinator until a request fails.
+pub(super) async fn describe(
+    client: &mut Client,
+    kept: &mut Option<Session>,
+) -> Option<BTreeMap<Partition, (i64, i64)>> {
+    let mut session = match kept.take() {
+        Some(session) => session,
+        None => coordinators::session(client, GROUP.id()).await?,
+    };
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.id().into(), topics: None }];
     let mut response =
         call(client, &mut session, LAG_FROM, &DescribeShareGroupOffsetsRequest { groups }).await?;
+    let group = response.groups.pop()?;
+    *kept = (group.error_code == 0).then_some(session);
     let mut offsets = BTreeMap::new();
-    for topic in response.groups.pop()?.topics {
+    for topic in group.topics {
         for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
             offsets.insert((topic.topic_name.clone(), it.partition_index), (it.start_offset, it.lag));
         }

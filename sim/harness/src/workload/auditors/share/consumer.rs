@@ -4,6 +4,7 @@ use super::super::{Client, Session};
 use super::requests::{Fetch, Request};
 use super::session::ShareSession;
 use super::topics;
+use futures_util::future::join_all;
 use sim_checkers::checkers::membership::Partitions;
 use sim_checkers::checkers::share::AcknowledgeType::{self, Accept, Reject, Release, Renew};
 use sim_runtime::random::{MILLION, Stream};
@@ -37,13 +38,22 @@ impl Consumer {
     }
 
     /// Accepts all held records and fetches from all partitions. Returns whether it has received records.
+    ///
+    /// The requests to the leaders are concurrent. On a slow network, the locks at one leader would otherwise
+    /// expire while the member waits for the others.
     pub(super) async fn accept_and_fetch(&mut self, client: &mut Client, partitions: &Partitions) -> bool {
-        let mut has_received = false;
+        let (mut sessions, mut requests) = (Vec::new(), Vec::new());
         for (addr, led) in self.leaders(client, partitions).await {
-            let Some(mut session) = self.take(client, addr).await else { continue };
+            let Some(session) = self.take(client, addr).await else { continue };
             let request = acknowledge(&mut client.stream, &session, MILLION, &[Accept]);
-            let result =
-                session.send(client, Request { fetch: Some(session.fetch_from(&led)), ..request }).await;
+            requests.push(Request { fetch: Some(session.fetch_from(&led)), ..request });
+            sessions.push(session);
+        }
+        let sends =
+            Vec::from_iter(sessions.iter_mut().zip(requests).map(|(it, request)| it.send(client, request)));
+        let results = join_all(sends).await;
+        let mut has_received = false;
+        for (session, result) in sessions.into_iter().zip(results) {
             has_received |= !session.held.is_empty();
             self.put_back(client, session, result);
         }

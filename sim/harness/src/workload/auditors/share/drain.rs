@@ -42,8 +42,10 @@ pub(crate) async fn leave_in_flight(client: &mut Client) {
 }
 
 /// Accepts all records, while an idle member keeps its sessions and lets its locks expire. With `resets`, it
-/// then resets start offsets and accepts those records again. The error says what is missing.
+/// then resets start offsets and accepts those records again. Each of the two passes has the client's whole
+/// time limit. The error says what is missing.
 pub(crate) async fn drain(client: &mut Client, resets: bool) -> Result<(), String> {
+    let time_limit = client.context.until.saturating_sub(client.true_now());
     let logs = loop {
         match read_logs(client).await {
             Some(logs) => break logs,
@@ -54,6 +56,7 @@ pub(crate) async fn drain(client: &mut Client, resets: bool) -> Result<(), Strin
     idle.accept_and_fetch(client, &logs.keys().cloned().collect()).await;
     accept_all(client, "first", &logs).await?;
     if resets {
+        client.context.until = client.true_now() + time_limit;
         reset(client, &logs).await?;
         accept_all(client, "second", &logs).await?;
     }
@@ -73,13 +76,16 @@ async fn accept_all(client: &mut Client, name: &str, logs: &Logs) -> Result<(), 
     let id = format!("{}-{name}", client.name);
     let mut consumer = Consumer::new(id.clone());
     let mut member = Member::new(GROUP, id, None, Subscription::all(GROUP));
-    let mut offsets = BTreeMap::new();
+    let (mut offsets, mut coordinator) = (BTreeMap::new(), None);
     loop {
         member.heartbeat(client).await;
-        if consumer.accept_and_fetch(client, member.assignment()).await && !client.over() {
+        if consumer.accept_and_fetch(client, member.assignment()).await {
+            if client.over() {
+                return Err("its member still receives records at the deadline".into());
+            }
             continue;
         }
-        offsets = admin::describe(client).await.unwrap_or(offsets);
+        offsets = admin::describe(client, &mut coordinator).await.unwrap_or(offsets);
         let is_behind = |(it, log): &(&Partition, &Log)| {
             offsets.get(*it).is_none_or(|(start, lag)| *start < log.end || *lag != 0)
         };

@@ -2,9 +2,12 @@
 //!
 //! * The log restores the registry, before and after compaction.
 //! * An id stands for one schema for ever, and the references of every version can be resolved.
-//! * A request changes exactly the versions that it names, and only in a mode that allows it.
+//! * A request changes exactly the versions and settings that it names, and only in a mode that allows it.
 //! * A new version is accepted exactly if it is compatible, by a model of Avro's rules for these schemas.
 
+mod expected;
+
+use self::expected::Expected;
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
 use crate::log::{Entry, Header, Log, LogChange, LogEvent};
@@ -17,7 +20,7 @@ use std::collections::BTreeMap;
 const NOW: i64 = 1000;
 /// The versions of `u` refer to those of the other subjects.
 const SUBJECTS: &[&str] = &["s", "s", "t", ":.c:s", "u"];
-const SCOPES: &[&str] = &["", "s", "t", ":.c:"];
+const SCOPES: &[&str] = &["", "s", "t", ":.c:", ":.c:s"];
 /// The fields of the records. Each letter is an `int` field, which has a default if it is lowercase.
 const FIELDS: &[&str] = &["", "a", "A", "b", "B", "ab", "Ab", "aB", "AB"];
 const LEVELS: &[Level] = &[
@@ -62,6 +65,7 @@ pub(crate) enum Operation {
 pub(crate) struct SchemaRegistry {
     settings: Settings,
     registry: Registry,
+    expected: Expected,
     log: Log<Record>,
     /// The text for each entry of [`FIELDS`].
     texts: BTreeMap<&'static str, String>,
@@ -183,6 +187,16 @@ impl SchemaRegistry {
         ensure!(response.is_ok() || records.is_empty(), "a rejected request writes {records:?}");
         let writes = !records.is_empty();
         records.into_iter().for_each(|record| self.log.append(Header::of(&record.0, &record.1), record));
+        self.expected.apply(&request, &response, writes, self.settings.default_level)?;
+        if response.is_ok() {
+            ensure_eq!(Expected::read_from(&mut self.registry)?, self.expected, "after {request:?}");
+        }
+        if let (Request::Register { subject, schema, .. }, Err(error), None) = (&request, &response, &started)
+            && schema.id.is_none()
+            && schema.references.is_empty()
+        {
+            self.expected.check_rejection(subject, schema, error)?;
+        }
         match (request, response) {
             (Request::Register { subject, schema: input, .. }, Ok(Response::Schema(info))) => {
                 let version = info.version.required()?;
@@ -214,22 +228,6 @@ impl SchemaRegistry {
                 }
                 self.check_id(&subject, *info)?;
             }
-            (Request::SetMode { subject: Some(scope), mode: Some(set), .. }, Ok(_)) => {
-                ensure_eq!(mode(&mut self.registry, &scope, false), Some(set))
-            }
-            (Request::SetConfig { subject: Some(scope), .. }, Ok(Response::Config(set))) => {
-                ensure_eq!(level(&mut self.registry, &scope, false), set.compatibility_level)
-            }
-            (Request::DeleteMode { subject: Some(scope), .. }, Ok(_)) => {
-                ensure_eq!(
-                    mode(&mut self.registry, &scope, false),
-                    scope.is_empty().then_some(Mode::ReadWrite)
-                )
-            }
-            (Request::DeleteConfig { subject: Some(scope) }, Ok(_)) => {
-                let default = scope.is_empty().then_some(self.settings.default_level);
-                ensure_eq!(level(&mut self.registry, &scope, false), default)
-            }
             (Request::Register { subject, schema, .. }, Err(Error::Incompatible(..))) if subject != "u" => {
                 let text = schema.schema.required()?;
                 let was_compatible =
@@ -239,35 +237,8 @@ impl SchemaRegistry {
                     "a compatible version is rejected"
                 );
             }
-            (Request::DeleteVersion { subject, permanent, .. }, Ok(Response::Number(version))) => {
-                self.check_deletion(&mut before, &subject, Some(version), permanent)?
-            }
-            (Request::DeleteSubject { subject, permanent }, Ok(_)) => {
-                self.check_deletion(&mut before, &subject, None, permanent)?
-            }
             _ => {}
         }
-        Ok(())
-    }
-
-    fn check_deletion(
-        &mut self,
-        before: &mut Registry,
-        subject: &str,
-        version: Option<i32>,
-        permanent: bool,
-    ) -> Checked {
-        ensure!(mode(before, subject, true).required()? != Mode::ReadOnly, "a read-only subject changes");
-        let (mut expected, mut count) = (Vec::new(), before.schema_count());
-        for old in versions(before, subject) {
-            match (version.is_none_or(|version| version == old.abs()), permanent) {
-                (false, _) => expected.push(old),
-                (true, false) => expected.push(-old.abs()),
-                (true, true) if old < 0 => count -= 1,
-                (true, true) => fail!("version {old} is deleted permanently without a soft delete"),
-            }
-        }
-        ensure_eq!((versions(&mut self.registry, subject), self.registry.schema_count()), (expected, count));
         Ok(())
     }
 
@@ -377,10 +348,11 @@ impl Machine for SchemaRegistry {
     }
 
     fn create(settings: Settings) -> Checked<Self> {
-        let (registry, texts) =
+        let (mut registry, texts) =
             (Registry::new(settings), FIELDS.iter().map(|fields| (*fields, record(fields))).collect());
         Ok(SchemaRegistry {
             settings,
+            expected: Expected::read_from(&mut registry)?,
             registry,
             log: Log::new(),
             texts,
@@ -437,6 +409,8 @@ impl Machine for SchemaRegistry {
                         ensure_eq!(self.registry.durable_state(), loaded.durable_state());
                     }
                     self.registry = loaded;
+                    // The log may have kept only the first records of a request.
+                    self.expected = Expected::read_from(&mut self.registry)?;
                 }
                 Ok(())
             }
@@ -444,6 +418,8 @@ impl Machine for SchemaRegistry {
     }
 
     fn audit(&mut self) -> Checked {
+        self.expected.check_reads(&mut self.registry, false)?;
+        self.expected.check_reads(&mut self.registry, true)?;
         for subject in &SUBJECTS[1..] {
             let (registry, scopes) = (&mut self.registry, [*subject, context_of(subject)]);
             let nearest = scopes.iter().find_map(|scope| mode(registry, scope, false));

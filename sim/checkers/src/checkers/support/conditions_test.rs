@@ -1,0 +1,42 @@
+//! The fetch limits that suspend time limits.
+
+use super::*;
+use crate::checkers::support::faults::RECOVERY_MS;
+use model::{LeaderEpoch, Offset};
+
+const LATER: u64 = 60_000 * MS;
+
+fn limited(key: &str, bytes: u64, latency_us: u64) -> Conditions {
+    let configs = BTreeMap::from([(key.to_owned(), bytes.to_string())]);
+    Conditions { configs, ..Conditions::default() }.with_fetch_limits(latency_us)
+}
+
+#[test]
+fn replication_is_slow_only_with_small_responses_and_a_high_latency() {
+    for (bytes, latency_us, is_slow) in [(1, 50_000, true), (1, 100, false), (1 << 20, 50_000, false)] {
+        let mut run = limited("replica.fetch.response.max.bytes", bytes, latency_us);
+        assert_eq!(run.undisturbed_since(LATER), !is_slow);
+        assert_eq!((run.is_replicating_slowly(0), run.is_replicating_slowly(LATER)), (is_slow, false));
+        run.observe(LATER, &Seen::Note(&Note::ReadAll { round: 1 }));
+        assert!(run.undisturbed_since(LATER + RECOVERY_MS * MS));
+    }
+}
+
+#[test]
+fn slow_snapshot_download_is_a_fault_until_the_node_has_reached_the_leaders_log() {
+    let (partition, epoch) = (METADATA, LeaderEpoch(0));
+    let installed = |end| Event::SnapshotInstalled { partition, end: Offset(end), epoch };
+    for (bytes, is_slow) in [(1, true), (1_024, false)] {
+        let mut run = limited("controller.quorum.fetch.snapshot.max.bytes", bytes, 100);
+        for (broker, event, is_behind) in [
+            (1, installed(20), false),
+            (1, Event::BecameLeader { partition, epoch }, false),
+            (2, installed(10), true),
+            (2, installed(19), true),
+            (2, installed(20), false),
+        ] {
+            run.observe(0, &Seen::Event { broker, event: &event });
+            assert_eq!(run.faults.any_since(LATER), is_slow && is_behind, "{event:?}");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The leader, the ELR and the replicas that a change of a partition must give (KIP-455, KIP-704, KIP-966).
+
+use super::Node;
+use super::features::has_elr;
+use super::images::min_isr;
+use crate::check::{Checked, Required};
+use controller::*;
+use model::{BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset};
+
+/// Logs that a partition's replicas can have together, as the epoch of each record.
+const LOGS: [&[i32]; 8] =
+    [&[0], &[0, 0], &[0, 0, 0], &[0, 0, 0, 0], &[0, 1], &[0, 1, 1], &[0, 0, 2], &[0, 1, 3]];
+/// Added to those epochs, so that they differ from the epoch with which the controller asks for a log end.
+const EPOCH_BASE: i32 = 1 << 20;
+
+pub(super) fn without(ids: &[BrokerId], removed: &[BrokerId]) -> Vec<BrokerId> {
+    ids.iter().copied().filter(|id| !removed.contains(id)).collect()
+}
+
+/// Whether `isr` completes the partition's reassignment.
+pub(super) fn completes(it: &Partition, isr: &[BrokerId], min_isr: usize) -> bool {
+    let target = without(&it.replicas, &it.removing);
+    let lagging = without(&target, isr);
+    let may_lag = it.adding.len() >= it.removing.len() && target.len() - lagging.len() >= min_isr;
+    it.is_moving() && lagging.iter().all(|id| may_lag && !it.adding.contains(id))
+}
+
+fn is_available(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
+    image.broker(id).is_some_and(|it| it.is_active()) && partition.directory(id) != Some(DirectoryId::LOST)
+}
+
+/// Checks one decision's change of a partition. `lost` is a broker that registers after an unclean shutdown.
+pub(super) fn check_change(
+    [older, newer]: [&ClusterImage; 2],
+    topic: &str,
+    [old, new]: [&Partition; 2],
+    lost: Option<BrokerId>,
+) -> Checked {
+    let minimum = min_isr(newer, topic)?;
+    if has_elr(older) != has_elr(newer) || min_isr(older, topic)? != minimum {
+        return Ok(());
+    }
+    let needs_epoch = old.leader != new.leader || old.replicas.iter().any(|id| !new.is_replica(*id));
+    if needs_epoch || !new.directories.contains(&DirectoryId::LOST) {
+        ensure_eq!(
+            new.leader_epoch > old.leader_epoch,
+            needs_epoch,
+            "a wrong leader epoch: {old:?}, {new:?}"
+        );
+    }
+    if new.leader.is_some() && old.isr != new.isr {
+        ensure!(!completes(new, &new.isr, minimum), "the reassignment does not complete: {new:?}");
+    }
+    let is_complete = |it: &Partition, id: &BrokerId| it.isr.contains(id) || it.elr.contains(id);
+    if old.leader != new.leader {
+        let candidates = if new.isr.is_empty() { &new.elr } else { &new.isr };
+        let first = new.replicas.iter().find(|id| candidates.contains(id) && is_available(newer, new, **id));
+        ensure!(
+            first.is_none() || first == new.leader.as_ref(),
+            "the first candidate does not lead: {old:?}, {new:?}"
+        );
+    }
+    if old.replicas != new.replicas {
+        return Ok(());
+    }
+    if let Some(leader) = new.leader.filter(|id| !is_complete(old, id)) {
+        let is_alone = new.isr == [leader] && new.elr.is_empty();
+        ensure!(is_alone && new.recovery == LeaderRecovery::Recovering, "an unclean election gives {new:?}");
+    } else if has_elr(newer)
+        && new.recovery == LeaderRecovery::Recovered
+        && new.isr.len() < minimum
+        && old.isr.iter().any(|id| !new.isr.contains(id))
+    {
+        for id in old.isr.iter().chain(&old.elr) {
+            let has_lost = lost == Some(*id) || new.directory(*id) == Some(DirectoryId::LOST);
+            ensure!(
+                has_lost || is_complete(new, id),
+                "replica {id} is missing from the ELR: {old:?}, {new:?}"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Runs the due log comparisons. Three bits of `logs` select each broker's log. The new leader must have the
+/// latest log among those that contain the last leader's.
+pub(super) fn compare_logs(node: &mut Node, logs: u32) -> Checked {
+    let log = |id: BrokerId| LOGS[(logs >> (3 * id.0)) as usize % LOGS.len()];
+    let (before, mut recoveries) = (node.image().clone(), node.controller.recoveries());
+    for recovery in &mut recoveries {
+        for _ in 0..2 {
+            for (id, up_to) in Vec::from_iter(recovery.pending_queries().map(|(it, epoch)| (it.id, epoch))) {
+                let end = log(id).partition_point(|it| up_to == recovery.epoch || EPOCH_BASE + it <= up_to.0);
+                let epoch = LeaderEpoch(EPOCH_BASE + log(id)[..end].last().required()?);
+                recovery.record_epoch_end(id, up_to, EpochEnd { epoch, end: Offset(end as i64) });
+            }
+        }
+    }
+    node.append_unclean(node.controller.recover(&recoveries).required()?)?;
+    for recovery in recoveries {
+        let old = before.partition(recovery.key).required()?;
+        let new = node.image().partition(recovery.key).required()?;
+        let leader = new.leader.required()?;
+        if old.is_moving() || old.isr.contains(&leader) || old.elr.contains(&leader) {
+            continue;
+        }
+        let available = || old.replicas.iter().copied().filter(|id| is_available(&before, old, *id));
+        let prefix =
+            available().find(|id| old.last_known_elr.first() == Some(id)).map(log).unwrap_or_default();
+        let best =
+            available().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
+        ensure_eq!(Some(log(leader)), best, "the comparison elects a wrong log: {old:?}, {new:?}");
+    }
+    Ok(())
+}
