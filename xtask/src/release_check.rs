@@ -31,7 +31,14 @@ const STAGES: &[Stage] = &[
             "xtask chaos --minutes 10 --secure",
         ],
     },
-    Stage { name: "hunt", commands: &["xtask simulate --cpu-seconds 7200 --keep-going"] },
+    Stage {
+        name: "hunt",
+        commands: &["xtask simulate --cpu-seconds 7200 --keep-going --results target/release-hunt.jsonl"],
+    },
+    Stage {
+        name: "effects",
+        commands: &["xtask simulate merge --require-effects target/release-hunt.jsonl"],
+    },
     Stage {
         name: "installs",
         commands: &[

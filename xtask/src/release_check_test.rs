@@ -11,7 +11,7 @@ fn selected(args: &[&str]) -> Option<Vec<&'static str>> {
 fn stages_are_selected_by_name_or_from_one_on() {
     assert_eq!(selected(&[]).unwrap().len(), STAGES.len());
     assert_eq!(selected(&["hunt", "upgrade"]).unwrap(), ["upgrade", "hunt"]);
-    assert_eq!(selected(&["--from", "hunt"]).unwrap(), ["hunt", "installs"]);
+    assert_eq!(selected(&["--from", "hunt"]).unwrap(), ["hunt", "effects", "installs"]);
     assert_eq!(selected(&["hnut"]), None);
 }
 
