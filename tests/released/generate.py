@@ -2,8 +2,9 @@
 
     generate.py 1 PATH_OF_A_c6f19e4_BINARY
     generate.py 2 PATH_OF_AN_8c868d33_BINARY
+    generate.py 2.1 PATH_OF_A_7257aa88_BINARY
 
-It needs Linux, the packages of tests/clients/requirements.txt, and for format 2 Debian's libfaketime. The
+It needs Linux, the packages of tests/clients/requirements.txt, and from format 2 Debian's libfaketime. The
 archives hold the data directories as the binary left them, except for `drop_unsynced_batches` and `archive`.
 Do not regenerate them with a later binary: a new format gets a new directory.
 """
@@ -14,6 +15,7 @@ import signal
 import socket
 import struct
 import tempfile
+import time
 from pathlib import Path
 
 from cluster.client import equal
@@ -27,7 +29,15 @@ TESTDATA = Path(__file__).resolve().parents[1] / "testdata"
 # No test listens on it.
 HOST = "127.0.77.1"
 
-ENDINGS = {1: ["stopped", "killed"], 2: ["stopped", "killed", "power-loss"]}
+# A clean shutdown removes everything that format 2.1 has added.
+ENDINGS = {
+    "1": ["stopped", "killed"],
+    "2": ["stopped", "killed", "power-loss"],
+    "2.1": ["killed", "power-loss"],
+}
+
+# A node updates the journal's manifest at most 2 s after its last write.
+JOURNAL_MANIFEST_DELAY_S = 3
 
 # After the power loss, each of these topics has acknowledged records that are only in the journal.
 JOURNALED = {
@@ -100,19 +110,23 @@ def archive(directory: Path, target: Path) -> None:
     write_archive(directory, target)
 
 
-def generate(binary: Path, storage_format: int, count: int, ending: str) -> None:
+def generate(binary: Path, storage_format: str, count: int, ending: str) -> None:
     """Writes one fixture."""
     target = TESTDATA / f"format-{storage_format}"
     name = f"{'one-node' if count == 1 else 'three-nodes'}-{ending}"
+    major, has_journal_manifest = int(storage_format.partition(".")[0]), storage_format not in ("1", "2")
     with tempfile.TemporaryDirectory() as temporary:
         with Nodes(binary, Path(temporary), count, HOST, target / "node.properties") as nodes:
-            if storage_format >= 2:
+            if major >= 2:
                 nodes.environment |= future_clock()
-            writer = populate(nodes, storage_format)
+            writer = populate(nodes, major)
             writer.client.disconnect()
+            if has_journal_manifest:
+                time.sleep(JOURNAL_MANIFEST_DELAY_S)
             nodes.end(nodes.ids, signal.SIGTERM if ending == "stopped" else signal.SIGKILL)
         for data in nodes.directory.iterdir():
             check_files(data, clean=ending == "stopped")
+            equal(any(data.glob("*.journal-manifest")), has_journal_manifest, f"{data.name} has a manifest")
             if ending == "power-loss":
                 drop_unsynced_batches(data)
         archive(nodes.directory, target / f"{name}.tar.gz")
@@ -122,7 +136,7 @@ def generate(binary: Path, storage_format: int, count: int, ending: str) -> None
 def main() -> None:
     """Writes the fixtures of one format."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("format", type=int, choices=ENDINGS)
+    parser.add_argument("format", choices=ENDINGS)
     parser.add_argument("binary", type=Path)
     arguments = parser.parse_args()
     for count in (1, 3):

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The release from which the rolling upgrade starts.
-const UPGRADE_FROM: &str = "8c868d33";
+const UPGRADE_FROM: &str = "7257aa88";
 
 pub(crate) fn record_interfaces(args: &[String]) -> Outcome {
     let commit = match args {

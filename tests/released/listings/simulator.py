@@ -15,6 +15,8 @@ ARCHIVE = "scenarios.tar.gz"
 SWARM_SEEDS = 20
 # A regression that runs quickly.
 SHORT_RUN = "regressions/torn_indexes_believed.json"
+# The keys of these objects name what happened in one run, which changes with the broker's timing.
+COUNTED_NAME = re.compile(r"(\$\.counts\.\w+|\$\.observed\.occurrences)\.[^\s\[]+")
 
 
 def archive_scenarios(program: Program, source: Path, release: Path) -> None:
@@ -66,7 +68,7 @@ def listings(program: Program, release: Path) -> dict[str, set[str]]:
 
     scenario = json.dumps(json.loads(program.run(f"print {SHORT_RUN}").stdout))
     for document in documents(program.run("worker", scenario + "\n").stdout):
-        output.update(fields("tidemark-sim worker", document))
+        output.update(COUNTED_NAME.sub(r"\1.*", line) for line in fields("tidemark-sim worker", document))
     codes = {
         f"tidemark-sim {words}: {program.run(words).returncode}"
         for words in ("--help", "--unknown", "run missing", f"trace {SHORT_RUN} --out trace.jsonl")

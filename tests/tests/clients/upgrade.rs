@@ -1,21 +1,22 @@
 //! Starts the binary on data directories that earlier releases wrote, and reads everything back.
 //!
-//! Release c6f19e4 wrote the fixtures in `tests/testdata/format-1`, and 8c868d33 those in `format-2`.
-//! `generate.py` in `tests/released` made them, and `verify.py` compares a running cluster with a fixture's
-//! manifest. The recorded boot id is all zeros, so the nodes of a killed fixture recover as they do after a
-//! reboot. In a `power-loss` fixture, the last acknowledged records are only in the journal.
+//! Release c6f19e4 wrote the fixtures in `tests/testdata/format-1`, 8c868d33 those in `format-2`, and
+//! 7257aa88 those in `format-2.1`. `generate.py` in `tests/released` made them, and `verify.py` compares a
+//! running cluster with a fixture's manifest. The recorded boot id is all zeros, so the nodes of a killed
+//! fixture recover as they do after a reboot. In a `power-loss` fixture, the last acknowledged records are
+//! only in the journal.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 use tidemark_tests::{Broker, directory, java_transactions, kafka_tools, python, root, run};
 
-fn testdata(format: u8, name: &str) -> PathBuf {
+fn testdata(format: &str, name: &str) -> PathBuf {
     root().join("tests").join("testdata").join(format!("format-{format}")).join(name)
 }
 
 /// Starts the nodes on free ports and on the directories `node-1`, `node-2`, ... in `data`.
-fn start(format: u8, data: &Path, count: usize) -> Option<Vec<Broker>> {
+fn start(format: &str, data: &Path, count: usize) -> Option<Vec<Broker>> {
     let properties =
         std::fs::read_to_string(testdata(format, "node.properties")).expect("reading node.properties");
     let mut settings: Vec<&str> =
@@ -48,14 +49,14 @@ fn on_all(nodes: &mut [Broker], action: fn(&mut Broker)) {
 }
 
 /// Extracts a fixture into a new directory.
-fn extract(format: u8, fixture: &str) -> TempDir {
+fn extract(format: &str, fixture: &str) -> TempDir {
     let (data, archive) = (directory(), testdata(format, &format!("{fixture}.tar.gz")));
     run(Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(data.path()), b"").expect("tar");
     data
 }
 
 /// Reads a fixture back, writes more, restarts all nodes and reads again.
-fn check_upgrade(format: u8, fixture: &str, count: usize) {
+fn check_upgrade(format: &str, fixture: &str, count: usize) {
     let Some(python) = python() else { return };
     let data = extract(format, fixture);
     let Some(mut nodes) = start(format, data.path(), count) else { return };
@@ -72,57 +73,94 @@ fn check_upgrade(format: u8, fixture: &str, count: usize) {
 
 #[test]
 fn one_stopped_node_keeps_its_data() {
-    check_upgrade(1, "one-node-stopped", 1);
+    check_upgrade("1", "one-node-stopped", 1);
 }
 
 #[test]
 fn one_killed_node_keeps_its_data() {
-    check_upgrade(1, "one-node-killed", 1);
+    check_upgrade("1", "one-node-killed", 1);
 }
 
 #[test]
 fn three_stopped_nodes_keep_their_data() {
-    check_upgrade(1, "three-nodes-stopped", 3);
+    check_upgrade("1", "three-nodes-stopped", 3);
 }
 
 #[test]
 fn three_killed_nodes_keep_their_data() {
-    check_upgrade(1, "three-nodes-killed", 3);
+    check_upgrade("1", "three-nodes-killed", 3);
 }
 
 #[test]
 fn format_2_opens_on_one_node_after_a_clean_shutdown() {
-    check_upgrade(2, "one-node-stopped", 1);
+    check_upgrade("2", "one-node-stopped", 1);
 }
 
 #[test]
 fn format_2_opens_on_one_node_after_a_kill() {
-    check_upgrade(2, "one-node-killed", 1);
+    check_upgrade("2", "one-node-killed", 1);
 }
 
 #[test]
 fn format_2_opens_on_one_node_after_a_power_loss() {
-    check_upgrade(2, "one-node-power-loss", 1);
+    check_upgrade("2", "one-node-power-loss", 1);
 }
 
 #[test]
 fn format_2_opens_on_three_nodes_after_a_clean_shutdown() {
-    check_upgrade(2, "three-nodes-stopped", 3);
+    check_upgrade("2", "three-nodes-stopped", 3);
 }
 
 #[test]
 fn format_2_opens_on_three_nodes_after_a_kill() {
-    check_upgrade(2, "three-nodes-killed", 3);
+    check_upgrade("2", "three-nodes-killed", 3);
 }
 
 #[test]
 fn format_2_opens_on_three_nodes_after_a_power_loss() {
-    check_upgrade(2, "three-nodes-power-loss", 3);
+    check_upgrade("2", "three-nodes-power-loss", 3);
+}
+
+#[test]
+fn format_2_1_opens_on_one_node_after_a_kill() {
+    check_upgrade("2.1", "one-node-killed", 1);
+}
+
+#[test]
+fn format_2_1_opens_on_one_node_after_a_power_loss() {
+    check_upgrade("2.1", "one-node-power-loss", 1);
+}
+
+#[test]
+fn format_2_1_opens_on_three_nodes_after_a_kill() {
+    check_upgrade("2.1", "three-nodes-killed", 3);
+}
+
+#[test]
+fn format_2_1_opens_on_three_nodes_after_a_power_loss() {
+    check_upgrade("2.1", "three-nodes-power-loss", 3);
+}
+
+/// Only the journal's manifest shows that the removed file had records.
+#[test]
+fn format_2_1_without_its_journal_file_is_rejected() {
+    let Some(mut broker) = Broker::start_own(&[]) else { return };
+    broker.stop();
+    let data = extract("2.1", "one-node-power-loss");
+    let node = data.path().join("node-1");
+    for entry in std::fs::read_dir(&node).expect("listing the fixture") {
+        let path = entry.expect("listing the fixture").path();
+        if path.extension().is_some_and(|extension| extension == "journal") {
+            std::fs::remove_file(path).expect("removing the journal");
+        }
+    }
+    let (status, printed) = broker.run_second_process(&[&format!("log.dirs={}", node.display())]);
+    assert!(!status.success() && printed.contains("accept-journal-loss"), "{printed}");
 }
 
 fn raise_transaction_version() -> Option<()> {
-    let data = extract(1, "three-nodes-stopped");
-    let nodes = start(1, data.path(), 3)?;
+    let data = extract("1", "three-nodes-stopped");
+    let nodes = start("1", data.path(), 3)?;
     let address = nodes[0].address();
     run(&mut java_transactions(&address, &["checks", "0"])?, b"").expect("transactions at level 0");
     let mut features = kafka_tools()?;
