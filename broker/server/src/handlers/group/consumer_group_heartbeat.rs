@@ -87,7 +87,8 @@ async fn prepare(
     if request_ctx.version >= CLIENT_ID_FROM && request.member_id.trim().is_empty() {
         return Err((ErrorCode::InvalidRequest, Some("MemberId can't be empty.".to_owned())));
     }
-    let regex = match request.subscribed_topic_regex {
+    // A member that leaves changes no subscription.
+    let regex = match request.subscribed_topic_regex.filter(|_| request.member_epoch >= 0) {
         Some(regex) => {
             let matches = topic_regex::matches(&context.image(), access, regex).await;
             Some(matches.map_err(|message| (ErrorCode::InvalidRegularExpression, Some(message)))?)

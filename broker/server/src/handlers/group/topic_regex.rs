@@ -1,13 +1,14 @@
 //! Finds the topics that match a consumer's regular expression.
 //!
-//! The syntax is RE2's, as in Kafka, without Unicode classes. Matching takes linear time, and the task yields
-//! between topics, so a costly expression delays only its own client.
+//! The syntax is RE2's, as in Kafka. Matching takes linear time, and the task yields between topics, so a
+//! costly expression delays only its own client.
 
+use crate::handlers::common::re2::{self, Subject};
 use crate::security::Access;
 use controller::ClusterImage;
 use coordinator::consumer_group::RegexMatches;
 use model::security::{AclOperation, ResourceType};
-use regex_lite::{Regex, RegexBuilder};
+use regex_lite::Regex;
 
 /// Maximum size of a compiled expression. An alternation of a thousand topic names fits.
 const COMPILED_BYTES_MAX: usize = 1024 * 1024;
@@ -44,30 +45,8 @@ pub(super) async fn matches(
     Ok(found)
 }
 
-fn compile(regex: &str) -> Result<Regex, regex_lite::Error> {
-    let regex = unquote(regex);
-    let build = |regex: &str| RegexBuilder::new(regex).size_limit(COMPILED_BYTES_MAX).build();
-    // The expression is checked alone, because `a)(b` is valid in parentheses.
-    build(&regex)?;
-    build(&format!("^(?:{regex})$"))
-}
-
-/// Replaces each `\Q...\E`, which Java's `Pattern.quote` writes, with escaped characters.
-fn unquote(regex: &str) -> String {
-    let (mut result, mut rest) = (String::new(), regex);
-    while let Some((before, escaped)) = rest.split_once('\\') {
-        result.push_str(before);
-        if let Some(quoted) = escaped.strip_prefix('Q') {
-            let (literal, after) = quoted.split_once("\\E").unwrap_or((quoted, ""));
-            result.push_str(&regex_lite::escape(literal));
-            rest = after;
-        } else {
-            let (character, after) = escaped.split_at(escaped.chars().next().map_or(0, char::len_utf8));
-            result.extend(["\\", character]);
-            rest = after;
-        }
-    }
-    result + rest
+fn compile(regex: &str) -> Result<Regex, String> {
+    re2::compile(regex, Subject::TopicName, COMPILED_BYTES_MAX)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 //! * While any coordinator is loading, the result is COORDINATOR_LOAD_IN_PROGRESS, with no ids.
 
 use crate::context::Context;
+use crate::handlers::common::re2::{self, Subject};
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::transactions::{TransactionRequest, TransactionResponse};
 use coordinator::transaction::ListFilter;
@@ -14,7 +15,7 @@ use model::{CollectByInsert, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::{self, ListTransactionsRequest, ListTransactionsResponse};
 use records::transaction::TransactionState;
-use regex_lite::{Regex, RegexBuilder};
+use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -83,14 +84,7 @@ pub(crate) async fn apply(
 
 /// Compiles a pattern that must match a whole id.
 fn compile(pattern: &str) -> Result<Regex, ErrorCode> {
-    if pattern.len() > PATTERN_BYTES_MAX {
-        return Err(ErrorCode::InvalidRegularExpression);
-    }
-    let build = |pattern: &str| RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build();
-    // The pattern is checked alone, because `a)(b` is valid in parentheses.
-    build(pattern)
-        .and_then(|_| build(&format!("^(?:{pattern})$")))
-        .map_err(|_| ErrorCode::InvalidRegularExpression)
+    re2::compile(pattern, Subject::Text, PATTERN_BYTES_MAX).map_err(|_| ErrorCode::InvalidRegularExpression)
 }
 
 /// The coordinators' filter, and the requested states that do not exist.
