@@ -9,6 +9,7 @@
 mod analysis;
 mod builds;
 mod child;
+mod effects;
 mod programs;
 mod schedule;
 mod skips;
@@ -19,6 +20,7 @@ use crate::cargo::command_line;
 use crate::{Outcome, api, lint, tidy};
 pub(crate) use analysis::clippy;
 pub(crate) use builds::{PROFILE, compile};
+pub(crate) use effects::list as list_effects;
 use schedule::Queue::{Cargo, Exclusive, Jvm, Processes, Simulation};
 use schedule::Stage;
 use std::io::{BufRead, BufReader};

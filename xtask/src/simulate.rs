@@ -15,6 +15,9 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if args.first().is_some_and(|first| first == "coverage") {
         return crate::coverage::run(&args[1..]);
     }
+    if args.first().is_some_and(|first| first == "effects") {
+        return crate::ci::list_effects(&args[1..]);
+    }
     let mut args = args.to_vec();
     let profile = match args.iter().position(|arg| arg == "--profile") {
         Some(at) if at + 1 < args.len() => {

@@ -1,7 +1,7 @@
 //! The stages that run built programs: tests, the simulator, and real brokers with their clients.
 
 use super::builds::{self, CLIENTS};
-use super::{Checks, is_ci, skips};
+use super::{Checks, effects, is_ci, skips};
 use crate::cargo::run_command;
 use crate::{Outcome, cargo, chaos, console, differential, dist, python, report, simulate, workspace};
 use std::process::Command;
@@ -10,9 +10,6 @@ use std::process::Command;
 /// match. Use `cargo xtask simulate` to search for bugs.
 const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
-/// Further seeds, so that every API, kind of client, fault and checker takes effect.
-const FURTHER_SEEDS: [(&str, &str); 3] =
-    [("swarm", "1..50"), ("corrupt_journal_frame", "1..5"), ("live_brokers_are_not_fenced", "1..5")];
 const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..32"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
@@ -97,20 +94,15 @@ pub(super) fn compare_with_kafka(checks: &mut Checks) -> Outcome {
     })
 }
 
-/// Runs fixed seeds, and fails if a run fails or if a part of the simulator has no effect in any run.
+/// Runs fixed seeds, and fails if a run fails or if the named scenarios lack a required effect.
 pub(super) fn simulation(_: &mut Checks) -> Outcome {
     let binary = builds::directory().join("tidemark-sim");
     let call =
         |args: &[&[&str]]| simulate::call(&binary, args.concat().into_iter().map(String::from).collect());
-    let file = |name| cargo::target_dir().join(format!("simulate/ci-{name}.jsonl")).display().to_string();
+    let results = cargo::target_dir().join("simulate/ci.jsonl");
     call(&[&CORES])?;
-    let mut files = vec![file("all")];
-    call(&[&SIMULATION, &["--results", &files[0]]])?;
-    for (name, seeds) in FURTHER_SEEDS {
-        call(&[&[name, "--seeds", seeds, "--results", &file(name)]])?;
-        files.push(file(name));
-    }
-    call(&[&["merge", "--require-effects"], &Vec::from_iter(files.iter().map(String::as_str))])
+    call(&[&SIMULATION, &["--results", &results.display().to_string()]])?;
+    effects::require(&results)
 }
 
 /// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.

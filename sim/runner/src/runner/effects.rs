@@ -81,10 +81,14 @@ impl Effects {
             self.unreached("events never emitted", counts::event_kinds(), Category::Events),
             Unreached { title: "features never selected", names: unselected.cloned().collect() },
         ];
-        for Unreached { title, names } in self.required().into_iter().chain(others) {
+        for Unreached { title, names } in others {
             lines.extend(wrapped(title, names.into_iter()));
         }
         lines.extend(self.describe_faults());
+        match self.require_all() {
+            Ok(()) => lines.push("every API, kind of client, fault and checker took effect".to_owned()),
+            Err(gaps) => lines.extend(gaps.lines().map(str::to_owned)),
+        }
         lines
     }
 

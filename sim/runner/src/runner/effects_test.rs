@@ -51,6 +51,14 @@ fn anything_without_an_effect_is_an_error() {
 }
 
 #[test]
+fn summary_ends_with_the_result_of_the_check() {
+    let lines = effects("", &[]).describe(&[]);
+    assert_eq!(lines.last().unwrap(), "every API, kind of client, fault and checker took effect");
+    let lines = effects("wipe", &[]).describe(&[]);
+    assert_eq!(lines[lines.len() - 2..], ["not everything took effect", "faults never drawn: wipe"]);
+}
+
+#[test]
 fn summary_has_the_rates_of_features_and_faults() {
     let faults = [
         (Category::FaultsDrawn, "kill/time", 2),
