@@ -9,7 +9,8 @@ use std::path::PathBuf;
 #[command(
     name = "tidemark-sim",
     args_override_self = true,
-    after_help = "`cargo xtask simulate coverage` lists the code that a hunt does not execute."
+    after_help = "`cargo xtask simulate coverage` lists the code that a hunt does not execute.\n\
+                  `cargo xtask simulate effects FILE…` lists what a named scenario reaches with every seed."
 )]
 pub(super) enum Command {
     /// Search the swarm, the cores and the scenarios for a failure, then shrink it and write a report
@@ -54,7 +55,8 @@ const SHRINK: &str = "Shrinking";
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
     /// A scenario in scenarios/, `swarm`, or a concrete scenario FILE.json. `run` also accepts `regressions`,
-    /// `core.NAME`, `cores`, and `all` for the regressions and every scenario that is not marked heavy
+    /// `known`, `core.NAME`, `cores`, and `all` for the regressions and every scenario that is not marked
+    /// heavy
     pub name: String,
     /// Use only this seed
     #[arg(long, value_name = "S")]

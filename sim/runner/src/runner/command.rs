@@ -3,6 +3,7 @@
 use super::arguments::{Arguments, Command};
 use super::cores::{self, Core};
 use super::input::Input;
+use super::known::{KNOWN, KnownCauses};
 use super::many::{self, Plan, Suite};
 use super::source::Source;
 use super::{all, history, hunt, regressions, replay, report, results, shrink, traces, worker};
@@ -44,13 +45,16 @@ fn run(arguments: Arguments, broker: Main) -> Result<(), String> {
     if arguments.name.ends_with(".json") {
         return replay::run(&regressions::read(Path::new(&arguments.name))?, broker, arguments.whole);
     }
+    if arguments.name == KNOWN {
+        return KnownCauses::of_project()?.check();
+    }
     if let Some(seed) = arguments.seed {
         return match Source::named(&arguments.name)?.input(seed)? {
             Input::Cluster(scenario) => replay::run(&scenario, broker, arguments.whole),
             Input::Core(seed) => seed.replay(arguments.whole),
         };
     }
-    let failed = many::run(&suites(&arguments.name)?, &plan(&arguments))?;
+    let failed = many::run(&suites(&arguments.name)?, &plan(&arguments, KnownCauses::of_project()?))?;
     if failed > 0 { Err(format!("{failed} seeds failed")) } else { Ok(()) }
 }
 
@@ -67,7 +71,7 @@ fn suites(name: &str) -> Result<Vec<Suite>, String> {
     })
 }
 
-fn plan(arguments: &Arguments) -> Plan {
+fn plan(arguments: &Arguments, known: KnownCauses) -> Plan {
     let from = arguments.from;
     let seeds = match (arguments.seeds, arguments.minutes) {
         (Some((from, to)), _) => from..to,
@@ -86,6 +90,7 @@ fn plan(arguments: &Arguments) -> Plan {
         ledger: arguments.ledger,
         results: arguments.results.clone(),
         keep: PathBuf::from(&arguments.keep),
+        known,
     }
 }
 

@@ -1,10 +1,12 @@
 //! The `hunt` command: runs the swarm, the named scenarios, variations of both and the cores, until a run
-//! fails or the time is up.
+//! fails without a known cause or the time is up.
 
 mod corpus;
 mod sources;
 
 use super::arguments::HuntArguments;
+use super::known::{Entry, KnownCauses, Status};
+use super::one::CountedResult;
 use super::results::{ResultsFile, Tally};
 use super::schedule::Schedule;
 use super::worker::HANGS;
@@ -33,6 +35,9 @@ struct Hunt<'a> {
     tally: Tally,
     results: ResultsFile,
     corpus: Arc<Corpus>,
+    known: &'a KnownCauses,
+    /// A line for each known cause whose own scenario no longer shows it.
+    outdated: Vec<String>,
     /// The scenario of the first run that failed.
     first_failure: Option<Scenario>,
     /// Whether a worker thread has met an error, so that the others stop too.
@@ -52,18 +57,14 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     let weights: Vec<f64> = sources.all.iter().map(|(_, share)| *share).collect();
     let jobs = arguments.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let results_path = arguments.results.clone().unwrap_or_else(|| arguments.keep.join("results.jsonl"));
-    let hunt = Mutex::new(Hunt {
-        arguments,
-        began: Instant::now(),
-        schedule: Schedule::new(&weights, from, shard),
-        tally: Tally::default(),
-        results: ResultsFile::create(&results_path)?,
-        corpus,
-        first_failure: None,
-        aborted: false,
-        next_progress: LOG_INTERVAL,
-    });
+    let known = KnownCauses::of_project()?;
+    let (schedule, results) = (Schedule::new(&weights, from, shard), ResultsFile::create(&results_path)?);
+    let mut hunt = Hunt::new(arguments, schedule, results, corpus, &known);
     println!("hunting in {}, from seed {from}, with {jobs} workers", sources.description);
+    for entry in known.entries() {
+        hunt.check_entry(entry, entry.run()?)?;
+    }
+    let hunt = Mutex::new(hunt);
     std::thread::scope(|scope| {
         let work = || work(&sources, &hunt).inspect_err(|_| lock(&hunt).aborted = true);
         let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
@@ -77,6 +78,7 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
         // A hunt that has stopped early has not reached much, and the lists would hide its failure.
         println!("{}", hunt.tally);
     }
+    hunt.outdated.iter().for_each(|line| println!("{line}"));
     println!("results: {}", results_path.display());
     // Each further run of a scenario that hangs would take the whole time limit.
     let mut violations = hunt.tally.failures.iter().take(1).flat_map(|failure| &failure.result.violations);
@@ -103,7 +105,42 @@ fn work(sources: &Sources, hunt: &Mutex<Hunt<'_>>) -> Result<(), String> {
     }
 }
 
-impl Hunt<'_> {
+impl<'a> Hunt<'a> {
+    fn new(
+        arguments: &'a HuntArguments,
+        schedule: Schedule,
+        results: ResultsFile,
+        corpus: Arc<Corpus>,
+        known: &'a KnownCauses,
+    ) -> Hunt<'a> {
+        Hunt {
+            arguments,
+            began: Instant::now(),
+            schedule,
+            tally: Tally::default(),
+            results,
+            corpus,
+            known,
+            outdated: Vec::new(),
+            first_failure: None,
+            aborted: false,
+            next_progress: LOG_INTERVAL,
+        }
+    }
+
+    /// Checks the run of a known cause's own scenario. That run counts only if it fails in another way, so
+    /// that it does not raise the rate of the known cause.
+    fn check_entry(&mut self, entry: &Entry, counted: CountedResult) -> Result<(), String> {
+        let status = entry.status(&counted);
+        if status != Status::ShowsCause {
+            self.outdated.push(entry.describe(&status));
+        }
+        if status == Status::FailsDifferently {
+            self.record(Run { counted, scenario: Some(entry.scenario.clone()) })?;
+        }
+        Ok(())
+    }
+
     /// The next source and seed, unless the hunt is over.
     fn next(&mut self) -> Option<(usize, u64)> {
         let failed = !self.tally.failures.is_empty() && !self.arguments.keep_going;
@@ -126,12 +163,13 @@ impl Hunt<'_> {
         let observed = counted.observed.take();
         if !counted.result.violations.is_empty() {
             clear_progress();
-            println!("{}", counted.describe_failure());
+            let known = self.known.mark(scenario.as_ref(), &mut counted);
+            println!("{}", known.unwrap_or_else(|| counted.describe_failure()));
             if let Some(scenario) = &scenario {
                 counted.kept = Some(many::keep(scenario, &self.arguments.keep)?.display().to_string());
             }
             println!("  replay: {}", counted.replay_command());
-            if self.tally.failures.is_empty() {
+            if counted.has_failed() && self.tally.failures.is_empty() {
                 self.first_failure = scenario;
             }
         } else if let Some((scenario, observed)) = scenario.zip(observed) {
@@ -195,3 +233,7 @@ fn report(scenario: &Path) -> Result<PathBuf, String> {
         Err(format!("cannot write the report: {}", String::from_utf8_lossy(&output.stderr)))
     }
 }
+
+#[cfg(test)]
+#[path = "hunt_test.rs"]
+mod tests;

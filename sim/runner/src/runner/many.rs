@@ -5,7 +5,8 @@
 //! scenario leaks into another.
 
 use super::input::Input;
-use super::one::{CountedResult, SeedResult, panicked};
+use super::known::KnownCauses;
+use super::one::{CountedResult, panicked};
 use super::queue::{Completed, Queue, RunId};
 use super::results::ResultsFile;
 use super::source::Source;
@@ -42,13 +43,15 @@ pub struct Plan {
     pub results: Option<PathBuf>,
     /// Where failing scenarios are kept.
     pub keep: PathBuf,
+    /// A seed that has one of these causes does not count as failed. A regression does.
+    pub(super) known: KnownCauses,
 }
 
 impl Plan {
     /// Whether the result has the failure that `until_failure` waits for.
-    fn stops_at(&self, result: &SeedResult) -> bool {
+    fn stops_at(&self, run: &CountedResult) -> bool {
         let wanted = |v: &Violation| self.until.is_empty() || self.until.iter().any(|name| v.is_of(name));
-        self.until_failure && result.violations.iter().any(wanted)
+        self.until_failure && run.has_failed() && run.result.violations.iter().any(wanted)
     }
 }
 
@@ -114,7 +117,7 @@ impl Workers {
             }
             result.cpu_nanos += again.cpu_nanos;
         }
-        Ok(Run { input, counted })
+        Ok(Run { input, counted, known: None })
     }
 }
 
@@ -122,6 +125,8 @@ impl Workers {
 struct Run {
     input: Input,
     counted: CountedResult,
+    /// The lines that name its known cause.
+    known: Option<String>,
 }
 
 /// Runs the suites and prints their results in order. Returns the number of failed runs.
@@ -200,13 +205,12 @@ impl Progress<'_> {
             run.counted.result.violations.retain(|violation| {
                 run.input.scenario().is_none_or(|it| !it.expected.contains(&violation.invariant))
             });
+            run.known = self.plan.known.mark(run.input.scenario(), &mut run.counted);
             let SuiteState { began, totals, .. } = &mut self.states[id.suite];
             totals.add(&run.counted.result);
             totals.wall_s = began.map_or(0.0, |began| began.elapsed().as_secs_f64());
             let minutes = totals.cpu_nanos as f64 / 60e9;
-            if self.plan.stops_at(&run.counted.result)
-                || self.plan.minutes.is_some_and(|limit| minutes >= limit)
-            {
+            if self.plan.stops_at(&run.counted) || self.plan.minutes.is_some_and(|limit| minutes >= limit) {
                 self.queue.stop(id.suite);
             }
         }
@@ -233,13 +237,15 @@ impl Progress<'_> {
         }
         let Progress { plan, print, states, .. } = self;
         let (result, seed) = (&run.counted.result, id.number);
-        if let Some(first) = result.violations.first() {
+        if let Some(lines) = &run.known {
+            print(lines);
+        } else if let Some(first) = result.violations.first() {
             print(&run.counted.describe_failure());
             print(&format!("  replay: {}", run.counted.replay_command()));
             if let Some(scenario) = run.input.scenario() {
                 print(&format!("  scenario: {}", keep(scenario, &plan.keep)?.display()));
             }
-            if plan.stops_at(result) {
+            if plan.stops_at(&run.counted) {
                 print(&format!("KILLED by seed {seed} after {} seeds", seed - plan.seeds.start + 1));
             }
             states[id.suite].totals.failed.push((seed, first.invariant.clone()));

@@ -1,6 +1,8 @@
 //! Tests runs of several suites, with functions in place of the worker processes.
 
 use super::*;
+use crate::runner::known::tests::{known, listed};
+use crate::runner::one::SeedResult;
 use std::sync::{Arc, mpsc};
 
 const FIRST: &str = "slow_disk";
@@ -23,6 +25,7 @@ fn run_suites(
         ledger: false,
         results: None,
         keep: dir.path().into(),
+        known: KnownCauses::default(),
     };
     change(&mut plan);
     let [first, second] = [FIRST, SECOND].map(|name| Suite::Seeds(Source::named(name).unwrap()));
@@ -116,6 +119,25 @@ fn time_limit_and_first_failure_end_only_their_own_scenario() {
         "slow_disk: 2 seeds",
         "disk_faults: 3 seeds",
         "regressions: 1 scenarios; 0 failed",
+    ];
+    assert_eq!(output, expected);
+}
+
+#[test]
+fn known_cause_neither_fails_nor_stops_the_seeds_that_it_matches() {
+    let workers = || only_fresh(worker(|result| result.violations.push(listed())));
+    let change = |plan: &mut Plan| (plan.seeds, plan.known, plan.until_failure) = (0..2, known(), true);
+    let (failed, output) = run_suites(change, workers);
+    assert_eq!(failed, Ok(2));
+    let expected = [
+        "KNOWN slow_disk seed 0: entry0",
+        "KNOWN slow_disk seed 1: entry0",
+        "slow_disk: 2 seeds",
+        "FAILED disk_faults seed 0",
+        "KILLED by seed 0 after 1 seeds",
+        "disk_faults: 1 seeds",
+        "FAILED regressions/stored-9.json",
+        "regressions: 1 scenarios; 1 failed",
     ];
     assert_eq!(output, expected);
 }

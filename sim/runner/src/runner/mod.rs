@@ -9,6 +9,7 @@ mod failure_groups;
 mod history;
 mod hunt;
 mod input;
+mod known;
 mod many;
 mod one;
 mod queue;

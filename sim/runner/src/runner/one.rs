@@ -43,6 +43,9 @@ pub struct CountedResult {
     /// The file in which a hunt has kept the scenario of a failed run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
+    /// The entry of `scenarios/known` that explains all violations of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<String>,
     /// The features of a swarm seed or of its variation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
@@ -56,11 +59,17 @@ pub struct CountedResult {
 
 impl From<SeedResult> for CountedResult {
     fn from(result: SeedResult) -> CountedResult {
-        CountedResult { result, kept: None, features: Vec::new(), counts: Counts::default(), observed: None }
+        let (kept, known, features, counts, observed) = Default::default();
+        CountedResult { result, kept, known, features, counts, observed }
     }
 }
 
 impl CountedResult {
+    /// Whether the run has a violation without a known cause.
+    pub fn has_failed(&self) -> bool {
+        !self.result.violations.is_empty() && self.known.is_none()
+    }
+
     /// Whether a hunt has made the scenario from that of another run.
     pub fn is_variation(&self) -> bool {
         variation::source(&self.result.name) != self.result.name

@@ -1,10 +1,10 @@
 //! The results of hunts: totals, the files of JSON lines, and the `merge` command.
 
 use super::effects::Effects;
-use super::one::CountedResult;
+use super::one::{CountedResult, printable};
 use super::{failure_groups, source};
 use sim_scenario::scenario::swarm::SWARM;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs::File;
 use std::io::Write;
@@ -31,7 +31,10 @@ pub(super) struct Tally {
     swarm_runs: u64,
     sim_nanos: u128,
     pub(super) cpu_nanos: u128,
+    /// The runs with a violation that has no known cause.
     pub(super) failures: Vec<CountedResult>,
+    /// The number of runs with each known cause.
+    known: BTreeMap<String, u64>,
     effects: Effects,
     /// Why result files are incomplete in a way that may hide a failure.
     gaps: Vec<String>,
@@ -45,8 +48,10 @@ impl Tally {
         self.swarm_runs += u64::from(result.name == SWARM);
         self.sim_nanos += u128::from(result.sim_nanos);
         self.cpu_nanos += u128::from(result.cpu_nanos);
-        if !result.violations.is_empty() {
+        if run.has_failed() {
             self.failures.push(run);
+        } else if let Some(name) = run.known {
+            *self.known.entry(name).or_default() += 1;
         }
     }
 
@@ -58,6 +63,9 @@ impl Tally {
             swarm.iter().flat_map(|it| it.feature_names()).map(str::to_owned).collect();
         let causes = failure_groups::describe(&self.failures);
         self.effects.describe(&features).iter().chain(&causes).for_each(|line| println!("{line}"));
+        for (name, runs) in &self.known {
+            println!("known cause {}: {runs} runs", printable(name));
+        }
         println!("{self}");
     }
 
@@ -79,7 +87,11 @@ impl fmt::Display for Tally {
             self.runs,
             self.swarm_runs,
             self.failures.len()
-        )
+        )?;
+        match self.known.values().sum::<u64>() {
+            0 => Ok(()),
+            known => write!(f, ", and {known} more with a known cause"),
+        }
     }
 }
 
@@ -104,8 +116,9 @@ pub(super) fn merge(files: &[PathBuf], require_effects: bool) -> Result<(), Stri
         println!("after a hunt with --without, replay the JSON file that the hunt kept instead");
     }
     tally.print();
-    tally.verdict()?;
-    if require_effects { tally.effects.require_all() } else { Ok(()) }
+    let effects = if require_effects { tally.effects.require_all() } else { Ok(()) };
+    let errors = Vec::from_iter([tally.verdict(), effects].into_iter().filter_map(Result::err));
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
 }
 
 /// Sums up files, given as name and text. A run that several files have counts once. Also returns warnings.

@@ -23,6 +23,14 @@ fn runs_are_summed_once_and_a_failure_fails_the_merge() {
 }
 
 #[test]
+fn run_with_a_known_cause_is_counted_and_does_not_fail_the_merge() {
+    let known = line(1, true).replacen('{', r#"{"known":"entry","#, 1);
+    let (tally, _) = merged(&[line(0, false) + &known]).unwrap();
+    assert!(tally.to_string().ends_with("0 failed, and 1 more with a known cause"), "{tally}");
+    assert_eq!(tally.verdict(), Ok(()));
+}
+
+#[test]
 fn file_of_a_killed_hunt_or_from_another_editor_is_read() {
     let text = format!("\u{feff}{}\r\n{}", line(0, false).replace('\n', "\r\n"), &line(1, false)[..20]);
     let (tally, warnings) = merged(&[text]).unwrap();
