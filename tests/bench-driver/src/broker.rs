@@ -84,7 +84,7 @@ impl LaunchSpec {
             }
             Implementation::Kafka => {
                 let kafka = programs.kafka.as_ref().ok_or("Apache Kafka is not available")?;
-                kafka.node(&dir, config, mode.flush_interval())?
+                super::kafka::node(kafka, &dir, config, mode.flush_interval())?
             }
         };
         Ok(LaunchSpec { command, addr: SocketAddr::from((Ipv4Addr::LOCALHOST, port)), implementation, dir })

@@ -1,107 +1,26 @@
-//! Runs Apache Kafka for comparison, from Maven jars, in combined mode and with its default settings.
+//! Configures Apache Kafka for comparison, in combined mode and with its default settings.
 
 use super::broker::NodeConfig;
-use launcher::{settings, storage};
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use launcher::{Kafka, settings};
+use std::path::Path;
 
-/// The Kafka release that is fetched unless `KAFKA_LIBS` has another.
-const VERSION: &str = "4.4.0";
-
-/// The heap settings of Kafka's start script.
-const HEAP: &[&str] = &["-Xmx1g", "-Xms1g", "-XX:+UseG1GC"];
-
-/// A Kafka installation.
-pub(super) struct Kafka {
-    libs: PathBuf,
-    /// The version of the jars in `libs`.
-    pub(super) version: String,
+/// Formats an empty node under `dir` and returns the command that starts it.
+pub(super) fn node(
+    kafka: &Kafka,
+    dir: &Path,
+    config: &NodeConfig,
+    flush: &str,
+) -> Result<Vec<String>, String> {
+    let mut settings = config.settings();
+    settings.extend([
+        format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", config.port),
+        "inter.broker.listener.name=PLAINTEXT".to_string(),
+        format!("log.dirs={}", dir.join("data").display()),
+        "offsets.topic.replication.factor=1".to_string(),
+        format!("log.flush.interval.messages={flush}"),
+    ]);
+    let properties = dir.join("server.properties");
+    settings::write(&properties, &settings)?;
+    kafka.format(&properties)?;
+    Ok(kafka.server(&properties))
 }
-
-impl Kafka {
-    /// Returns Kafka if a JDK is installed and the jars are in `KAFKA_LIBS` or in `home`, or can be fetched
-    /// with Maven.
-    pub(super) fn find(home: &Path) -> Option<Kafka> {
-        if !quietly(Command::new("java").arg("-version")) {
-            return None;
-        }
-        let libs = match std::env::var_os("KAFKA_LIBS") {
-            Some(libs) => PathBuf::from(libs),
-            None => home.join(format!("kafka-{VERSION}")),
-        };
-        if installed_version(&libs).is_none() && !fetch(&libs) {
-            return None;
-        }
-        Some(Kafka { version: installed_version(&libs)?, libs })
-    }
-
-    /// The class path of the broker and the Java client.
-    pub(super) fn class_path(&self) -> String {
-        format!("{}/*", self.libs.display())
-    }
-
-    /// Formats an empty node under `dir` and returns the command that starts it.
-    pub(super) fn node(&self, dir: &Path, config: &NodeConfig, flush: &str) -> Result<Vec<String>, String> {
-        let mut settings = config.settings();
-        settings.extend([
-            format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", config.port),
-            "inter.broker.listener.name=PLAINTEXT".to_string(),
-            format!("log.dirs={}", dir.join("data").display()),
-            "offsets.topic.replication.factor=1".to_string(),
-            format!("log.flush.interval.messages={flush}"),
-        ]);
-        let (properties, class_path) = (dir.join("server.properties"), self.class_path());
-        settings::write(&properties, &settings)?;
-        let mut tool = Command::new("java");
-        storage::format(tool.args(["-cp", &class_path, "kafka.tools.StorageTool"]), &properties, &[])?;
-        let mut command = vec!["java".to_string()];
-        command.extend(HEAP.iter().map(|word| word.to_string()));
-        command.extend(["-cp".to_string(), class_path, "kafka.Kafka".to_string()]);
-        command.push(properties.display().to_string());
-        Ok(command)
-    }
-}
-
-fn installed_version(libs: &Path) -> Option<String> {
-    let mut files = fs::read_dir(libs).ok()?.flatten();
-    files.find_map(|file| version_of(file.file_name().to_str()?).map(str::to_string))
-}
-
-/// The version in a file name, if the file is the broker's jar.
-fn version_of(name: &str) -> Option<&str> {
-    let version = name.strip_prefix("kafka_2.13-")?.strip_suffix(".jar")?;
-    version.chars().all(|c| c.is_ascii_digit() || c == '.').then_some(version)
-}
-
-/// Copies Kafka's jars into `libs` with Maven.
-fn fetch(libs: &Path) -> bool {
-    let Some(home) = libs.parent() else { return false };
-    let pom = format!(
-        "<project xmlns=\"http://maven.apache.org/POM/4.0.0\">\n\
-         <modelVersion>4.0.0</modelVersion>\n\
-         <groupId>tidemark</groupId><artifactId>peer</artifactId><version>1</version>\n\
-         <dependencies><dependency>\n\
-         <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>{VERSION}</version>\n\
-         </dependency></dependencies>\n\
-         </project>\n"
-    );
-    if fs::create_dir_all(home).and_then(|()| fs::write(home.join("pom.xml"), pom)).is_err() {
-        return false;
-    }
-    println!("fetching Apache Kafka {VERSION} …");
-    let mut maven = Command::new("mvn");
-    maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
-    maven.arg(format!("-DoutputDirectory={}", libs.display())).current_dir(home);
-    quietly(&mut maven)
-}
-
-/// Runs a command with its output discarded, and returns whether it succeeded.
-fn quietly(command: &mut Command) -> bool {
-    let ran = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    ran.is_ok_and(|status| status.success())
-}
-
-#[cfg(test)]
-#[path = "kafka_test.rs"]
-mod tests;

@@ -54,7 +54,7 @@ mod wire;
 mod workloads;
 
 use clients::Clients;
-use kafka::Kafka;
+use launcher::{Kafka, hardware};
 use options::{DISK_COSTS, Options};
 use page::Page;
 use results::{Results, nodes_label};
@@ -258,7 +258,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     }
     let java_client = kafka.as_ref().map(Kafka::class_path);
     let setup = Setup {
-        machine: machine::description(&cargo::target_dir()),
+        machine: hardware::description(&cargo::target_dir()),
         cores: std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
         kafka_version: kafka.as_ref().map(|kafka| kafka.version.clone()),
         commit,

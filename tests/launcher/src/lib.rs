@@ -10,6 +10,8 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod error;
+pub mod hardware;
+mod kafka;
 mod ports;
 mod probe;
 mod process;
@@ -17,6 +19,7 @@ pub mod settings;
 pub mod storage;
 
 pub use error::Error;
+pub use kafka::Kafka;
 pub use ports::free_port;
 pub use probe::{listens, serves};
 pub use process::{Process, read_log};
