@@ -3,6 +3,8 @@
 //!
 //! The driver is the separate crate `tests/chaos`, because xtask must not have its dependencies.
 
+mod compare;
+
 use crate::{Outcome, arguments, cargo, python, simulate};
 use clap::{ArgAction, Parser};
 use std::path::{Path, PathBuf};
@@ -16,6 +18,8 @@ const CLIENTS: [&str; 3] = ["librdkafka", "java", "franz-go"];
 /// It then heals the cluster, reads all records, compares the replicas byte for byte, and runs the
 /// simulator's checkers on the client history. Requires Linux and root, for network namespaces, TUN devices
 /// and loop mounts.
+///
+/// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask chaos", args_override_self = true)]
 struct Options {
@@ -58,6 +62,9 @@ struct Options {
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
+    if args.first().is_some_and(|word| word == "compare") {
+        return compare::run(&args[1..]);
+    }
     let options: Options = arguments::parse(args)?;
     let [chaos, broker, checker] = binaries(options.built.as_deref())?;
     let keep = options.keep.unwrap_or_else(|| cargo::target_dir().join("chaos"));
@@ -77,15 +84,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     command.args(options.secure.then_some("--secure"));
     command.arg("--keep").arg(&keep);
-    let sources = cargo::root().join("tests").join("chaos").join("clients");
     for client in &options.clients {
         match client.as_str() {
             "librdkafka" => command.arg("--python").arg(python::with_clients()?),
             "java" => command.arg("--jars").arg(jars()?),
-            _ => command.arg("--franz-go").arg(franz_go(&sources)?),
+            _ => command
+                .arg("--franz-go")
+                .arg(go_program("franz-go").map_err(|why| missing_tool(client, &format!("Go ({why})")))?),
         };
     }
-    let status = command.arg("--sources").arg(&sources).status().map_err(|why| why.to_string())?;
+    let status = command.arg("--sources").arg(client_sources()).status().map_err(|why| why.to_string())?;
     if options.sudo && keep.exists() {
         // Give the user the files that root wrote, so that `cargo clean` can delete them.
         cargo::run_command(Command::new("sudo").args(["chown", "-R", "--from=0", &user_id()?]).arg(&keep))?;
@@ -148,16 +156,17 @@ fn jars() -> Result<PathBuf, String> {
     Ok(libs)
 }
 
-/// Builds the franz-go client and returns its path.
-fn franz_go(sources: &Path) -> Result<PathBuf, String> {
-    let program = cargo::target_dir().join("chaos-franz-go");
+/// The directory of the clients' sources, which is also a Go module.
+fn client_sources() -> PathBuf {
+    cargo::root().join("tests").join("chaos").join("clients")
+}
+
+/// Builds a Go package of the clients and returns the program's path.
+fn go_program(package: &str) -> Result<PathBuf, String> {
+    let program = cargo::target_dir().join(format!("chaos-go-{package}"));
     let mut go = Command::new("go");
-    go.args(["build", "-o"]).arg(&program).arg(".").current_dir(sources.join("franz-go"));
-    match go.status() {
-        Ok(status) if status.success() => Ok(program),
-        Ok(status) => Err(format!("cannot build the franz-go client: {status}")),
-        Err(why) => Err(missing_tool("franz-go", &format!("Go ({why})"))),
-    }
+    go.args(["build", "-o"]).arg(&program).arg(".").current_dir(client_sources().join(package));
+    cargo::run_command(&mut go).map(|()| program)
 }
 
 fn works(program: &Path, arguments: &[&str]) -> bool {

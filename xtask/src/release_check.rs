@@ -31,6 +31,7 @@ const STAGES: &[Stage] = &[
             "xtask chaos --minutes 10 --secure",
         ],
     },
+    Stage { name: "compare", commands: &["xtask chaos compare"] },
     Stage {
         name: "hunt",
         commands: &["xtask simulate --cpu-seconds 7200 --keep-going --results target/release-hunt.jsonl"],

@@ -28,6 +28,9 @@ const STACK_DUMP_TIME: Duration = Duration::from_secs(1);
 /// The size of a record's value.
 const VALUE_BYTES: u32 = 256;
 
+/// A small heap and fast JIT warm-up, because several JVMs share the machine with the brokers.
+pub const JVM_OPTIONS: [&str; 3] = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+
 /// A client library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Library {
@@ -95,9 +98,7 @@ impl Programs {
             Library::Java => {
                 let jars = self.jars.as_ref().ok_or_else(|| missing("--jars"))?;
                 let mut command = cluster.command(Path::new("java"));
-                // Use a small heap and fast JIT warm-up, because several JVMs share the machine with the
-                // brokers.
-                command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]);
+                command.args(JVM_OPTIONS).arg("-cp");
                 command.arg(jars.join("*")).arg(self.sources.join(workload.java));
                 Ok(command)
             }

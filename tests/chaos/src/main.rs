@@ -4,6 +4,8 @@
 //! A host is a network namespace. The network is a switch in this program (`switch`, `fabric`, `link`), and
 //! each direction of a link can be cut, slowed or made lossy. Each disk is a separate file system (`disk`).
 //! `run` describes the phases. `cargo xtask chaos` builds the prerequisites and runs this program.
+//!
+//! With the first argument `compare`, this program instead compares Tidemark with Apache Kafka (`compare`).
 
 // This program needs real processes, devices, files and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -11,6 +13,7 @@
 mod arguments;
 mod clients;
 mod cluster;
+mod compare;
 mod disk;
 mod event_log;
 mod fabric;
@@ -47,16 +50,19 @@ use run::Run;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    match execute(&Arguments::parse()) {
-        Ok(report) => {
+    let words = || std::env::args_os().skip(1);
+    let outcome = if words().next().is_some_and(|word| word == "compare") {
+        compare::execute(&compare::Arguments::parse_from(words())).map(|()| ExitCode::SUCCESS)
+    } else {
+        execute(&Arguments::parse()).map(|report| {
             println!("\n{report}");
             if report.failure.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
-        }
-        Err(why) => {
-            eprintln!("tidemark-chaos: {why}");
-            ExitCode::FAILURE
-        }
-    }
+        })
+    };
+    outcome.unwrap_or_else(|why| {
+        eprintln!("tidemark-chaos: {why}");
+        ExitCode::FAILURE
+    })
 }
 
 fn execute(arguments: &Arguments) -> Result<Report, String> {
