@@ -15,6 +15,27 @@ function report(event) {
   process.stdout.write(`${event.replaceAll("\n", " ")}\n`);
 }
 
+// KafkaJS has no buffer: each call is one request. So the application awaits each call, and passes the values
+// that arrived meanwhile to the next one.
+function batchingSender(producer, topic) {
+  const pending = [];
+  let previous = Promise.resolve();
+  async function sendPending() {
+    const values = pending.splice(0);
+    if (values.length === 0) return;
+    try {
+      await producer.send({ topic, messages: values.map((value) => ({ value })) });
+      values.forEach((value) => report(`acked ${value}`));
+    } catch (error) {
+      values.forEach((value) => report(`failed ${value} ${error}`));
+    }
+  }
+  return (value) => {
+    pending.push(value);
+    previous = previous.then(sendPending);
+  };
+}
+
 async function main(bootstrap, topic, groupId) {
   const kafka = new Kafka({ brokers: bootstrap.split(",") });
   const producer = kafka.producer();
@@ -26,12 +47,8 @@ async function main(bootstrap, topic, groupId) {
   await consumer.subscribe({ topics: [topic] });
   await consumer.run({ eachMessage: async ({ message }) => report(`read ${message.value}`) });
   report(`ready ${version}`);
-  for await (const value of createInterface({ input: process.stdin })) {
-    producer.send({ topic, messages: [{ value }] }).then(
-      () => report(`acked ${value}`),
-      (error) => report(`failed ${value} ${error}`),
-    );
-  }
+  const send = batchingSender(producer, topic);
+  for await (const value of createInterface({ input: process.stdin })) send(value);
   process.exit(0);
 }
 

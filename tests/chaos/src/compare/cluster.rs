@@ -40,13 +40,20 @@ impl Software<'_> {
     }
 
     fn server(self, config: &Path) -> Command {
-        let words = match self {
-            Software::Tidemark(binary) => vec![binary.into(), "--config".into(), config.into()],
-            Software::Kafka(kafka) => Vec::from_iter(kafka.server(config).into_iter().map(PathBuf::from)),
-        };
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]);
-        command
+        match self {
+            Software::Tidemark(binary) => {
+                let mut command = Command::new(binary);
+                command.arg("--config").arg(config);
+                command
+            }
+            Software::Kafka(kafka) => {
+                let words = kafka.server(config);
+                let mut command = Command::new(&words[0]);
+                // The optimizing compilers of three new JVMs would take the CPU from Kafka's requests.
+                command.arg("-XX:TieredStopAtLevel=1").args(&words[1..]);
+                command
+            }
+        }
     }
 }
 
