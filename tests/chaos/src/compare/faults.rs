@@ -16,11 +16,15 @@ const SHORT_PAUSE: Duration = Duration::from_secs(3);
 /// The time for which a node is paused or down. It is longer than a broker's session.
 const OUTAGE: Duration = Duration::from_secs(15);
 
+/// The time for the producers to get their last responses before they are idle.
+const LAST_RESPONSES: Duration = Duration::from_secs(2);
+
 /// The time between the deletion of the topics and their creation.
 const WITHOUT_TOPICS: Duration = Duration::from_secs(2);
 
-/// The time for which the cluster is complete between two steps of a fault.
-const BETWEEN_STEPS: Duration = Duration::from_secs(2);
+/// The time for which the cluster is complete between two steps of a fault. It exceeds the 5 s for which
+/// KafkaJS's consumer waits after a leader change. Two stalls would otherwise merge after a quick restart.
+const BETWEEN_STEPS: Duration = Duration::from_secs(6);
 
 /// A fault. Those that need the same [`Layout`] are adjacent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -110,7 +114,7 @@ impl Injector<'_, '_> {
             Fault::Recreate => self.recreate()?,
             Fault::RecreateIdle => {
                 let idle_from = self.load.set_sending(false);
-                self.sleep(BETWEEN_STEPS)?;
+                self.sleep(LAST_RESPONSES)?;
                 self.recreate()?;
                 self.restart(leader)?;
                 self.timeline.idle = idle_from..self.load.set_sending(true);
