@@ -24,7 +24,7 @@ use crate::image::acls::AclFilter;
 use crate::image::replay::ReplayError;
 use crate::partitions::alter_partition::{AlterOutcome, AlterPartitions};
 use crate::partitions::elect_leaders::{ElectLeaders, ElectionOutcomes, LeaderBalancer};
-use crate::partitions::lost_replicas::{LoseReplicas, LossOutcome};
+use crate::partitions::lost_replicas::{LoseReplicas, LossOutcome, OpenLogQuery};
 use crate::partitions::reassign_partitions::{ReassignPartitions, ReassignmentOutcomes};
 use crate::partitions::unclean_recovery::Recovery;
 use crate::partitions::{
@@ -359,9 +359,27 @@ impl Controller {
         alter_partition::alter_partitions(self.ready()?, request, &self.settings)
     }
 
-    /// Handles a broker's report that it has lost replicas.
+    /// Handles a broker's report that it has lost replicas. The caller must know that the other available
+    /// members of each partition's ISR and ELR have opened their logs.
     pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
-        lost_replicas::lose_replicas(self.ready()?, request, &self.settings)
+        self.lose_replicas_with(request, &self.open_log_queries(request))
+    }
+
+    /// The replicas to query before [`Controller::lose_replicas_with`]. Empty on a standby.
+    #[doc(hidden)]
+    pub fn open_log_queries(&self, request: &LoseReplicas) -> Vec<OpenLogQuery> {
+        self.ready().map_or(Vec::new(), |image| lost_replicas::queries(image, request))
+    }
+
+    /// Handles a broker's report that it has lost replicas. `confirmed` has those results of
+    /// [`Controller::open_log_queries`] to which the broker has responded from an open log.
+    #[doc(hidden)]
+    pub fn lose_replicas_with(
+        &self,
+        request: &LoseReplicas,
+        confirmed: &[OpenLogQuery],
+    ) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
+        lost_replicas::lose_replicas(self.ready()?, request, confirmed, &self.settings)
     }
 
     /// Allocates a block of producer IDs to a broker.

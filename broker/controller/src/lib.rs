@@ -82,3 +82,5 @@ pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
 #[doc(hidden)]
 pub use deprecated::*;
+#[doc(hidden)]
+pub use partitions::lost_replicas::OpenLogQuery;

@@ -21,11 +21,23 @@ fn partition(fixture: &Fixture) -> (PartitionKey, Partition) {
     (key, Partition::clone(topic.partition(key.index).unwrap()))
 }
 
-/// Reports broker `id`'s replica as lost and returns the result.
-fn lose(fixture: &mut Fixture, id: i32) -> Result<(), Reason> {
+/// Broker `id`'s report that its replica is lost.
+fn report(fixture: &Fixture, id: i32) -> LoseReplicas {
     let (broker, epoch) = (BrokerId(id), fixture.epoch_of(id));
-    let request = LoseReplicas { broker, epoch, partitions: [partition(fixture).0].into() };
-    let decision = fixture.controller.lose_replicas(&request).unwrap();
+    LoseReplicas { broker, epoch, partitions: [partition(fixture).0].into() }
+}
+
+/// Reports broker `id`'s replica as lost while all other logs are open, and returns the result.
+fn lose(fixture: &mut Fixture, id: i32) -> Result<(), Reason> {
+    lose_with_open_logs(fixture, id, &[1, 2, 3])
+}
+
+/// As `lose`, but only the brokers in `open` respond from an open log.
+fn lose_with_open_logs(fixture: &mut Fixture, id: i32, open: &[i32]) -> Result<(), Reason> {
+    let request = report(fixture, id);
+    let mut confirmed = fixture.controller.open_log_queries(&request);
+    confirmed.retain(|query| open.contains(&query.broker.id.0));
+    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
     fixture.append(decision).remove(0).1.map_err(|rejection| rejection.reason)
 }
 
@@ -111,4 +123,50 @@ fn non_replica_and_stale_broker_epoch_are_rejected() {
     };
     let rejection = fixture.controller.lose_replicas(&request).unwrap_err();
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
+}
+
+/// Brokers 1 and 2 are the ISR when both lose power. The one that is still down is not fenced yet.
+#[test]
+fn replica_is_not_given_up_for_a_broker_that_is_down_since_a_power_loss() {
+    for (returned, down) in [(1, 2), (2, 1)] {
+        let mut fixture = three_replicas(2);
+        fixture.fence(3);
+        fixture.unfence(3);
+        fixture.register(returned);
+        fixture.unfence(returned);
+        assert_eq!(state(&fixture).0, Some(down));
+        let before = fixture.image().clone();
+        let outcome = lose_with_open_logs(&mut fixture, returned, &[3]);
+        assert_eq!((outcome, fixture.image()), (Err(Reason::EligibleLeadersNotAvailable), &before));
+        assert_eq!(lose_with_open_logs(&mut fixture, returned, &[down]), Ok(()));
+    }
+}
+
+#[test]
+fn successor_is_the_first_replica_with_an_open_log() {
+    let mut fixture = three_replicas(2);
+    assert_eq!(lose_with_open_logs(&mut fixture, 1, &[]), Err(Reason::EligibleLeadersNotAvailable));
+    assert_eq!(lose_with_open_logs(&mut fixture, 1, &[3]), Ok(()));
+    assert_eq!(state(&fixture), (Some(3), vec![2, 3], vec![], 1));
+}
+
+#[test]
+fn report_of_a_follower_waits_for_the_leader_to_open_its_log() {
+    let mut fixture = three_replicas(2);
+    assert_eq!(lose_with_open_logs(&mut fixture, 3, &[2]), Err(Reason::EligibleLeadersNotAvailable));
+    assert_eq!(state(&fixture), (Some(1), vec![1, 2, 3], vec![], 0));
+}
+
+#[test]
+fn response_of_a_previous_incarnation_does_not_count() {
+    let mut fixture = three_replicas(2);
+    fixture.fence(3);
+    let request = report(&fixture, 1);
+    let confirmed = fixture.controller.open_log_queries(&request);
+    assert_eq!(Vec::from_iter(confirmed.iter().map(|query| query.broker.id)), [BrokerId(2)]);
+    fixture.restart(2);
+    fixture.unfence(2);
+    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
+    assert_eq!(decision.records, []);
+    assert_eq!(lose(&mut fixture, 1), Ok(()), "the new incarnation responds");
 }

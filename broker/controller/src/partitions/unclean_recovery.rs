@@ -16,8 +16,8 @@
 //!
 //! A replica whose journal has lost fsynced records is *incomplete*, and cannot lead. If it is the last
 //! leader, any other replica may have the only copy of those records, so the election waits for all of them.
-//! If `min.insync.replicas` or more are incomplete, the others may all lack an acknowledged record, and only
-//! an unclean election chooses one of them.
+//! If `min.insync.replicas` or more are incomplete or marked as lost, the others may all lack an acknowledged
+//! record, and only an unclean election chooses one of them.
 //!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
@@ -31,7 +31,9 @@ use crate::image::ClusterImage;
 use crate::image::broker::Broker;
 use crate::image::topic::Partition;
 use crate::settings::Settings;
-use model::{BrokerEpoch, BrokerId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
+use model::{
+    BrokerEpoch, BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch, PartitionKey,
+};
 use records::metadata::PartitionChangeRecord;
 use std::sync::Arc;
 
@@ -50,6 +52,8 @@ pub struct Recovery {
     pub awaits_others: bool,
     /// The number of replicas that had each acknowledged record. `None` if the election may lose records.
     copies_min: Option<usize>,
+    /// The number of replicas that were given up as corrupt and have not caught up. They are no candidates.
+    lost: usize,
     partition_epoch: PartitionEpoch,
     /// The last leader, if it is available. Invariant: it is in `candidates`.
     last_leader: Option<BrokerId>,
@@ -88,6 +92,7 @@ impl Recovery {
             epoch: partition.leader_epoch,
             awaits_others: false,
             copies_min: None,
+            lost: partition.directories.iter().filter(|directory| **directory == DirectoryId::LOST).count(),
             partition_epoch: partition.partition_epoch,
             last_leader: partition.last_known_elr.first().copied().filter(|id| available(*id)),
             candidates: brokers.map(candidate).collect(),
@@ -131,7 +136,7 @@ impl Recovery {
     pub fn can_elect(&self) -> bool {
         let lacks_responses = self.awaits_others || self.pending_queries().next().is_some();
         let elected = self.best().or(self.candidates.first().map(|first| first.broker.id));
-        let incomplete = self.candidates.iter().filter(|it| it.is_incomplete).count();
+        let incomplete = self.lost + self.candidates.iter().filter(|it| it.is_incomplete).count();
         let may_lose_records = lacks_responses || self.copies_min.is_some_and(|copies| incomplete >= copies);
         !(self.is_incomplete(elected) || (self.is_incomplete(self.last_leader) && may_lose_records))
     }

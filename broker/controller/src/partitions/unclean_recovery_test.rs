@@ -3,7 +3,9 @@
 use super::*;
 use crate::fixture::Fixture;
 use crate::topics::create_topics::ReplicaAssignment;
-use crate::{AlterConfigs, AlteredConfig, AlteredResource, ElectLeaders, ElectionKind, ResourceKind};
+use crate::{
+    AlterConfigs, AlteredConfig, AlteredResource, ElectLeaders, ElectionKind, LoseReplicas, ResourceKind,
+};
 use model::PartitionIndex;
 use proptest::prelude::*;
 
@@ -127,6 +129,34 @@ fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
     assert!(can_elect("1", true, &[3]));
     assert!(can_elect("2", false, &[3]));
     assert!(!can_elect("2", false, &[2, 3]));
+}
+
+/// Only brokers 2 and 3 have the latest records. Broker 2 gives up its replica, and broker 3 loses power.
+#[test]
+fn replica_that_is_marked_as_lost_counts_as_incomplete() {
+    let mut fixture = fixture(&[("min.insync.replicas", "2")]);
+    fixture.fence(1);
+    fixture.unfence(1);
+    let partitions = [fixture.image().topic_named("t").unwrap().key(PartitionIndex(0))].into();
+    let request = LoseReplicas { broker: BrokerId(2), epoch: fixture.epoch_of(2), partitions };
+    let decision = fixture.controller.lose_replicas(&request).unwrap();
+    fixture.append(decision).remove(0).1.unwrap();
+    fixture.register(3);
+    fixture.unfence(3);
+
+    let compare = |mut recovery: Recovery| {
+        recovery.record_incomplete(BrokerId(3), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
+        respond(&mut recovery, [Some(&[0, 0]), None, None]);
+        [recovery]
+    };
+    let due = compare(fixture.controller.recoveries().remove(0));
+    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
+
+    let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
+    let requested = compare(fixture.controller.recoveries_for(&request).remove(0));
+    let decision = fixture.controller.elect_leaders(&request, &requested).unwrap();
+    fixture.append(decision);
+    assert_eq!(leader(&fixture), Some(1));
 }
 
 #[test]

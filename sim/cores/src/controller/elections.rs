@@ -25,11 +25,12 @@ pub(super) fn completes(it: &Partition, isr: &[BrokerId], min_isr: usize) -> boo
     it.is_moving() && lagging.iter().all(|id| may_lag && !it.adding.contains(id))
 }
 
-fn is_available(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
+pub(super) fn is_available(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
     image.broker(id).is_some_and(|it| it.is_active()) && partition.directory(id) != Some(DirectoryId::LOST)
 }
 
-/// Checks one decision's change of a partition. `lost` is a broker that registers after an unclean shutdown.
+/// Checks one decision's change of a partition. `lost` is a broker that registers after an unclean shutdown,
+/// or that reports a lost replica.
 pub(super) fn check_change(
     [older, newer]: [&ClusterImage; 2],
     topic: &str,
@@ -55,8 +56,10 @@ pub(super) fn check_change(
     if old.leader != new.leader {
         let candidates = if new.isr.is_empty() { &new.elr } else { &new.isr };
         let first = new.replicas.iter().find(|id| candidates.contains(id) && is_available(newer, new, **id));
+        // The successor of a lost replica must have an open log too, which `partitions::lose` checks.
+        let gives_up = lost.is_some_and(|id| new.directory(id) == Some(DirectoryId::LOST));
         ensure!(
-            first.is_none() || first == new.leader.as_ref(),
+            gives_up || first.is_none() || first == new.leader.as_ref(),
             "the first candidate does not lead: {old:?}, {new:?}"
         );
     }

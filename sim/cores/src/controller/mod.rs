@@ -69,10 +69,13 @@ pub(crate) enum Step {
         mask: u8,
         stale: Option<Stale>,
     },
-    /// A broker loses its replica of a topic's first partition.
+    /// A broker loses its replica of a topic's first partition. The brokers in the mask `open` respond from
+    /// an open log, and the broker `restarts` registers again between its response and the decision.
     Lose {
         name: usize,
         id: i32,
+        open: u8,
+        restarts: Option<i32>,
     },
     /// Reassigns a topic's first partition, or cancels its reassignment for `None`.
     Reassign {
@@ -135,7 +138,8 @@ fn steps() -> Kinds<Step> {
         1 => any::<bool>().prop_map(|unclean| Step::Elect { unclean }),
         10 => (0..NAMES.len(), any::<u8>(), prop::option::weighted(0.2, prop::sample::select(Stale::ALL)))
             .prop_map(|(name, mask, stale)| Step::Alter { name, mask, stale }),
-        2 => (0..NAMES.len(), 1..5i32).prop_map(|(name, id)| Step::Lose { name, id }),
+        3 => (0..NAMES.len(), 1..5i32, prop_oneof![Just(u8::MAX), any::<u8>()], prop::option::weighted(0.2, 1..5i32))
+            .prop_map(|(name, id, open, restarts)| Step::Lose { name, id, open, restarts }),
         2 => (0..NAMES.len(), prop::option::weighted(0.8, prop::collection::vec(1..6i32, 1..4)))
             .prop_map(|(name, brokers)| Step::Reassign { name, brokers }),
         2 => validated((prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
@@ -290,7 +294,10 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
             ensure_eq!(node.controller.recoveries(), [], "every due recovery elected a leader");
         }
         Step::Alter { name, mask, stale } => alter(node, NAMES[*name], *mask, *stale)?,
-        Step::Lose { name, id } if registered(node, id) => lose(node, NAMES[*name], *id)?,
+        Step::Lose { name, id, open, restarts } if registered(node, id) => {
+            let restarts = restarts.filter(|other| other != id && registered(node, other));
+            lose(node, NAMES[*name], *id, *open, restarts)?;
+        }
         Step::Reassign { name, brokers } => reassign(node, NAMES[*name], brokers)?,
         Step::Configure { name, min_isr, unclean } => configure(node, *name, *min_isr, *unclean)?,
         Step::Unregister(id) if registered(node, id) => {

@@ -33,8 +33,8 @@ pub(crate) struct Node {
     /// The maximum size of a batch, for decisions that can be split.
     batch_max: usize,
     heartbeats: Heartbeats,
-    /// The broker that is registering after an unclean shutdown.
-    lost: Option<BrokerId>,
+    /// The broker that is registering after an unclean shutdown, or reporting a lost replica.
+    pub(super) lost: Option<BrokerId>,
     /// The time of the next periodic election of preferred leaders.
     balance_due: Option<Instant>,
     epoch: LeaderEpoch,

@@ -1,8 +1,8 @@
 //! The requests that create topics or change their partitions, each with the check of its effect.
 
-use super::elections::{completes, without};
+use super::elections::{completes, is_available, without};
 use super::images::{allows_unclean_election, min_isr};
-use super::{NAMES, Node};
+use super::{NAMES, Node, Step, apply};
 use crate::check::{Checked, Required};
 use controller::*;
 use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex};
@@ -81,22 +81,45 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
     Ok(())
 }
 
-/// Checks that a lost replica leaves the ISR and ELR, and that a complete replica leads in a newer epoch.
-pub(super) fn lose(node: &mut Node, name: &str, id: i32) -> Checked {
+/// Checks that a lost replica leaves the ISR and ELR, and that a complete replica whose current incarnation
+/// has opened its log leads in a newer epoch.
+pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Option<i32>) -> Checked {
     let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
     let key = topic.key(PartitionIndex(0));
-    let before = node.image().clone();
     let (broker, epoch) = (BrokerId(id), node.epoch_of(id));
     let request = LoseReplicas { broker, epoch, partitions: [key].into() };
-    let decision = node.controller.lose_replicas(&request).required()?;
-    if node.append(decision)?.remove(0).1.is_err() {
-        ensure_eq!(node.image(), &before, "a rejected request changes nothing");
+    let mut confirmed = node.controller.open_log_queries(&request);
+    confirmed.retain(|query| open & (1 << query.broker.id.0) != 0);
+    if let Some(id) = restarts {
+        apply(node, &Step::Register { id, lossless: true, rack: None })?;
+        apply(node, &Step::Unfence(id))?;
+    }
+    let image = node.image().clone();
+    let before = image.partition(key).required()?;
+    let is_open =
+        |other: BrokerId| open & (1 << other.0) != 0 && other != broker && restarts != Some(other.0);
+    let decision = node.controller.lose_replicas_with(&request, &confirmed).required()?;
+    node.lost = Some(broker);
+    let outcome = node.append(decision)?.remove(0).1;
+    node.lost = None;
+    let can_lead = |other: &BrokerId| is_open(*other) && is_available(&image, before, *other);
+    let stays = before.leader.filter(|leader| *leader != broker);
+    let successor =
+        before.replicas.iter().copied().find(|other| before.isr.contains(other) && can_lead(other));
+    let expected = if stays.is_some() { stays.filter(can_lead) } else { successor };
+    let expected =
+        expected.filter(|_| before.is_replica(broker) && !before.is_moving() && restarts.is_none());
+    if outcome.is_err() {
+        ensure_eq!(node.image(), &image, "a rejected request changes nothing");
+        ensure_eq!(expected, None, "the report is rejected although a replica can lead: {before:?}");
         return Ok(());
     }
-    let (before, after) = (before.partition(key).required()?, node.image().partition(key).required()?);
+    let after = node.image().partition(key).required()?;
     ensure!(!after.isr.contains(&broker) && !after.elr.contains(&broker), "{after:?}");
-    let was_complete = |id: BrokerId| id != broker && (before.isr.contains(&id) || before.elr.contains(&id));
+    let was_complete = |id: BrokerId| before.isr.contains(&id) || before.elr.contains(&id);
     ensure!(after.leader.is_some_and(was_complete), "{before:?}, {after:?}");
+    ensure!(after.leader.is_some_and(is_open), "the leader has not opened its log: {before:?}, {after:?}");
+    ensure!(expected.is_none() || expected == after.leader, "a wrong replica leads: {before:?}, {after:?}");
     ensure!(after.leader_epoch > before.leader_epoch);
     Ok(())
 }
