@@ -110,3 +110,23 @@ fn only_replica_does_not_start_until_the_operator_accepts_the_loss() {
         });
     }
 }
+
+/// The metadata still names node 2 as the only ISR member, but its disk may be lost.
+#[test]
+fn corrupt_replica_is_kept_until_another_replica_has_opened_its_log() {
+    for seed in 0..3 {
+        retention::run(seed, &[("min.insync.replicas", "2")], |fixture| async move {
+            fixture.in_sync(3).await;
+            fixture.produce(RECORDS, 1).await;
+            fixture.nodes.iter().for_each(NodeHandle::power_loss);
+            corrupt(&fixture.nodes[1], Fault::ChangedByte(FRAME + 100)).await;
+            (0..2).for_each(|node| fixture.boot(node));
+            fixture.seconds(20).await;
+            let disk = fixture.nodes[1].disk().live();
+            assert!(!disk.dirs().any(|dir| dir.to_string_lossy().ends_with("-stray")), "seed {seed}");
+            fixture.boot(2);
+            fixture.wait_repaired(1).await;
+            assert_eq!(fixture.offset(LATEST).await, RECORDS as i64);
+        });
+    }
+}

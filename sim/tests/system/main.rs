@@ -37,6 +37,7 @@ mod share_added_partitions;
 mod throttle;
 mod tiered_topics;
 mod unregistered;
+mod voter_addresses;
 mod whole_runs;
 
 use model::config::BrokerSettings;

@@ -6,7 +6,7 @@
 //! record.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::kraft::{Handle, QuorumMembers, SecurityImage};
+use crate::kraft::{ChangeVoters, Handle, QuorumMembers, SecurityImage};
 use crate::support::node_client::NodeClientError;
 use controller::{ClusterImage, ControllerRegistration, NodeEndpoint, features};
 use model::Uuid;
@@ -15,6 +15,7 @@ use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::controller_registration::{ControllerRegistrationRequest, Feature, Listener};
 use protocol::messages::update_raft_voter::{self, KRaftVersionFeature, UpdateRaftVoterRequest};
+use raft::VoterChange;
 use records::control::{Voter, VoterEndpoint};
 use runtime::Runtime;
 use std::ops::RangeInclusive;
@@ -112,9 +113,17 @@ impl<R: Runtime> ControllerRegistrar<R> {
         known.is_some_and(|known| known.incarnation == self.registration.incarnation)
     }
 
-    /// Reports this voter's address to the leader. A leader updates its own entry by itself.
+    /// Reports this voter's address to the leader, which may be this node.
     async fn update_voter(&mut self, voter: Voter) -> Result<(), RegistrationError> {
-        let Some(ControllerTarget::Remote(link)) = self.channel.controller() else { return Ok(()) };
+        let link = match self.channel.controller().ok_or(RegistrationError::NoController)? {
+            ControllerTarget::Local(metadata) => {
+                let change = VoterChange::Update(voter);
+                let changed =
+                    metadata.change_voters(ChangeVoters { cluster: None, change, waits_for_commit: false });
+                return changed.await.map_err(|(code, _)| RegistrationError::Response(code));
+            }
+            ControllerTarget::Remote(link) => link,
+        };
         let listener =
             |at: VoterEndpoint| update_raft_voter::Listener { name: at.name, host: at.host, port: at.port };
         let request = UpdateRaftVoterRequest {

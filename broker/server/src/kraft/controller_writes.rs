@@ -6,6 +6,8 @@
 //!                                                                        └─▶ resigned: rejected
 //! ```
 
+pub(super) mod open_logs;
+
 use super::driver::{DriverError, KraftDriver};
 use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
 use super::replica_limit::{limit_error_message, topics_over_limit};

@@ -10,6 +10,7 @@ use super::controller_writes::PendingCommits;
 use super::failure_detector::LivenessAlert;
 use super::handle::{INBOX_MAX, QuorumView, Request};
 use super::log_replay::ReplayError;
+use super::members::voter_addresses::{AddressWarnings, FoundVoter};
 use super::members::{LeaderAddress, QuorumMembers};
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
@@ -106,6 +107,7 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) leadership: Arc<Snapshot<QuorumLeadership>>,
     /// State of the warning that there is no active controller.
     pub(super) no_controller_warning: NoControllerWarning,
+    pub(super) address_warnings: AddressWarnings,
     /// Present on the active controller, if the runtime checks replays.
     pub(super) replay_checker: Option<ReplayChecker>,
 }
@@ -150,6 +152,8 @@ pub(super) enum QuorumEvent {
     Failure(RequestId, Failure),
     /// The next request or response names a leader at this address.
     Leader(LeaderAddress),
+    /// A search has found a voter.
+    Found(FoundVoter),
     /// This node is stopping and reads no more requests.
     ListenersClosed,
 }
@@ -269,7 +273,7 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 match request {
                     Request::Write(decide) => self.decide(decide).await?,
-                    Request::ChangeVoters(request, reply) => self.change_voters(request, reply).await?,
+                    Request::ChangeVoters(attempt) => self.change_voters(attempt).await?,
                     Request::Read(query) => {
                         let (quorum, controller) = (&self.quorum, &self.controller);
                         query(&QuorumView { quorum, controller, now: self.rt.now(), wall: self.wall() });
@@ -344,6 +348,10 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 return Ok(());
             }
+            QuorumEvent::Found(voter) => {
+                self.use_found_address(&voter);
+                return Ok(());
+            }
         };
         self.process(input).await
     }
@@ -373,10 +381,10 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Fsyncs all appended records, processes the results, and publishes the leadership.
     async fn flush(&mut self) -> Result<(), DriverError> {
-        self.store_own_voter().await?;
+        self.store_initial_voters().await?;
         while let Some(end) = self.sync().await? {
             self.process(Input::Synced { end }).await?;
-            self.store_own_voter().await?;
+            self.store_initial_voters().await?;
         }
         self.publish_leadership();
         self.peers.set_cluster_size(ClusterSize(self.controller.committed().broker_count()));
@@ -414,6 +422,14 @@ impl<R: Runtime> KraftDriver<R> {
                  each other; until then failed brokers are not replaced as leaders and topics cannot be \
                  changed"
             );
+            let controllers = self.members.controllers.load();
+            if controllers.stored.is_some() {
+                warn!(
+                    voters = controllers.voter_list(),
+                    "if the voters have moved from these addresses, list their new ones in \
+                     controller.quorum.bootstrap.servers on every node, and restart the nodes"
+                );
+            }
         }
     }
 

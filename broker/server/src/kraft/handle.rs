@@ -4,12 +4,13 @@
 //! when they commit. A new API therefore needs no change to the task.
 
 use super::committed_image::PublisherHandle;
+use super::controller_writes::open_logs::OpenLogChecker;
 use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
 use super::failure_detector::LivenessAlert;
 use super::members::{Controllers, LeaderAddress};
 use super::security_image::SecurityImage;
 use super::unclean_recovery::ElectionRequest;
-use super::voter_changes::{ChangeVoters, VoterReply};
+use super::voter_changes::ChangeAttempt;
 use crate::quotas::{Mutations, Mutator};
 use controller::{
     AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, Controller,
@@ -90,7 +91,7 @@ pub(super) enum Request {
     /// A read.
     Read(ReadOperation),
     /// A change of the voter set.
-    ChangeVoters(ChangeVoters, VoterReply),
+    ChangeVoters(ChangeAttempt),
     /// Resigns, closes the log and ends the task. The reply is sent when the log is closed.
     Stop(oneshot::Sender<()>),
 }
@@ -119,6 +120,7 @@ pub struct Handle {
     pub(super) security: Arc<SecuritySettings>,
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
+    pub(super) open_logs: OpenLogChecker,
     /// The error message, if this handle rejects all writes.
     pub(super) rejects_writes: Option<&'static str>,
 }
@@ -281,9 +283,12 @@ impl Handle {
         Ok(self.decide(move |context| context.controller.alter_partitions(&request)).await?.value)
     }
 
-    /// Marks a broker's replicas as lost.
+    /// Marks a broker's replicas as lost, where another complete replica responds from an open log.
     pub async fn lose_replicas(&self, request: LoseReplicas) -> Result<Vec<LossOutcome>, ApiError> {
-        Ok(self.decide(move |context| context.controller.lose_replicas(&request)).await?.value)
+        let reported = request.clone();
+        let queries = self.read(move |view| view.controller.open_log_queries(&reported)).await;
+        let open = (self.open_logs)(queries.unwrap_or_default()).await;
+        Ok(self.decide(move |context| context.controller.lose_replicas_with(&request, &open)).await?.value)
     }
 
     /// Allocates a block of producer IDs to a broker.

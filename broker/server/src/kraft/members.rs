@@ -1,6 +1,9 @@
 //! This replica's identity and the addresses of the controllers. With dynamic voters (KIP-853), the addresses
 //! come from the metadata log and from the responses of other controllers.
 
+pub(super) mod voter_addresses;
+
+use self::voter_addresses::FoundVoter;
 use super::wire::{FetchLimits, LocalReplica};
 use crate::storage::initial_voters::new_voter;
 use crate::support::node_security::NodeSecurity;
@@ -38,6 +41,8 @@ pub struct Controllers {
     pub(super) stored: Option<VotersRecord>,
     /// The last known address of the leader, which need not be in the local voter set.
     leader: Option<LeaderAddress>,
+    /// The voters that respond at another address than the given one. Size limit: the voters and the leader.
+    found: BTreeMap<BrokerId, FoundVoter>,
 }
 
 /// The address of an epoch's leader, from a request or a response.
@@ -68,8 +73,14 @@ impl QuorumMembers {
         // -1 means "no node" on the wire.
         let bootstrap =
             servers.zip(2..).map(|(server, n)| (BrokerId(-n), at(&listener, server))).collect_by_insert();
-        let controllers =
-            Controllers { configured: voters.collect_by_insert(), bootstrap, listener, stored, leader: None };
+        let controllers = Controllers {
+            configured: voters.collect_by_insert(),
+            bootstrap,
+            listener,
+            stored,
+            leader: None,
+            found: BTreeMap::new(),
+        };
         let known = controllers.endpoint(settings.node_id);
         let own = match controllers.are_dynamic() && settings.roles.controller {
             true => {
@@ -105,7 +116,7 @@ impl QuorumMembers {
     }
 
     /// This node's entry in the stored voter set, with its current address. `None` if it has no entry.
-    pub(super) fn own_voter(&self) -> Option<Voter> {
+    fn own_voter(&self) -> Option<Voter> {
         let controllers = self.controllers.load();
         let mut voter = controllers.stored_voter(self.local.me)?.clone();
         for NodeEndpoint { name, host, port, .. } in &self.local.endpoints {
@@ -182,7 +193,55 @@ impl Controllers {
         {
             changed.leader = Some(LeaderAddress { epoch, id, endpoint: Endpoint { host, port } });
         }
+        // A voter's new address is stored only after the leader has reached the voter there.
+        let (before, after) = (self.voters(), changed.voters());
+        changed.found.retain(|id, _| before.get(id) == after.get(id));
         changed
+    }
+
+    /// These addresses with the result of a search, unless it changes nothing or is out of date.
+    pub(super) fn with_found(&self, voter: FoundVoter) -> Option<Controllers> {
+        let is_current = self.given_endpoint(voter.id) == Some(self.listener_at(&voter.given));
+        if !is_current || self.endpoint(voter.id) == Some(self.listener_at(&voter.at)) {
+            return None;
+        }
+        let mut changed = self.clone();
+        changed.found.retain(|id, _| self.given_endpoint(*id).is_some());
+        changed.found.insert(voter.id, voter);
+        Some(changed)
+    }
+
+    /// The given address of a voter, and all addresses at which it may be, in order of preference.
+    pub(super) fn possible_addresses(&self, id: BrokerId) -> Option<(Endpoint, Vec<Endpoint>)> {
+        let (given, stored) = (self.given_endpoint(id)?, self.voters().remove(&id));
+        let all = [&given].into_iter().chain(&stored).chain(self.configured.values());
+        let mut addresses = Vec::new();
+        for address in all.chain(self.bootstrap.values().rev()).map(address_of) {
+            if !addresses.contains(&address) {
+                addresses.push(address);
+            }
+        }
+        Some((address_of(&given), addresses))
+    }
+
+    /// The address of `voter`'s controller listener, unless the stored voter set has it for that voter.
+    pub(super) fn new_address(&self, voter: &Voter) -> Option<Endpoint> {
+        let address = |voter: &Voter| {
+            self.own_listener(&voter.endpoints).map(|at| Endpoint { host: at.host.clone(), port: at.port })
+        };
+        let stored = self.stored_voter(voter_key(voter)).and_then(address);
+        address(voter).filter(|new| stored.as_ref() != Some(new))
+    }
+
+    /// The voters as `ID@HOST:PORT`, separated by commas.
+    pub(super) fn voter_list(&self) -> String {
+        let entries = self.voters().into_iter().map(|(id, at)| format!("{id}@{}", address_of(&at)));
+        entries.collect::<Vec<_>>().join(",")
+    }
+
+    /// A controller listener at `address`.
+    pub(super) fn listener_at(&self, address: &Endpoint) -> NodeEndpoint {
+        at(&self.listener, address)
     }
 
     /// Forgets the leader's address once another node leads, because its entry in the voter set may be newer.
@@ -203,6 +262,13 @@ impl Controllers {
     }
 
     fn endpoint(&self, id: BrokerId) -> Option<NodeEndpoint> {
+        let given = self.given_endpoint(id)?;
+        let found = self.found.get(&id).filter(|found| found.given == address_of(&given));
+        Some(found.map_or(given, |found| self.listener_at(&found.at)))
+    }
+
+    /// The address that the leader, the voter set or the settings give.
+    fn given_endpoint(&self, id: BrokerId) -> Option<NodeEndpoint> {
         match (&self.leader, &self.stored) {
             (Some(leader), _) if leader.id == id => Some(at(&self.listener, &leader.endpoint)),
             _ if id.0 < 0 => self.bootstrap.get(&id).cloned(),
@@ -211,13 +277,18 @@ impl Controllers {
         }
     }
 
-    fn stored_voter(&self, key: ReplicaKey) -> Option<&Voter> {
+    /// The entry of the stored voter set with this node ID and directory ID.
+    pub(super) fn stored_voter(&self, key: ReplicaKey) -> Option<&Voter> {
         self.stored.as_ref()?.voters.iter().find(|voter| voter_key(voter) == key)
     }
 }
 
 fn at(listener: &NodeEndpoint, endpoint: &Endpoint) -> NodeEndpoint {
     NodeEndpoint { host: endpoint.host.clone(), port: endpoint.port, ..listener.clone() }
+}
+
+fn address_of(endpoint: &NodeEndpoint) -> Endpoint {
+    Endpoint { host: endpoint.host.clone(), port: endpoint.port }
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ fn three_voters() -> Controllers {
         bootstrap: BTreeMap::new(),
         stored: Some(record(&[1, 2, 3])),
         leader: None,
+        found: BTreeMap::new(),
     }
 }
 
@@ -38,4 +39,31 @@ fn removed_leader_does_not_replace_the_address_of_its_successor() {
     let known = three_voters().with_leader(successor, EPOCH).unwrap();
     let changed = known.with_stored(Some(record(&[1, 2])), Some(BrokerId(3)), EPOCH);
     assert_eq!(changed.endpoint(BrokerId(4)).unwrap().host, "c4");
+}
+
+#[test]
+fn found_address_applies_only_while_the_given_one_is_unchanged() {
+    let id = BrokerId(2);
+    let found = |given, at| FoundVoter { id, given: address(given), at: address(at) };
+    let host = |controllers: &Controllers| controllers.endpoint(id).unwrap().host;
+    let moved = three_voters().with_found(found(2, 7)).unwrap();
+    assert_eq!((host(&moved), moved.voter_list()), ("c7".into(), "1@c1:9093,2@c2:9093,3@c3:9093".into()));
+    assert!(moved.with_found(found(2, 7)).is_none() && moved.with_found(found(6, 8)).is_none());
+    assert_eq!(host(&moved.with_found(found(2, 2)).unwrap()), "c2");
+
+    let leader = LeaderAddress { epoch: EPOCH, id, endpoint: address(8) };
+    assert_eq!(host(&moved.with_leader(leader, EPOCH).unwrap()), "c8");
+    assert_eq!(host(&moved.with_stored(Some(record(&[1, 2])), None, EPOCH)), "c7");
+    let removed = moved.with_stored(Some(record(&[1, 3])), None, EPOCH);
+    assert_eq!(host(&removed.with_stored(Some(record(&[1, 2, 3])), None, EPOCH)), "c2");
+}
+
+#[test]
+fn search_covers_the_announced_the_stored_and_the_configured_addresses() {
+    let leader = LeaderAddress { epoch: EPOCH, id: BrokerId(2), endpoint: address(8) };
+    let mut known = three_voters().with_leader(leader, EPOCH).unwrap();
+    known.configured.insert(BrokerId(2), known.listener_at(&address(6)));
+    known.bootstrap =
+        [(-2, 2), (-3, 7)].map(|(id, at)| (BrokerId(id), known.listener_at(&address(at)))).into();
+    assert_eq!(known.possible_addresses(BrokerId(2)), Some((address(8), [8, 2, 6, 7].map(address).into())));
 }

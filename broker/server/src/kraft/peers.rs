@@ -4,14 +4,18 @@
 //! Responses arrive in request order, and a fetch may wait half a second at the leader. Vote,
 //! BeginQuorumEpoch and EndQuorumEpoch must not wait behind it. A request that finds its queue full fails:
 //! the quorum sends each voter one request at a time, so that voter is hanging.
+//!
+//! If the fetches or votes to a dynamic voter keep failing, a further task searches for it at other addresses
+//! (`voter_addresses`).
 
 use super::cluster_size::ClusterSize;
 use super::driver::QuorumEvent;
 use super::failure_detector::LivenessAlert;
 use super::failure_detector::probe::{ProbeResult, probe_node};
+use super::members::voter_addresses::{AddressCheck, SearchSchedule};
 use super::members::{LeaderAddress, QuorumMembers};
 use super::wire;
-use super::wire::{InvalidResponse, LocalReplica};
+use super::wire::InvalidResponse;
 use crate::support::node_client::{NodeClient, NodeClientError};
 use controller::NodeEndpoint;
 use model::config::{BrokerSettings, Endpoint};
@@ -110,13 +114,14 @@ impl<R: Runtime> Peers<R> {
             link: client(format!("quorum-{me}-{kind}")),
             probe_client: client(format!("quorum-{me}-{kind}-probe")),
             alerts: self.alerts.clone(),
-            local: self.members.local.clone(),
+            members: self.members.clone(),
             to: to.0,
             timeout: self.timeout,
             warning: ClusterIdWarning::default(),
             cluster_size: self.cluster_size.clone(),
             is_observer: self.is_observer,
             named: None,
+            search: SearchSchedule::default(),
         };
         self.rt.spawn_detached("peer", peer.run(requests, self.events.clone()));
         PeerQueue { to, requests: sender }
@@ -129,7 +134,7 @@ struct PeerConnection<R: Runtime> {
     /// A second client, which probes the voter while a fetch is overdue.
     probe_client: NodeClient<R>,
     alerts: mpsc::Sender<LivenessAlert>,
-    local: LocalReplica,
+    members: QuorumMembers,
     to: ReplicaKey,
     timeout: Duration,
     warning: ClusterIdWarning,
@@ -137,6 +142,7 @@ struct PeerConnection<R: Runtime> {
     is_observer: bool,
     /// The node and address in the last response.
     named: Option<(BrokerId, Endpoint)>,
+    search: SearchSchedule,
 }
 
 /// Rate limiter for the warning that a voter belongs to another cluster. That error is permanent, and is the
@@ -168,20 +174,48 @@ impl<R: Runtime> PeerConnection<R> {
                 }
                 next_fetch_at = self.rt.now() + self.cluster_size.load().observer_fetch_interval();
             }
+            let sent_at = self.rt.now();
             let outcome = match self.send(&request).await {
                 Ok(response) => {
+                    self.search.record_response();
                     if let Some(leader) = self.leader_address(&response) {
                         // If the driver has stopped, so does the next send.
                         let _ = events.send(QuorumEvent::Leader(leader)).await;
                     }
                     QuorumEvent::Response(id, response)
                 }
-                Err(failure) => QuorumEvent::Failure(id, failure),
+                Err(failure) => {
+                    self.search_if_due(&request, sent_at, &events);
+                    QuorumEvent::Failure(id, failure)
+                }
             };
             if events.send(outcome).await.is_err() {
                 return;
             }
         }
+    }
+
+    /// Starts a search for the voter after a failed request, if one is due.
+    fn search_if_due(&mut self, request: &Request, sent_at: Instant, events: &mpsc::Sender<QuorumEvent>) {
+        let epoch = match request {
+            Request::Vote(vote) => vote.epoch,
+            Request::Fetch(fetch) => fetch.epoch,
+            Request::FetchSnapshot(fetch) => fetch.epoch,
+            // A voter that the leader cannot reach finds the leader by itself.
+            Request::BeginEpoch { .. } | Request::EndEpoch { .. } => return,
+        };
+        let may_move = self.to.id.0 >= 0 && self.members.controllers.load().are_dynamic();
+        if !may_move || !self.search.record_failure(sent_at, self.rt.now(), self.timeout) {
+            return;
+        }
+        let (rt, members, events) = (self.rt.clone(), self.members.clone(), events.clone());
+        let check = AddressCheck { rt, members, voter: self.to, epoch, timeout: self.timeout };
+        self.rt.spawn_detached("address-search", async move {
+            if let Some(found) = check.search().await {
+                // The driver may have stopped.
+                let _ = events.send(QuorumEvent::Found(found)).await;
+            }
+        });
     }
 
     /// The address of the leader that `response` names, unless it is the node that responded.
@@ -195,7 +229,9 @@ impl<R: Runtime> PeerConnection<R> {
     }
 
     async fn send(&mut self, request: &Request) -> Result<Response, Failure> {
-        let PeerConnection { rt, link, probe_client, alerts, local, to, timeout, warning, named, .. } = self;
+        let PeerConnection { rt, link, probe_client, alerts, members, to, timeout, warning, named, .. } =
+            self;
+        let local = &members.local;
         *named = None;
         let deadline = link.deadline(*timeout);
         let response = match request {

@@ -6,11 +6,13 @@
 
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
+use super::controller_writes::open_logs;
 use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
 use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
 use super::handle::{Handle, INBOX_MAX};
 use super::inspection::Inspection;
 use super::members::QuorumMembers;
+use super::members::voter_addresses::AddressWarnings;
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
 use super::security_image::{Observer, SecurityImage};
@@ -168,6 +170,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             leadership: leadership.clone(),
             listeners_closed: false,
             no_controller_warning: NoControllerWarning::default(),
+            address_warnings: AddressWarnings::default(),
             replay_checker: None,
         };
         checkpoints.record(driver.log_offsets());
@@ -185,6 +188,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             security: Arc::new(settings.security()),
             alerts,
             recoveries,
+            open_logs: open_logs::checker(rt, settings, &replicas.security),
             rejects_writes: None,
         };
         (

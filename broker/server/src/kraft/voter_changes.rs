@@ -1,20 +1,26 @@
 //! Changes of the voter set (KIP-853): the requests to the metadata task, and their execution on the leader.
 //! `raft::Quorum::propose_voters` has the rules that keep a change safe.
+//!
+//! A change that stores a new address takes two attempts. The first returns a check of that address, which
+//! the caller awaits outside the metadata task. The second validates the change again, and appends it.
 
 use super::controller_writes::PendingCommits;
 use super::driver::{DriverError, KraftDriver};
 use super::error_codes;
 use super::handle::{Handle, Request};
+use super::members::voter_addresses::{AddressCheck, FoundVoter};
 use controller::{ApiError, Direction, Reason, UpdateFeatures, features};
 use log::AppendError;
 use model::config::Endpoint;
+use model::time::Duration;
 use model::{BrokerId, Offset};
 use protocol::ErrorCode;
 use raft::{Input, ReplicaKey, VoterChange, VoterChangeError};
 use records::control::{ControlRecord, Voter};
 use runtime::Runtime;
+use std::pin::Pin;
 use tokio::sync::oneshot;
-use tracing::info;
+use tracing::{info, warn};
 
 /// Maximum number of listeners of one voter.
 const LISTENERS_MAX: usize = 16;
@@ -23,6 +29,7 @@ const LISTENERS_MAX: usize = 16;
 pub type VoterError = (ErrorCode, String);
 
 /// A request to change the voters.
+#[derive(Clone)]
 pub struct ChangeVoters {
     /// The cluster ID that the client expects.
     pub cluster: Option<String>,
@@ -33,7 +40,18 @@ pub struct ChangeVoters {
     pub waits_for_commit: bool,
 }
 
-pub(super) type VoterReply = oneshot::Sender<Result<(), VoterError>>;
+/// One attempt at a change.
+pub(super) struct ChangeAttempt {
+    request: ChangeVoters,
+    /// Whether the voter has responded at the address in the request.
+    is_reachable: bool,
+    reply: VoterReply,
+}
+
+/// Carries the check that must succeed before another attempt, or `None` if the change is done.
+type VoterReply = oneshot::Sender<Result<Option<PendingCheck>, VoterError>>;
+
+type PendingCheck = Pin<Box<dyn Future<Output = Result<(), VoterError>> + Send>>;
 
 impl Handle {
     /// Changes the voters. After a timeout or a resignation, the change may still commit.
@@ -42,10 +60,17 @@ impl Handle {
         if let Some(message) = self.rejects_writes {
             return Err(not_leader(message));
         }
-        let (reply, response) = oneshot::channel();
-        // If the task has stopped, the reply channel is dropped with the request.
-        let _ = self.requests.send(Request::ChangeVoters(request, reply)).await;
-        response.await.unwrap_or_else(|_| Err(not_leader("The node is stopping.")))
+        let mut is_reachable = false;
+        loop {
+            let (reply, response) = oneshot::channel();
+            let attempt = ChangeAttempt { request: request.clone(), is_reachable, reply };
+            // If the task has stopped, the reply channel is dropped with the request.
+            let _ = self.requests.send(Request::ChangeVoters(attempt)).await;
+            let outcome = response.await.unwrap_or_else(|_| Err(not_leader("The node is stopping.")));
+            let Some(check) = outcome? else { return Ok(()) };
+            check.await?;
+            is_reachable = true;
+        }
     }
 
     /// Changes the levels of finalized features. The level of `kraft.version` is 1 once the log has the
@@ -82,35 +107,76 @@ impl Handle {
 
 impl<R: Runtime> KraftDriver<R> {
     /// Appends a voter change, and responds to its request.
-    pub(super) async fn change_voters(
-        &mut self,
-        request: ChangeVoters,
-        reply: VoterReply,
-    ) -> Result<(), DriverError> {
+    pub(super) async fn change_voters(&mut self, attempt: ChangeAttempt) -> Result<(), DriverError> {
+        let ChangeAttempt { request, is_reachable, reply } = attempt;
         let waits_for_commit = request.waits_for_commit;
         let appended = match self.check_change(request) {
-            Ok(change) => self.append_voters(change).await?,
+            Ok(change) => {
+                if !is_reachable && let Some(check) = self.address_check(&change) {
+                    drop(reply.send(Ok(Some(check))));
+                    return Ok(());
+                }
+                self.append_voters(change).await?
+            }
             Err(error) => Err(error),
         };
         match appended {
             Ok(Some(end)) if waits_for_commit => respond_on_commit(&mut self.pending, end, reply),
             // The client may have stopped waiting.
-            outcome => drop(reply.send(outcome.map(drop))),
+            outcome => drop(reply.send(outcome.map(|_| None))),
         }
         Ok(())
     }
 
-    /// On the leader, writes the voter set of a formatted directory to the log, and updates its own address.
-    pub(super) async fn store_own_voter(&mut self) -> Result<(), DriverError> {
-        let latest = self.quorum.voter_history().latest().filter(|_| self.controller.active().is_some());
-        let own = match latest {
-            Some((offset, _)) if offset < Offset::ZERO => self.members.own_voter(),
-            Some(_) => self.members.changed_own_voter(),
-            None => None,
+    /// The check of the new address in `change`. `None` if it has none, or if the Raft core rejects the
+    /// change because of its node ID or directory ID.
+    fn address_check(&mut self, change: &VoterChange) -> Option<PendingCheck> {
+        let controllers = self.members.controllers.load();
+        let voters = &controllers.stored.as_ref()?.voters;
+        let voter = match change {
+            VoterChange::Add(new) if voters.iter().all(|voter| voter.voter_id != new.voter_id) => new,
+            VoterChange::Update(new) if controllers.stored_voter(raft::voter_key(new)).is_some() => new,
+            _ => return None,
         };
-        if let Some(own) = own {
+        let (address, voter) = (controllers.new_address(voter)?, raft::voter_key(voter));
+        let warns = self.address_warnings.is_due(voter.id, &address, self.rt.now());
+        let (rt, members, epoch) = (self.rt.clone(), self.members.clone(), self.quorum.epoch());
+        let timeout = Duration::from_millis(self.settings.quorum.request_timeout_ms);
+        let check = AddressCheck { rt, members, voter, epoch, timeout };
+        Some(Box::pin(async move {
+            let Err(cause) = check.run(address.clone()).await else { return Ok(()) };
+            let id = voter.id;
+            if warns {
+                warn!(
+                    node = %id, %address, %cause,
+                    "not storing an address at which the controller is unreachable: check its \
+                     advertised.listeners"
+                );
+            }
+            let message = format!("The leader cannot reach node {id} at {address}: {cause}.");
+            Err((ErrorCode::RequestTimedOut, message))
+        }))
+    }
+
+    /// Sends further requests for a voter to the address at which a search has found it.
+    pub(super) fn use_found_address(&self, voter: &FoundVoter) {
+        let Some(controllers) = self.members.controllers.load().with_found(voter.clone()) else { return };
+        self.members.controllers.publish(controllers);
+        let FoundVoter { id, given, at } = voter;
+        if given != at {
+            warn!(voter = %id, %given, found = %at, "a voter responds only at another address than the given one");
+        }
+    }
+
+    /// On the leader, writes the voter set of a formatted directory to the log.
+    pub(super) async fn store_initial_voters(&mut self) -> Result<(), DriverError> {
+        let latest = self.quorum.voter_history().latest().filter(|_| self.controller.active().is_some());
+        if let Some((offset, record)) = latest
+            && offset < Offset::ZERO
+            && let Some(unchanged) = record.voters.first().cloned()
+        {
             // After a rejection, the next iteration of the task tries again.
-            let _ = self.append_voters(VoterChange::Update(own)).await?;
+            let _ = self.append_voters(VoterChange::Update(unchanged)).await?;
         }
         Ok(())
     }
@@ -218,7 +284,7 @@ fn respond_on_commit(pending: &mut PendingCommits, end: Offset, reply: VoterRepl
         Reason::NotController => (ErrorCode::NotLeaderOrFollower, message),
         _ => (error_codes::controller(reason), message),
     };
-    pending.add(end, Box::new(move |committed| drop(reply.send(committed.map(drop).map_err(failed)))));
+    pending.add(end, Box::new(move |committed| drop(reply.send(committed.map(|_| None).map_err(failed)))));
 }
 
 /// Kafka's error code for a rejected change.

@@ -18,7 +18,8 @@
 //! the controller has committed its removal:
 //!
 //! * The controller does so only if another replica with all committed records can lead: one in the ISR or
-//!   the ELR (KIP-966). This replica is then in neither, and its directory is LOST, so it cannot be elected.
+//!   the ELR (KIP-966) that has just responded from an open log. This replica is then in neither, and its
+//!   directory is LOST, so it cannot be elected.
 //! * The change bumps the leader epoch, even if the leader stays. All fetches for the old log belong to
 //!   earlier epochs. The leader drops that state and rejects late fetches, and the controller rejects its
 //!   earlier ISR proposals.

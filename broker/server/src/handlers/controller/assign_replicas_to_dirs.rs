@@ -2,8 +2,8 @@
 //!
 //! * As in Apache Kafka, the directory `LOST` marks a lost replica. A broker has only one directory, so
 //!   partitions assigned to any other directory get INVALID_REQUEST.
-//! * If no other replica has all committed records, the replica keeps its status and gets
-//!   ELIGIBLE_LEADERS_NOT_AVAILABLE.
+//! * If no other replica has all committed records and has opened its log, the replica keeps its status and
+//!   gets ELIGIBLE_LEADERS_NOT_AVAILABLE.
 //! * A broker epoch other than the registered one fails the whole request with STALE_BROKER_EPOCH. Changes
 //!   are committed before the response is sent.
 

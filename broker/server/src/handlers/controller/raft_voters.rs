@@ -2,6 +2,8 @@
 //!
 //! * A new voter must have registered as a controller, and must have fetched the end of the log within the
 //!   fetch timeout. Kafka sends it an ApiVersions request instead of checking the registration.
+//! * The leader stores a new or changed address only if the voter responds there. Otherwise it returns
+//!   REQUEST_TIMED_OUT.
 //! * Kafka's followers send UpdateRaftVoter also at `kraft.version` 0. It then succeeds and changes nothing.
 
 use crate::context::Context;
