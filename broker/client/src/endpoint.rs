@@ -1,6 +1,7 @@
 //! A broker's listener address in `host:port` form.
 
 use std::fmt;
+use std::net::Ipv6Addr;
 use std::str::FromStr;
 
 /// Kafka's default port.
@@ -38,11 +39,15 @@ impl Endpoint {
     }
 }
 
+/// As in Kafka's `bootstrap.servers`, a prefix such as `PLAINTEXT://` is ignored, and an IPv6 address that is
+/// followed by a port needs no brackets.
 impl FromStr for Endpoint {
     type Err = EndpointError;
 
     fn from_str(text: &str) -> Result<Endpoint, EndpointError> {
         let error = || EndpointError(text.to_string());
+        let is_name = |name: &str| name.bytes().all(|b| b.is_ascii_alphanumeric() || b"-%._".contains(&b));
+        let text = text.split_once("://").filter(|(name, _)| is_name(name)).map_or(text, |(_, rest)| rest);
         let (host, port) = match text.strip_prefix('[') {
             Some(rest) => {
                 let (host, port) = rest.split_once(']').ok_or_else(error)?;
@@ -54,9 +59,10 @@ impl FromStr for Endpoint {
             },
         };
         let port = port.map_or(Ok(PORT_DEFAULT), str::parse).map_err(|_| error())?;
-        let bare = !text.starts_with('[');
-        if host.is_empty() || port == 0 || (bare && host.contains(':')) || host.contains(char::is_whitespace)
-        {
+        let without_zone = host.split_once('%').map_or(host, |(address, _)| address);
+        let allows_colons = text.starts_with('[') || without_zone.parse::<Ipv6Addr>().is_ok();
+        let is_illegal = |c: char| c.is_whitespace() || (c == ':' && !allows_colons);
+        if host.is_empty() || port == 0 || host.contains(is_illegal) {
             return Err(error());
         }
         Ok(Endpoint { host: host.to_string(), port })

@@ -9,7 +9,12 @@ fn parses_valid_endpoints_and_rejects_invalid_ones() {
     assert_eq!(shown("10.0.0.1:9093"), Ok("10.0.0.1:9093".into()));
     assert_eq!(shown("[::1]:9093"), Ok("[::1]:9093".into()));
     assert_eq!(shown("[::1]"), Ok("[::1]:9092".into()));
-    for wrong in ["", ":9092", "a:b", "a:0", "a:70000", "::1", "[::1", "[::1]9092", "a b:1"] {
+    assert_eq!(shown("::1:9093"), Ok("[::1]:9093".into()));
+    assert_eq!(shown("SASL_SSL://a:9093"), Ok("a:9093".into()));
+    assert_eq!(shown("PLAINTEXT://[::1]:9093"), Ok("[::1]:9093".into()));
+    for wrong in
+        ["", "A://", "A://B://a:1", ":9092", "a:b", "a:0", "a:70000", "::1", "[::1", "[::1]9092", "a b:1"]
+    {
         assert_eq!(shown(wrong), Err(EndpointError(wrong.into())), "{wrong}");
     }
     assert_eq!(Endpoint::parse_list("a:1, b:2,").unwrap().len(), 2);

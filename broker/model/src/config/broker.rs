@@ -233,6 +233,15 @@ impl BrokerSettings {
         Ok((settings, notices))
     }
 
+    /// `log.initial.task.delay.ms`: the time from startup to the first retention check. The default is
+    /// limited to the interval between checks.
+    #[doc(hidden)]
+    pub fn first_retention_check_ms(&self) -> u64 {
+        let name = "log.initial.task.delay.ms";
+        let delay = StaticConfigs(&self.given).number(name) as u64;
+        if self.given.contains_key(name) { delay } else { delay.min(self.retention_check_ms) }
+    }
+
     fn read(given: &StaticConfigs<'_>) -> Result<BrokerSettings, ConfigError> {
         let (listeners, controller_listeners) = given.split_listeners()?;
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();

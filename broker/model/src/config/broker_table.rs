@@ -153,6 +153,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("log.flush.start.offset.checkpoint.interval.ms", Kind::Int, "60000").check(Check::AtLeast(0)),
     Entry::broker("log.index.interval.bytes", Kind::Int, "4096").check(Check::AtLeast(0)).change(Change::ClusterWide).obeyed(),
     Entry::broker("log.index.size.max.bytes", Kind::Int, "10485760").check(Check::AtLeast(4)).change(Change::ClusterWide).obeyed(),
+    Entry::broker("log.initial.task.delay.ms", Kind::Long, "30000").check(Check::AtLeast(0)).obeyed().internal(),
     Entry::broker("log.local.retention.bytes", Kind::Long, "-2").check(Check::AtLeast(-2)).change(Change::ClusterWide),
     Entry::broker("log.local.retention.ms", Kind::Long, "-2").check(Check::AtLeast(-2)).change(Change::ClusterWide),
     Entry::broker("log.message.timestamp.after.max.ms", Kind::Long, "3600000").check(Check::AtLeast(0)).obeyed().change(Change::ClusterWide),

@@ -175,7 +175,17 @@ fn endpoint_parses_ipv6_wildcard_and_host_names() {
         parse("broker-1.local:65535"),
         Some(("broker-1.local".to_owned(), "broker-1.local:65535".to_owned()))
     );
-    for text in ["", "host", "host:", "host:65536", "::1:9092", "ho st:1", "host:-1"] {
+    for text in ["", "host", "host:", "host:65536", "::1", "a:b:1", "ho st:1", "host:-1"] {
         assert_eq!(parse(text), None, "{text}");
     }
+}
+
+#[test]
+fn first_retention_check_follows_the_initial_task_delay() {
+    let first = |pairs: &[(&str, &str)]| {
+        BrokerSettings::from_pairs(pairs.iter().copied()).unwrap().0.first_retention_check_ms()
+    };
+    let (interval, delay) =
+        (("log.retention.check.interval.ms", "1000"), ("log.initial.task.delay.ms", "5000"));
+    assert_eq!([first(&[]), first(&[interval]), first(&[interval, delay])], [30_000, 1000, 5000]);
 }

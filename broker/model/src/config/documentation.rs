@@ -238,6 +238,8 @@ const BROKER: &[(&str, &str)] = &[
     ("log.dirs", "The log directories, separated by commas."),
     ("log.flush.offset.checkpoint.interval.ms", "How often recovery points are checkpointed, in milliseconds."),
     ("log.flush.start.offset.checkpoint.interval.ms", "How often log start offsets are checkpointed, in milliseconds."),
+    ("log.initial.task.delay.ms", "The time from startup to the first check for segments to delete, in milliseconds. If unset, it is \
+     at most log.retention.check.interval.ms."),
     ("log.retention.check.interval.ms", "How often logs are checked for segments to delete, in milliseconds."),
     ("max.connection.creation.rate", "The maximum number of new connections accepted per second. Further connections wait."),
     ("max.connections", "The maximum number of open connections. Further connections wait. Raising it above its value at \

@@ -72,7 +72,6 @@ pub(super) static NAMES: &[&str] = &[
     "kafka.metrics.polling.interval.secs",
     "kafka.metrics.reporters",
     "log.dir.failure.timeout.ms",
-    "log.initial.task.delay.ms",
     "max.request.partition.size.limit",
     "metadata.max.idle.interval.ms",
     "metric.reporters",

@@ -3,7 +3,7 @@
 use super::value::ConfigError;
 use crate::BrokerId;
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 /// A host and a port, not resolved.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,17 +33,31 @@ pub struct Voter {
 }
 
 impl Endpoint {
-    /// Reads `host:port`, `[address]:port` or `:port`.
+    /// Reads `host:port` or `:port`. As in Kafka, the brackets around an IPv6 address are optional: the port
+    /// follows the last colon.
     pub fn parse(text: &str) -> Option<Endpoint> {
         let (host, port) = text.rsplit_once(':')?;
-        let bracketed = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-        let host = bracketed.unwrap_or(host);
-        let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '%');
-        let colons = bracketed.is_some();
-        if !host.chars().all(|c| legal(c) || (colons && c == ':')) {
+        let is_bracketed = host.starts_with('[') && host.ends_with(']');
+        let host = host.strip_prefix('[').unwrap_or(host);
+        let host = host.strip_suffix(']').unwrap_or(host);
+        // This rejects `::1`, an address without a port.
+        let allows_colons = is_bracketed || without_zone(host).parse::<Ipv6Addr>().is_ok();
+        if !host.chars().all(|c| is_name_character(c) || (allows_colons && c == ':')) {
             return None;
         }
         Some(Endpoint { host: host.to_owned(), port: port.parse().ok()? })
+    }
+
+    /// Reads the address of another node. As in Kafka, a prefix such as `CONTROLLER://` is ignored.
+    pub(super) fn parse_remote(text: &str) -> Option<Endpoint> {
+        let prefixed = text.split_once("://").filter(|(name, _)| name.chars().all(is_name_character));
+        Endpoint::parse(prefixed.map_or(text, |(_, address)| address))
+    }
+
+    /// Whether one host is an IPv4 address and the other an IPv6 address.
+    fn has_other_ip_version(&self, other: &Endpoint) -> bool {
+        let is_ipv4 = |at: &Endpoint| without_zone(&at.host).parse().ok().map(|ip: IpAddr| ip.is_ipv4());
+        is_ipv4(self).zip(is_ipv4(other)).is_some_and(|(first, second)| first != second)
     }
 
     /// Whether the host is a loopback address.
@@ -73,8 +87,17 @@ impl fmt::Display for Listener {
     }
 }
 
-/// Parses a list of listeners. Names must be unique, and so must nonzero ports in `listeners`. `config` is
-/// the config's name.
+fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '%')
+}
+
+/// An IPv6 address without its zone, such as `%eth0`.
+fn without_zone(host: &str) -> &str {
+    host.split_once('%').map_or(host, |(address, _)| address)
+}
+
+/// Parses a list of listeners. Names must be unique. So must nonzero ports in `listeners`, except that an
+/// IPv4 address and an IPv6 address may share one (KIP-797). `config` is the config's name.
 pub(super) fn listeners(config: &str, members: &[String]) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::with_capacity(members.len());
     for member in members {
@@ -85,10 +108,16 @@ pub(super) fn listeners(config: &str, members: &[String]) -> Result<Vec<Listener
         if listeners.iter().any(|other| other.name == listener.name) {
             return reject("Each listener must have a different name");
         }
-        let taken =
-            |other: &Listener| other.endpoint.port == listener.endpoint.port && other.endpoint.port != 0;
+        let taken = |Listener { endpoint: other, .. }: &Listener| {
+            other.port == listener.endpoint.port
+                && other.port != 0
+                && !other.has_other_ip_version(&listener.endpoint)
+        };
         if config == "listeners" && listeners.iter().any(taken) {
-            return reject("Each listener must have a different port");
+            return reject(
+                "Each listener must have a different port, unless one has an IPv4 address and the other an \
+                 IPv6 address",
+            );
         }
         listeners.push(listener);
     }
@@ -112,7 +141,7 @@ pub(super) fn voters(members: &[String]) -> Result<Vec<Voter>, ConfigError> {
         let (id, endpoint) = member.split_once('@').ok_or_else(|| reject("Expected {id}@{host}:{port}"))?;
         let id = id.parse::<i32>().ok().filter(|id| *id >= 0);
         let id = BrokerId(id.ok_or_else(|| reject("Expected a non-negative id before @"))?);
-        let endpoint = Endpoint::parse(endpoint).filter(|at| !at.host.is_empty());
+        let endpoint = Endpoint::parse_remote(endpoint).filter(|at| !at.host.is_empty());
         let endpoint = endpoint.ok_or_else(|| reject("Expected {host}:{port} after @"))?;
         if voters.iter().any(|voter| voter.id == id) {
             return Err(reject("Each voter must have a different id"));
@@ -121,3 +150,7 @@ pub(super) fn voters(members: &[String]) -> Result<Vec<Voter>, ConfigError> {
     }
     Ok(voters)
 }
+
+#[cfg(test)]
+#[path = "listener_test.rs"]
+mod tests;

@@ -184,7 +184,7 @@ impl StaticConfigs<'_> {
     pub(super) fn bootstrap_servers(&self) -> Result<Vec<Endpoint>, ConfigError> {
         let name = "controller.quorum.bootstrap.servers";
         let endpoint = |member: &String| {
-            Endpoint::parse(member)
+            Endpoint::parse_remote(member)
                 .ok_or_else(|| ConfigError::invalid(name, member, "Expected {host}:{port}"))
         };
         self.value(name).list().iter().map(endpoint).collect()
