@@ -14,7 +14,7 @@ impl Layers<'_> {
             Check::Between(min, max) => Some((min, max)),
             _ => None,
         };
-        let parser = Entry { check: bounds.map_or(entry.check, |_| Check::Any), ..*entry };
+        let parser = without_bounds(entry);
         match (self.own.get(name).and_then(|text| parser.parse(text).ok()), bounds) {
             (Some(Value::Number(own)), Some((min, max))) => Value::Number(own.min(max).max(min)),
             (Some(own), _) => own,
@@ -58,5 +58,13 @@ impl Layers<'_> {
             self.broker_value(&name).map(Value::number)
         };
         Entry { check: Check::Between(bound("min").unwrap_or(min), bound("max").unwrap_or(max)), ..*entry }
+    }
+}
+
+/// A group config's row that accepts a number outside the bounds, because the broker clamps a stored number.
+pub(super) fn without_bounds(entry: &Entry) -> Entry {
+    match entry.check {
+        Check::Between(..) => Entry { check: Check::Any, ..*entry },
+        _ => *entry,
     }
 }

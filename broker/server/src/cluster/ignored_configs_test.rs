@@ -23,6 +23,9 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
         (4, "1", "plugin.password", "secret"),
         (4, "2", "num.io.threads", "4"),
         (32, "readers", "share.assignment.interval.ms", "5000"),
+        // Below the default bounds. The broker's own bounds allow it, or else their minimum applies.
+        (32, "readers", "share.record.lock.duration.ms", "3000"),
+        (32, "readers", "share.session.timeout.ms", "soon"),
     ] {
         set(&mut image, resource_type, resource_name, name, value);
     }
@@ -33,6 +36,7 @@ fn configs_without_effect_unknown_names_and_invalid_values_are_reported_once() {
         "max.connections above 10, its value at the start (this broker)",
         "plugin.password (this broker)",
         "share.assignment.interval.ms (group readers)",
+        "share.session.timeout.ms (group readers)",
     ];
     assert_eq!(newly_ignored(&settings, &empty, &image, &changed), expected);
     assert_eq!(newly_ignored(&settings, &image, &image, &changed), [""; 0]);
