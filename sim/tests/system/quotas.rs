@@ -129,3 +129,21 @@ fn connections_beyond_ip_rate_are_closed_after_delay() {
         assert!(connection.call(METADATA, &single::one_topic("t"), soon(&fixture)).await.is_ok());
     });
 }
+
+#[test]
+fn connection_is_muted_for_a_throttle_time_of_several_minutes() {
+    run(93, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let leader = fixture.leader().await.0;
+        limit(&fixture, leader, "producer_byte_rate", 1000.0).await;
+        let mut batch = BatchBuilder::produced();
+        batch.push(Timestamp(fixture.client.wall_ms()), None, Some(&[b'x'; 130_000]));
+        let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
+        let mut connection = fixture.connect(leader).await;
+        let begun = fixture.client.now();
+        let response = connection.call(PRODUCE, &request, soon(&fixture)).await.unwrap();
+        assert_eq!(response.throttle_time_ms / 1000, 120);
+        connection.call(METADATA, &single::one_topic("t"), begun + Duration::from_secs(130)).await.unwrap();
+        assert_eq!(fixture.client.now().since(begun).as_secs(), 120);
+    });
+}

@@ -5,7 +5,7 @@ use super::parsed_request::Origin;
 use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::common::client_quota::RequestMeter;
 use crate::handlers::data::{fetch, late_markers, produce};
-use crate::quotas::THROTTLE_MAX;
+use crate::quotas::MUTE_MAX;
 use crate::share::ConnectionSessions;
 use crate::support::principal::Principal;
 use crate::support::request_memory::Reservation;
@@ -102,7 +102,7 @@ impl ConnectionState {
 
     /// Mutes the connection for `throttle`, starting after the current request. The latest deadline applies.
     pub(super) fn mute(&mut self, now: Instant, throttle: Duration) {
-        let until = (!throttle.is_zero()).then(|| now + throttle.min(THROTTLE_MAX));
+        let until = (!throttle.is_zero()).then(|| now + throttle.min(MUTE_MAX));
         self.muted_until = self.muted_until.max(until);
     }
 }

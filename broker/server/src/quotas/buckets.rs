@@ -1,6 +1,10 @@
 //! Token buckets for quotas (KIP-599). A bucket refills at the quota's rate, holds at most one window's
 //! worth, and may be overdrawn by one request. Over a window, this allows the same amount and gives the same
 //! throttle time as Kafka's sampled rates.
+//!
+//! As in Kafka, the throttle time covers all recent charges, however many connections share the bucket.
+//! Kafka forgets a charge after one window, because its connection is already throttled for it. A bucket
+//! keeps a limited deficit from older charges.
 
 use super::QuotaType;
 use model::Instant;
@@ -10,6 +14,10 @@ use std::sync::Arc;
 
 /// The map size at which full buckets are first removed. A full bucket is equivalent to a new one.
 const SWEEP_THRESHOLD: usize = 1024;
+
+/// The maximum throttle time. A topic may have up to 10,000 partitions, and a mutation quota may be as low as
+/// one per hour.
+pub(super) const THROTTLE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Identifies a bucket: the quota type and the entity that is charged.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,20 +35,43 @@ struct Bucket {
     at: Instant,
     /// The time at which the bucket will be full, without further charges.
     full_at: Instant,
+    recent: RecentCharges,
+}
+
+/// The amounts that were charged in the current window and in the one before it.
+struct RecentCharges {
+    /// The start of the current window.
+    since: Instant,
+    current: f64,
+    previous: f64,
+}
+
+impl RecentCharges {
+    /// Starts a new window if the current one has ended, and returns the sum of both windows.
+    fn advance(&mut self, window: Duration, now: Instant) -> f64 {
+        let age = now.since(self.since);
+        if age >= 2 * window {
+            *self = RecentCharges { since: now, current: 0.0, previous: 0.0 };
+        } else if age >= window {
+            *self = RecentCharges { since: self.since + window, current: 0.0, previous: self.current };
+        }
+        self.current + self.previous
+    }
 }
 
 /// All buckets. Size limit: the entities that were charged within a window or are still throttled.
 pub(crate) struct Buckets {
     window: Duration,
-    /// The maximum throttle time.
-    throttle_max: Duration,
+    /// The limit of a deficit that recent charges do not account for, as the time that refills it. This is
+    /// also the throttle time at a rate of zero.
+    old_deficit_max: Duration,
     by_key: BTreeMap<BucketKey, Bucket>,
     sweep_at: usize,
 }
 
 impl Buckets {
-    pub(crate) fn new(window: Duration, throttle_max: Duration) -> Buckets {
-        Buckets { window, throttle_max, by_key: BTreeMap::new(), sweep_at: SWEEP_THRESHOLD }
+    pub(crate) fn new(window: Duration, old_deficit_max: Duration) -> Buckets {
+        Buckets { window, old_deficit_max, by_key: BTreeMap::new(), sweep_at: SWEEP_THRESHOLD }
     }
 
     /// The tokens in a bucket; negative if it is overdrawn.
@@ -63,18 +94,24 @@ impl Buckets {
             self.sweep_at = (2 * self.by_key.len()).max(SWEEP_THRESHOLD);
         }
         let capacity = per_second * self.window.as_secs_f64();
-        let bucket = self.by_key.entry(key).or_insert(Bucket { tokens: capacity, at: now, full_at: now });
+        let recent = RecentCharges { since: now, current: 0.0, previous: 0.0 };
+        let bucket =
+            self.by_key.entry(key).or_insert(Bucket { tokens: capacity, at: now, full_at: now, recent });
+        let recent = bucket.recent.advance(self.window, now);
+        bucket.recent.current += amount as f64;
+        if per_second > 0.0 {
+            // Without a limit, one burst could throttle the other clients of the bucket indefinitely.
+            bucket.tokens = bucket.tokens.max(-recent.max(per_second * self.old_deficit_max.as_secs_f64()));
+        }
         let gained = per_second * now.since(bucket.at).as_secs_f64();
-        // Cap the deficit at what the maximum throttle time refills. Otherwise clients that share a bucket
-        // could be throttled indefinitely after a burst.
-        let least = if per_second > 0.0 { -per_second * self.throttle_max.as_secs_f64() } else { f64::MIN };
-        bucket.tokens = ((bucket.tokens + gained).min(capacity) - amount as f64).max(least);
+        bucket.tokens = (bucket.tokens + gained).min(capacity) - amount as f64;
         // Charges may arrive out of timestamp order. Never move the time back, or an interval would refill
         // twice.
         bucket.at = bucket.at.max(now);
-        bucket.full_at =
-            now + refill_time(capacity - bucket.tokens, per_second, self.window + self.throttle_max);
-        refill_time(-bucket.tokens, per_second, self.throttle_max)
+        let full_within = 2 * self.window + self.old_deficit_max;
+        bucket.full_at = now + refill_time(capacity - bucket.tokens, per_second, full_within);
+        let throttle_max = if per_second > 0.0 { THROTTLE_MAX } else { self.old_deficit_max };
+        refill_time(-bucket.tokens, per_second, throttle_max)
     }
 }
 

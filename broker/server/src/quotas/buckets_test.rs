@@ -1,7 +1,7 @@
 //! Tests for throttle times and long-term rates.
 
 use super::*;
-use crate::quotas::THROTTLE_MAX;
+use crate::quotas::OLD_DEFICIT_MAX;
 use proptest::prelude::*;
 
 fn key(client: &str) -> BucketKey {
@@ -14,7 +14,7 @@ fn at(ms: u64) -> Instant {
 
 #[test]
 fn full_bucket_allows_a_burst_of_one_window() {
-    let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
+    let mut buckets = Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX);
     assert_eq!(buckets.charge(key("a"), 100.0, 1000, at(0)), Duration::ZERO);
     assert_eq!(buckets.charge(key("a"), 100.0, 50, at(0)), Duration::from_millis(500));
     assert_eq!(
@@ -27,25 +27,34 @@ fn full_bucket_allows_a_burst_of_one_window() {
 }
 
 #[test]
-fn zero_quota_gives_maximum_throttle_time() {
-    let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
+fn zero_quota_gives_a_fixed_throttle_time() {
+    let mut buckets = Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX);
     assert_eq!(buckets.charge(key("a"), 0.0, 0, at(0)), Duration::ZERO);
-    assert_eq!(buckets.charge(key("a"), 0.0, 1, at(0)), THROTTLE_MAX);
-    assert_eq!(buckets.charge(key("a"), -0.0, 1, at(0)), THROTTLE_MAX);
+    assert_eq!(buckets.charge(key("a"), 0.0, 1, at(0)), OLD_DEFICIT_MAX);
+    assert_eq!(buckets.charge(key("a"), -0.0, 1, at(0)), OLD_DEFICIT_MAX);
 }
 
 #[test]
-fn deficit_after_burst_clears_within_maximum_throttle_time() {
-    let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
-    for _ in 0..1000 {
-        assert!(buckets.charge(key("a"), 1000.0, 1 << 30, at(0)) <= THROTTLE_MAX);
+fn throttle_time_covers_all_recent_charges_of_a_shared_bucket() {
+    let mut buckets = Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX);
+    for producer in 0..100 {
+        assert_eq!(buckets.charge(key("a"), 1000.0, 10_000, at(0)), Duration::from_secs(10 * producer));
     }
-    assert_eq!(buckets.charge(key("a"), 1000.0, 0, at(60_000)), Duration::ZERO);
+    assert_eq!(buckets.charge(key("a"), 1000.0, 0, at(15_000)), Duration::from_secs(975));
+}
+
+#[test]
+fn deficit_of_an_old_burst_is_limited() {
+    for (later_ms, throttle_s) in [(20_000, 40), (60_000, 0)] {
+        let mut buckets = Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX);
+        assert_eq!(buckets.charge(key("a"), 1000.0, 1 << 30, at(0)), THROTTLE_MAX);
+        assert_eq!(buckets.charge(key("a"), 1000.0, 0, at(later_ms)), Duration::from_secs(throttle_s));
+    }
 }
 
 #[test]
 fn out_of_order_charges_do_not_refill_twice() {
-    let mut buckets = Buckets::new(Duration::from_secs(10), THROTTLE_MAX);
+    let mut buckets = Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX);
     buckets.charge(key("a"), 1000.0, 20_000, at(0));
     for ms in [100, 50, 100, 50] {
         buckets.charge(key("a"), 1000.0, 0, at(ms));
@@ -56,7 +65,7 @@ fn out_of_order_charges_do_not_refill_twice() {
 /// Connections are admitted in this way: each one only while the bucket is not overdrawn.
 #[test]
 fn admission_without_deficit_follows_the_rate() {
-    let (mut buckets, mut admitted) = (Buckets::new(Duration::from_secs(10), THROTTLE_MAX), 0);
+    let (mut buckets, mut admitted) = (Buckets::new(Duration::from_secs(10), OLD_DEFICIT_MAX), 0);
     let throttle_time = loop {
         let throttle_time = buckets.charge(key("a"), 5.0, 0, at(0));
         if !throttle_time.is_zero() {
@@ -71,7 +80,7 @@ fn admission_without_deficit_follows_the_rate() {
 
 #[test]
 fn full_buckets_are_removed() {
-    let mut buckets = Buckets::new(Duration::from_secs(1), THROTTLE_MAX);
+    let mut buckets = Buckets::new(Duration::from_secs(1), OLD_DEFICIT_MAX);
     for n in 0..10 * SWEEP_THRESHOLD {
         buckets.charge(key(&n.to_string()), 1000.0, 100, at(n as u64));
     }
@@ -83,7 +92,7 @@ proptest! {
     #[test]
     fn long_term_throughput_matches_the_quota(sizes in prop::collection::vec(1usize..5000, 200..400)) {
         let (rate, window) = (1000.0, Duration::from_secs(2));
-        let mut buckets = Buckets::new(window, THROTTLE_MAX);
+        let mut buckets = Buckets::new(window, OLD_DEFICIT_MAX);
         let (mut now, mut moved) = (at(0), 0);
         for bytes in &sizes {
             moved += bytes;

@@ -28,8 +28,12 @@ use tokio::sync::{mpsc, oneshot};
 /// Maximum charges queued for the task.
 const WAITING_MAX: usize = 1024;
 
-/// Maximum time for which a connection is muted at once. After a longer time it would count as idle.
-pub const THROTTLE_MAX: Duration = Duration::from_secs(60);
+/// Maximum time for which a connection is muted at once, so that the broker notices when the client has
+/// closed it. By default, Kafka closes a muted connection as idle after the same time.
+pub const MUTE_MAX: Duration = Duration::from_secs(600);
+
+/// For how long charges that are older than two quota windows can throttle a client or a replica.
+const OLD_DEFICIT_MAX: Duration = Duration::from_secs(60);
 
 /// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,8 +112,8 @@ impl Quotas {
 }
 
 async fn run(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
-    let mut clients = Buckets::new(windows.clients, THROTTLE_MAX);
-    let mut replicas = Buckets::new(windows.replicas, THROTTLE_MAX);
+    let mut clients = Buckets::new(windows.clients, OLD_DEFICIT_MAX);
+    let mut replicas = Buckets::new(windows.replicas, OLD_DEFICIT_MAX);
     while let Some(Charge { key, per_second, amount, now, reply }) = inbox.recv().await {
         let buckets = match key.quota_type {
             QuotaType::LeaderReplication | QuotaType::FollowerReplication => &mut replicas,

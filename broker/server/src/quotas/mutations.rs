@@ -10,15 +10,11 @@
 //! new controller starts with full buckets, as in Apache Kafka.
 
 use super::QuotaType;
-use super::buckets::{BucketKey, Buckets};
+use super::buckets::{BucketKey, Buckets, THROTTLE_MAX};
 use crate::support::principal::Principal;
 use controller::{Allowance, ClusterImage, Permits};
 use model::Instant;
 use model::time::Duration;
-
-/// The maximum throttle time. A topic may have up to 10,000 partitions, and a quota may be as low as one per
-/// hour.
-const MUTATION_THROTTLE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The client that creates or deletes topics, or adds partitions.
 #[derive(Clone, Debug)]
@@ -37,7 +33,7 @@ pub struct Mutations(Buckets);
 impl Mutations {
     /// Starts with full buckets. Unused quota accumulates for at most `window`.
     pub fn new(window: Duration) -> Mutations {
-        Mutations(Buckets::new(window, MUTATION_THROTTLE_MAX))
+        Mutations(Buckets::new(window, THROTTLE_MAX))
     }
 
     /// The mutations that a client may make now.
