@@ -9,6 +9,7 @@
 //!   INVALID_REQUEST. A cursor beyond a topic's last partition continues with the next topic.
 //! * Unknown topics are listed with an error and do not count towards the page limit. They are never
 //!   auto-created.
+//! * A broker without the client's listener is not named as a leader, and its replicas are offline.
 //! * Topics that the client may not describe are left out, also from the cursor. Those that it names follow
 //!   the page, with TOPIC_AUTHORIZATION_FAILED.
 
@@ -39,11 +40,15 @@ pub(crate) fn apply(
 ) -> Result<Outcome, RequestError> {
     let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|_| 0))?;
-    Ok(respond_lazily(context, request_ctx, move |context| respond(&context.image(), &access, request)))
+    let listener = request_ctx.listener_name(context).to_owned();
+    Ok(respond_lazily(context, request_ctx, move |context| {
+        respond(&context.image(), &listener, &access, request)
+    }))
 }
 
 fn respond(
     image: &ClusterImage,
+    listener: &str,
     access: &Access,
     request: DescribeTopicPartitionsRequest,
 ) -> DescribeTopicPartitionsResponse {
@@ -64,7 +69,7 @@ fn respond(
         }
     };
     let remaining = usize::try_from(response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
-    let mut page = Page { image, begin, remaining, topics: Vec::new() };
+    let mut page = Page { image, listener, begin, remaining, topics: Vec::new() };
     let from = page.begin.0.clone();
     let is_allowed = |name: &&String| access.authorize(AclOperation::Describe, ResourceType::Topic, name);
     let (allowed, denied): (Vec<_>, Vec<_>) = names.range(from.clone()..).partition(is_allowed);
@@ -110,6 +115,8 @@ fn begin(
 /// A page that is being filled.
 struct Page<'a> {
     image: &'a ClusterImage,
+    /// The listener on which the client has connected.
+    listener: &'a str,
     begin: (String, PartitionIndex),
     /// The number of partitions that still fit.
     remaining: usize,
@@ -146,11 +153,11 @@ impl<'a> Page<'a> {
     fn add_topic(&mut self, topic: &Topic) -> Option<PartitionIndex> {
         let from = if *topic.name == self.begin.0 { self.begin.1 } else { PartitionIndex(0) };
         let mut rest = topic.partitions.range(from..);
-        let image = self.image;
+        let Page { image, listener, .. } = *self;
         let partitions: Vec<_> = rest
             .by_ref()
             .take(self.remaining)
-            .map(|(index, partition)| describe(image, *index, partition))
+            .map(|(index, partition)| describe(image, listener, *index, partition))
             .collect();
         self.remaining -= partitions.len();
         self.topics.push(DescribeTopicPartitionsResponseTopic {
@@ -166,18 +173,20 @@ impl<'a> Page<'a> {
 
 fn describe(
     image: &ClusterImage,
+    listener: &str,
     index: PartitionIndex,
     partition: &Partition,
 ) -> DescribeTopicPartitionsResponsePartition {
+    let leader = partition.leader.filter(|leader| metadata_view::is_reachable(image, *leader, listener));
     DescribeTopicPartitionsResponsePartition {
         partition_index: index.0,
-        leader_id: metadata_view::leader(image, partition).unwrap_or(BrokerId::NONE).0,
+        leader_id: leader.unwrap_or(BrokerId::NONE).0,
         leader_epoch: partition.leader_epoch.0,
         replica_nodes: metadata_view::ids(&partition.replicas),
         isr_nodes: metadata_view::ids(&partition.isr),
         eligible_leader_replicas: Some(metadata_view::ids(&partition.elr)),
         last_known_elr: Some(metadata_view::ids(&partition.last_known_elr)),
-        offline_replicas: metadata_view::offline_replicas(image, partition),
+        offline_replicas: metadata_view::offline_replicas(image, partition, listener),
         ..DescribeTopicPartitionsResponsePartition::default()
     }
 }

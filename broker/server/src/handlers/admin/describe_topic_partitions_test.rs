@@ -9,7 +9,7 @@ fn request_page(topics: &[&str], limit: i32, cursor: Option<(&str, i32)>) -> Des
     let cursor = cursor
         .map(|(topic, partition_index)| RequestedCursor { topic_name: topic.to_owned(), partition_index });
     let request = DescribeTopicPartitionsRequest { topics, response_partition_limit: limit, cursor };
-    respond(&image(), &Access::UNRESTRICTED, request)
+    respond(&image(), "PLAINTEXT", &Access::UNRESTRICTED, request)
 }
 
 /// Topics with their errors and partitions, and where the next page begins.
@@ -77,7 +77,7 @@ fn page_size_is_capped_at_broker_limit() {
         response_partition_limit: i32::MAX,
         cursor: None,
     };
-    let response = respond(&image, &Access::UNRESTRICTED, request);
+    let response = respond(&image, "PLAINTEXT", &Access::UNRESTRICTED, request);
     let next = response.next_cursor.expect("there is more");
     assert_eq!((response.topics[0].partitions.len(), next.partition_index), (2000, 2000));
 }
@@ -131,4 +131,14 @@ fn unknown_topics_do_not_count_towards_page_limit() {
     let rest = summary(request_page(&["no/name", "c"], 3, None)).0;
     assert_eq!((&*rest[1].0, rest[1].1), ("no/name", 17));
     assert!(request_page(&["__consumer_offsets"], 1, None).topics[0].is_internal);
+}
+
+#[test]
+fn leader_without_the_clients_listener_is_not_named() {
+    let response = respond(&image(), "OTHER", &Access::UNRESTRICTED, Default::default());
+    let partition = &response.topics[0].partitions[0];
+    assert_eq!(
+        (partition.error_code, partition.leader_id, &*partition.offline_replicas),
+        (0, -1, &[1, 3][..])
+    );
 }

@@ -17,6 +17,8 @@
 //!   suspected to have failed, the response waits briefly for the controller to fence it. A response about
 //!   topics that this broker follows is delayed until ten milliseconds after the request, so that the broker
 //!   can notice such a failure.
+//! * A broker without the client's listener is omitted, and its replicas are offline. A partition that it
+//!   leads has no leader and LISTENER_NOT_FOUND, or LEADER_NOT_AVAILABLE before version 6.
 //! * The broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
 //!   fenced, it reports another listed broker.
 //! * A name that the client may not describe gets TOPIC_AUTHORIZATION_FAILED whether or not it exists, and so
@@ -56,6 +58,9 @@ const AUTO_CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Interval between checks of whether a suspected leader has been fenced.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// The first version whose clients know LISTENER_NOT_FOUND.
+const LISTENER_NOT_FOUND_FROM: i16 = 6;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
@@ -225,6 +230,13 @@ struct Include {
     cluster: bool,
 }
 
+/// How the client has connected, which decides how a partition is described.
+#[derive(Clone, Copy)]
+struct Client<'a> {
+    listener: &'a str,
+    version: i16,
+}
+
 /// A requested topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum RequestedTopic {
@@ -287,19 +299,20 @@ fn respond(
     include: Include,
 ) -> MetadataResponse {
     let image = context.image();
+    let client = Client { listener: request_ctx.listener_name(context), version: request_ctx.version };
     let is_visible = |topic: &Topic| access.allows(AclOperation::Describe, ResourceType::Topic, &topic.name);
     let mut topics: Vec<_> = match requested {
         None => image
             .topics()
             .filter(|topic| is_visible(topic))
-            .map(|topic| describe(&image, topic, include))
+            .map(|topic| describe(&image, topic, client, include))
             .collect(),
         Some(requested) => {
             let topic = |requested: &RequestedTopic| match find(&image, requested) {
                 _ if created.contains(requested) => unknown(requested, include),
                 // An ID may have been unknown when the request was authorized.
                 Some(topic) if !is_visible(topic) => denied(requested.clone()),
-                _ => look_up(&image, requested, include),
+                _ => look_up(&image, requested, client, include),
             };
             requested.iter().map(topic).collect()
         }
@@ -311,8 +324,7 @@ fn respond(
     let lost = context.suspect_leaders.still_listed(context.now());
     let was_just_lost = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
     let online = image.brokers().filter(|broker| !broker.fenced || was_just_lost(broker));
-    let brokers: Vec<_> =
-        online.filter_map(|broker| node(request_ctx.listener_name(context), broker)).collect();
+    let brokers: Vec<_> = online.filter_map(|broker| node(client.listener, broker)).collect();
     MetadataResponse {
         controller_id: metadata_view::controller(
             context.settings.node_id,
@@ -337,9 +349,14 @@ fn find<'a>(image: &'a ClusterImage, requested: &RequestedTopic) -> Option<&'a A
     }
 }
 
-fn look_up(image: &ClusterImage, requested: &RequestedTopic, include: Include) -> MetadataResponseTopic {
+fn look_up(
+    image: &ClusterImage,
+    requested: &RequestedTopic,
+    client: Client,
+    include: Include,
+) -> MetadataResponseTopic {
     find(image, requested)
-        .map_or_else(|| unknown(requested, include), |topic| describe(image, topic, include))
+        .map_or_else(|| unknown(requested, include), |topic| describe(image, topic, client, include))
 }
 
 fn unknown(requested: &RequestedTopic, include: Include) -> MetadataResponseTopic {
@@ -367,7 +384,7 @@ fn unknown(requested: &RequestedTopic, include: Include) -> MetadataResponseTopi
     }
 }
 
-fn describe(image: &ClusterImage, topic: &Topic, include: Include) -> MetadataResponseTopic {
+fn describe(image: &ClusterImage, topic: &Topic, client: Client, include: Include) -> MetadataResponseTopic {
     let operations = if include.topic { TOPIC_OPERATIONS } else { i32::MIN };
     MetadataResponseTopic {
         name: Some(topic.name.to_string()),
@@ -378,7 +395,7 @@ fn describe(image: &ClusterImage, topic: &Topic, include: Include) -> MetadataRe
             .iter()
             .map(|(index, partition)| MetadataResponsePartition {
                 partition_index: index.0,
-                ..describe_partition(image, partition)
+                ..describe_partition(image, partition, client)
             })
             .collect(),
         topic_authorized_operations: operations,
@@ -386,15 +403,25 @@ fn describe(image: &ClusterImage, topic: &Topic, include: Include) -> MetadataRe
     }
 }
 
-fn describe_partition(image: &ClusterImage, partition: &Partition) -> MetadataResponsePartition {
-    let leader = metadata_view::leader(image, partition);
+fn describe_partition(
+    image: &ClusterImage,
+    partition: &Partition,
+    client: Client,
+) -> MetadataResponsePartition {
+    let (leader, code) = match metadata_view::leader(image, partition) {
+        Some(leader) if metadata_view::is_reachable(image, leader, client.listener) => {
+            (leader, ErrorCode::None)
+        }
+        Some(_) if client.version >= LISTENER_NOT_FOUND_FROM => (BrokerId::NONE, ErrorCode::ListenerNotFound),
+        _ => (BrokerId::NONE, ErrorCode::LeaderNotAvailable),
+    };
     MetadataResponsePartition {
-        error_code: if leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable } as i16,
-        leader_id: leader.unwrap_or(BrokerId::NONE).0,
+        error_code: code as i16,
+        leader_id: leader.0,
         leader_epoch: partition.leader_epoch.0,
         replica_nodes: metadata_view::ids(&partition.replicas),
         isr_nodes: metadata_view::ids(&partition.isr),
-        offline_replicas: metadata_view::offline_replicas(image, partition),
+        offline_replicas: metadata_view::offline_replicas(image, partition, client.listener),
         ..MetadataResponsePartition::default()
     }
 }

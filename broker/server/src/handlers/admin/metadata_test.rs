@@ -1,8 +1,11 @@
 //! Tests for resolving the topics of a Metadata request.
 
 use super::*;
+use crate::support::test_image;
 use controller::ClusterImage;
 use model::ClusterId;
+
+const CLIENT: Client = Client { listener: "PLAINTEXT", version: 12 };
 
 fn named(name: &str) -> MetadataRequestTopic {
     MetadataRequestTopic { name: Some(name.to_owned()), topic_id: Uuid::ZERO }
@@ -49,12 +52,31 @@ fn only_valid_non_internal_names_are_auto_created() {
     assert_eq!(missing(&image, &requested), ["a", "__own"]);
     let include = Include { topic: false, cluster: false };
     let describe_unknown = |requested| {
-        let topic = look_up(&image, requested, include);
+        let topic = look_up(&image, requested, CLIENT, include);
         (topic.error_code, topic.is_internal)
     };
     assert_eq!(describe_unknown(&requested[0]), (ErrorCode::UnknownTopicOrPartition as i16, false));
     assert_eq!(describe_unknown(&requested[1]), (ErrorCode::InvalidTopicException as i16, false));
     assert_eq!(describe_unknown(&requested[2]), (ErrorCode::UnknownTopicOrPartition as i16, true));
-    let id = look_up(&image, &RequestedTopic::WithId(TopicId(Uuid([1; 16]))), include);
+    let id = look_up(&image, &RequestedTopic::WithId(TopicId(Uuid([1; 16]))), CLIENT, include);
     assert_eq!((id.error_code, id.name), (ErrorCode::UnknownTopicId as i16, None));
+}
+
+#[test]
+fn leader_without_the_clients_listener_is_not_named() {
+    let (image, include) = (test_image::image(), Include { topic: false, cluster: false });
+    for (listener, version, index, code, leader, offline) in [
+        ("PLAINTEXT", 12, 0, ErrorCode::None, 1, &[3][..]),
+        ("OTHER", 6, 0, ErrorCode::ListenerNotFound, -1, &[1, 3]),
+        ("OTHER", 5, 0, ErrorCode::LeaderNotAvailable, -1, &[1, 3]),
+        // This partition has no leader on any listener.
+        ("OTHER", 12, 1, ErrorCode::LeaderNotAvailable, -1, &[3]),
+    ] {
+        let found = &look_up(&image, &name("b"), Client { listener, version }, include).partitions[index];
+        assert_eq!(
+            (found.error_code, found.leader_id, &*found.offline_replicas),
+            (code as i16, leader, offline),
+            "partition {index} on {listener}, version {version}"
+        );
+    }
 }

@@ -33,12 +33,20 @@ pub fn leader(image: &ClusterImage, partition: &Partition) -> Option<BrokerId> {
     partition.leader.filter(|id| is_online(image, *id))
 }
 
-/// The replicas whose broker is offline or no longer has the replica's log directory.
-pub fn offline_replicas(image: &ClusterImage, partition: &Partition) -> Vec<i32> {
+/// Whether a broker is online and has `listener`. Clients of that listener get the addresses of only these.
+pub fn is_reachable(image: &ClusterImage, id: BrokerId, listener: &str) -> bool {
+    image.broker(id).is_some_and(|broker| !broker.fenced && broker.endpoint(listener).is_some())
+}
+
+/// The replicas whose broker is offline, lacks `listener` or no longer has the replica's log directory.
+pub fn offline_replicas(image: &ClusterImage, partition: &Partition, listener: &str) -> Vec<i32> {
     let has_directory =
         |id: BrokerId| image.broker(id).is_some_and(|it| it.has_online(partition.directory(id)));
     let replicas = partition.replicas.iter();
-    replicas.filter(|id| !is_online(image, **id) || !has_directory(**id)).map(|id| id.0).collect()
+    replicas
+        .filter(|id| !is_reachable(image, **id, listener) || !has_directory(**id))
+        .map(|id| id.0)
+        .collect()
 }
 
 /// The controller ID that a broker reports to clients. That is its own ID, since every broker forwards

@@ -22,7 +22,8 @@ fn fenced_and_unknown_brokers_are_offline() {
     let (led, leaderless) =
         (b.partition(PartitionIndex(0)).unwrap(), b.partition(PartitionIndex(1)).unwrap());
     assert_eq!((leader(&image, led), leader(&image, leaderless)), (Some(BrokerId(1)), None));
-    assert_eq!(offline_replicas(&image, led), [3]);
+    assert_eq!(offline_replicas(&image, led, "PLAINTEXT"), [3]);
+    assert_eq!(offline_replicas(&image, led, "OTHER"), [1, 3]);
     assert_eq!(ids(&leaderless.replicas), [3, 2]);
 }
 
