@@ -50,6 +50,11 @@ pub(super) fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture
 }
 
 impl Fixture {
+    /// The same cluster, with another machine as the node.
+    pub(super) fn with_node(&self, name: &str) -> Fixture {
+        Fixture { world: self.world.clone(), node: self.world.node(name), client: self.client.clone() }
+    }
+
     /// Starts the node. The result is the error of the start, or a sender whose drop stops the node cleanly.
     pub(super) fn start(
         &self,

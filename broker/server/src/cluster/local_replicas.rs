@@ -115,7 +115,7 @@ impl<R: Runtime> LocalReplicas<R> {
     /// Ends the start before any replica is opened if the cluster has tiered topics. The startup checks miss
     /// those that the local metadata log did not have yet.
     fn reject_tiered_topics(&self, image: &ClusterImage) -> Result<(), ShardStopped> {
-        let Some(error) = tiered_topics::start_error(image) else { return Ok(()) };
+        let Some(error) = tiered_topics::start_error(&tiered_topics::find(image)) else { return Ok(()) };
         error!("cannot start: {error}");
         if self.dir_failure.fail(OfflineReason::MetadataFailed) {
             self.rt.observe(Event::Fenced(OfflineReason::MetadataFailed));

@@ -5,10 +5,12 @@
 //! corrupt files are left to recovery.
 //!
 //! The local log may be older than the cluster's. So the other controllers, where one responds, decide which
-//! features are finalized: an administrator may have downgraded them while this node was down.
+//! features are finalized and which configs are set: an administrator may have changed them while this node
+//! was down.
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
+use super::unsupported_configs::{DEAD_LETTER_TOPIC, UnsupportedConfigs};
 use crate::storage::bootstrap::{self, Bootstrap};
 use crate::storage::tiered_topics;
 use crate::support::node_client::NodeClient;
@@ -17,7 +19,7 @@ use bytes::Bytes;
 use controller::{ClusterImage, METADATA_TOPIC, NodeEndpoint, ReplayError, features};
 use log::PartitionName;
 use log::snapshot::{SnapshotError, Snapshots};
-use model::config::BrokerSettings;
+use model::config::{BrokerSettings, Endpoint};
 use model::security::{ScramCredential, ScramMechanism};
 use model::time::Duration;
 use model::{ClusterId, Offset, PartitionIndex};
@@ -29,11 +31,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use tracing::warn;
 
-/// How long one controller may take to report the finalized features.
+/// How long one controller may take to connect, and to respond.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The group config of Kafka 4.4 that names a dead-letter topic. Ignoring it would lose rejected records.
-const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The `ConfigResource.Type` of a group.
 const GROUP_RESOURCE: i8 = 32;
 
@@ -74,6 +74,16 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
         _ => {}
     }
     let mut errors = findings.errors();
+    let mut configs = findings.unsupported_configs();
+    for other in settings.other_controllers() {
+        if !configs.is_empty()
+            && let Some(mut link) = connect(rt, settings, security, other).await
+        {
+            let deadline = link.deadline(CONTROLLER_TIMEOUT);
+            configs.refresh(&mut link, deadline).await;
+        }
+    }
+    errors.extend(configs.errors());
     // Only a broker's registration depends on these features.
     if settings.roles.broker {
         let mut unsupported = unsupported_features(findings.image.visible().finalized_features());
@@ -247,14 +257,14 @@ impl Findings {
         });
         let unknown =
             self.unknown.iter().map(|error| format!("a metadata record is not understood: {error}"));
-        let dead_letters = self.dead_letter_groups.iter().map(|group| {
-            format!(
-                "share group {group:?} has a dead-letter topic, which is not supported: delete its config \
-                 {DEAD_LETTER_TOPIC} with Apache Kafka"
-            )
-        });
-        let tiered = tiered_topics::start_error(self.image.visible());
-        formats.chain(unsupported).chain(dead_letters).chain(tiered).chain(unknown).collect()
+        formats.chain(unsupported).chain(unknown).collect()
+    }
+
+    fn unsupported_configs(&self) -> UnsupportedConfigs {
+        UnsupportedConfigs {
+            tiered_topics: tiered_topics::find(self.image.visible()),
+            dead_letter_groups: self.dead_letter_groups.iter().cloned().collect(),
+        }
     }
 }
 
@@ -278,20 +288,7 @@ async fn unsupported_by_controllers<R: Runtime>(
 ) -> Option<Vec<(String, i16)>> {
     let mut reported = None;
     for other in settings.other_controllers() {
-        let (host, port) = (other.host.clone(), other.port);
-        let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
-        let mut link = NodeClient::for_controller(
-            rt.clone(),
-            security,
-            to,
-            format!("broker-{}-features", settings.node_id),
-        );
-        // A controller that has not loaded its metadata yet reports no features at all.
-        if link.ready(link.deadline(CONTROLLER_TIMEOUT)).await.is_err()
-            || link.finalized_features().next().is_none()
-        {
-            continue;
-        }
+        let Some(link) = connect(rt, settings, security, other).await else { continue };
         let unsupported = unsupported_features(link.finalized_features());
         if unsupported.is_empty() {
             return Some(unsupported);
@@ -299,6 +296,23 @@ async fn unsupported_by_controllers<R: Runtime>(
         reported = Some(unsupported);
     }
     reported
+}
+
+/// A connection to another controller, if that is running and has loaded its metadata.
+async fn connect<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    security: &NodeSecurity,
+    other: &Endpoint,
+) -> Option<NodeClient<R>> {
+    let (host, port) = (other.host.clone(), other.port);
+    let to = NodeEndpoint { name: String::new(), host, port, security_protocol: 0 };
+    let client_id = format!("broker-{}-features", settings.node_id);
+    let mut link = NodeClient::for_controller(rt.clone(), security, to, client_id);
+    link.ready(link.deadline(CONTROLLER_TIMEOUT)).await.ok()?;
+    // A controller that has not loaded its metadata yet reports no features at all.
+    let has_metadata = link.finalized_features().next().is_some();
+    has_metadata.then_some(link)
 }
 
 fn feature_error(unsupported: &[(String, i16)]) -> Option<String> {

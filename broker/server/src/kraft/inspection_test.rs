@@ -17,6 +17,10 @@ fn findings(records: &[MetadataRecord]) -> Findings {
     findings
 }
 
+fn config_errors(records: &[MetadataRecord]) -> Vec<String> {
+    findings(records).unsupported_configs().errors().collect()
+}
+
 #[test]
 fn every_kind_of_unsupported_record_is_named() {
     let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord::default());
@@ -39,12 +43,12 @@ fn dead_letter_topic_prevents_a_start_until_its_config_is_deleted() {
             value: topic.map(str::to_owned),
         })
     };
-    let refusals = findings(&[config(Some("dlq"))]).errors();
+    let refusals = config_errors(&[config(Some("dlq"))]);
     assert!(
         matches!(&refusals[..], [only] if only.contains("\"jobs\" has a dead-letter topic")),
         "{refusals:?}"
     );
-    assert_eq!(findings(&[config(Some("dlq")), config(None)]).errors(), [""; 0]);
+    assert_eq!(config_errors(&[config(Some("dlq")), config(None)]), [""; 0]);
 }
 
 #[test]
@@ -61,7 +65,7 @@ fn tiered_topic_prevents_a_start_until_it_is_deleted_or_no_longer_tiered() {
         })
     };
     let errors =
-        |later: &[MetadataRecord]| findings(&[&[topic.clone(), tiered(" TRUE")], later].concat()).errors();
+        |later: &[MetadataRecord]| config_errors(&[&[topic.clone(), tiered(" TRUE")], later].concat());
     assert!(matches!(&errors(&[])[..], [only] if only.contains("(archive)")), "{:?}", errors(&[]));
     assert_eq!(errors(&[tiered("false")]), [""; 0]);
     assert_eq!(

@@ -39,6 +39,7 @@ mod snapshot;
 mod startup;
 mod timestamps;
 mod unclean_recovery;
+mod unsupported_configs;
 mod voter_changes;
 pub mod wire;
 

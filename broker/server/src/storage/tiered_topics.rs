@@ -8,13 +8,24 @@ use controller::{ClusterImage, ConfigResource};
 /// The most topics that the error names.
 const NAMED_MAX: usize = 20;
 
-/// The reason not to start, with the remedy, if the image has tiered topics.
-pub fn start_error(image: &ClusterImage) -> Option<String> {
+/// The topic config that enables tiered storage.
+pub const CONFIG: &str = "remote.storage.enable";
+
+/// Whether this value of [`CONFIG`] enables tiered storage.
+pub fn is_enabled(value: &str) -> bool {
+    value.trim().eq_ignore_ascii_case("true")
+}
+
+/// The names of the image's tiered topics.
+pub fn find(image: &ClusterImage) -> Vec<String> {
     let is_tiered = |topic: &&str| {
-        let value = image.overrides(&ConfigResource::topic(topic)).get("remote.storage.enable");
-        value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+        image.overrides(&ConfigResource::topic(topic)).get(CONFIG).is_some_and(|value| is_enabled(value))
     };
-    let tiered: Vec<&str> = image.topics().map(|topic| &*topic.name).filter(is_tiered).collect();
+    image.topics().map(|topic| &*topic.name).filter(is_tiered).map(str::to_owned).collect()
+}
+
+/// The reason not to start, with the remedy, if there are tiered topics.
+pub fn start_error(tiered: &[String]) -> Option<String> {
     (!tiered.is_empty()).then(|| {
         format!(
             "{} topic(s) use tiered storage, which is not supported ({}): run Apache Kafka on this node, \
