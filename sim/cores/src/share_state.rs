@@ -94,6 +94,10 @@ fn respond(model: &mut Option<Expected>, request: &StateOperation) -> Result<Sto
             {
                 return Err(StateError::FencedStateEpoch);
             }
+            if *leader_epoch > summary.leader_epoch {
+                (summary.leader_epoch, summary.start_offset) = (*leader_epoch, -1);
+                *offsets = [None; OFFSETS];
+            }
             if !(0..summary.start_offset).contains(&changes.start_offset) {
                 summary.complete_count = changes.complete_count;
             }

@@ -9,12 +9,12 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 
-const SETTINGS: &[(&str, &str)] = &[
+pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("offsets.topic.replication.factor", "1"),
     ("offsets.topic.num.partitions", "1"),
     ("share.coordinator.state.topic.num.partitions", "1"),
 ];
-const GROUP: &str = "workers";
+pub(super) const GROUP: &str = "workers";
 const MEMBER: &str = "c2ltdWxhdGVkbWVtYmVyMQ";
 /// The index of the added partition.
 const ADDED: i32 = 3;
@@ -30,7 +30,7 @@ fn heartbeat() -> ShareGroupHeartbeatRequest {
 }
 
 /// Joins the group, and waits for an assignment with this partition. Returns the topic ID.
-async fn wait_assigned(fixture: &Fixture, partition: i32) -> Uuid {
+pub(super) async fn wait_assigned(fixture: &Fixture, partition: i32) -> Uuid {
     for _ in 0..30 {
         fixture.call(9092, 3, &FindCoordinatorRequest { key: GROUP.into(), ..Default::default() }).await;
         let assignment = fixture.call(9092, 1, &heartbeat()).await.assignment.unwrap_or_default();
@@ -44,7 +44,7 @@ async fn wait_assigned(fixture: &Fixture, partition: i32) -> Uuid {
 }
 
 /// Fetches in a new session, and returns the acquired offsets.
-async fn fetch(fixture: &Fixture, topic_id: Uuid, partition_index: i32) -> Vec<i64> {
+pub(super) async fn fetch(fixture: &Fixture, topic_id: Uuid, partition_index: i32) -> Vec<i64> {
     let partitions = vec![FetchPartition { partition_index, ..Default::default() }];
     let request = ShareFetchRequest {
         group_id: Some(GROUP.into()),
@@ -99,7 +99,7 @@ fn added_partition_starts_at_zero_whenever_the_coordinators_fail() {
             // The power losses are spread over the time that the initialization takes.
             tokio::select! { biased;
                 () = fixture.world.sleep(Duration::from_millis(seed)) => {}
-                _ = fixture.call(9092, 1, &request) => {}
+                _ = async { (fixture.call(9092, 1, &request).await, std::future::pending::<()>().await) } => {}
             }
             fixture.node.power_loss();
             let _running = fixture.start(SETTINGS).await.unwrap().unwrap();

@@ -1,8 +1,9 @@
 //! The `simple` assignor of share groups.
 //!
 //! Each topic is assigned separately. If it has at least as many partitions as subscribers, each partition
-//! gets one member. Otherwise each member gets one partition. Either way the counts differ by at most one,
-//! and earlier pairs are kept where that allows.
+//! gets one member. Otherwise each partition gets the same number of members, so that all are consumed
+//! equally fast, and each member gets one or two partitions. The members' counts differ by at most one, and
+//! earlier pairs are kept where that allows.
 
 use std::collections::BTreeSet;
 
@@ -29,9 +30,35 @@ pub(super) fn assign(
             assigned[member].insert(*partition);
         }
     } else {
-        for (assigned, at) in assigned.iter_mut().zip(spread(previous.len(), partitions.len(), kept, 0)) {
-            assigned.insert(partitions[at]);
+        for (assigned, positions) in assigned.iter_mut().zip(share(previous.len(), partitions.len(), kept)) {
+            assigned.extend(positions.into_iter().map(|at| partitions[at]));
         }
+    }
+    assigned
+}
+
+/// Returns the partitions of each member, if there are more members than partitions. It prefers the pairs of
+/// a member and a partition in `kept`.
+fn share(members: usize, partitions: usize, kept: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<usize>> {
+    let sharing = members.div_ceil(partitions);
+    // The members that each partition lacks, and the number of members that must still get a second one.
+    let (mut lacking, mut seconds_left) = (vec![sharing; partitions], sharing * partitions - members);
+    let mut assigned = vec![Vec::new(); members];
+    for (member, at) in kept {
+        let count = assigned[member].len();
+        if lacking[at] > 0 && (count == 0 || (count == 1 && seconds_left > 0)) {
+            (lacking[at], seconds_left) = (lacking[at] - 1, seconds_left - count);
+            assigned[member].push(at);
+        }
+    }
+    let mut open = lacking.into_iter().enumerate().flat_map(|(at, count)| std::iter::repeat_n(at, count));
+    for own in assigned.iter_mut().filter(|own| own.is_empty()) {
+        own.extend(open.next());
+    }
+    for at in open {
+        // Fewer than `sharing` members have this partition, and fewer than `partitions - 1` have two.
+        let own = assigned.iter_mut().find(|own| own.len() == 1 && own[0] != at);
+        own.expect("a member with one other partition is left").push(at);
     }
     assigned
 }

@@ -115,17 +115,18 @@ proptest! {
     #[test]
     fn the_assignor_is_balanced_and_keeps_its_result(
         count in 1..12i32,
-        previous in vec(btree_set(0..14i32, 0..5), 1..12),
+        previous in vec(btree_set(0..14i32, 0..5), 1..30),
         rotation in 0..20usize,
     ) {
         let partitions: Vec<i32> = (0..count).collect();
         let assign = |from: &[BTreeSet<i32>]| assignor::assign(&partitions, &Vec::from_iter(from.iter().map(Some)), rotation);
         let assigned = assign(&previous);
         let of_members: BTreeSet<usize> = assigned.iter().map(BTreeSet::len).collect();
-        let of_partitions = partitions.iter().map(|at| assigned.iter().filter(|it| it.contains(at)).count()).collect();
-        for counts in [of_members, of_partitions] {
-            let (min, max) = (*counts.first().unwrap(), *counts.last().unwrap());
-            prop_assert!(min >= 1 && max - min <= 1, "{assigned:?}");
+        let (min, max) = (*of_members.first().unwrap(), *of_members.last().unwrap());
+        prop_assert!(min >= 1 && max - min <= 1, "{assigned:?}");
+        for at in &partitions {
+            let members = assigned.iter().filter(|it| it.contains(at)).count();
+            prop_assert_eq!(members, previous.len().div_ceil(partitions.len()), "{:?}", assigned);
         }
         prop_assert_eq!(assign(&assigned), assigned);
     }

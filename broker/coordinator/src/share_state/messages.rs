@@ -46,7 +46,7 @@ pub enum StateOperation {
         /// The epoch of the leader that reads.
         leader_epoch: i32,
     },
-    /// WriteShareGroupState.
+    /// WriteShareGroupState. It replaces the state if no leader has read it in this leader epoch yet.
     Write {
         /// The state epoch that the leader has read.
         state_epoch: i32,

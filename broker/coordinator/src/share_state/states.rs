@@ -182,6 +182,18 @@ impl ShareStates {
                 if leader_epoch != -1 && entry.state.leader_epoch == -1 {
                     return Err(StateError::FencedStateEpoch);
                 }
+                // A leader writes before its read only if the log was truncated below the state. The write
+                // raises the leader epoch, so a late copy of it is merged like any other.
+                if leader_epoch > entry.state.leader_epoch {
+                    let StateChanges { start_offset, complete_count, ref batches } = *changes;
+                    let batches = combine(batches.iter().copied(), start_offset);
+                    if batches.len() > BATCHES_MAX {
+                        return Err(StateError::TooManyBatches);
+                    }
+                    let state =
+                        StoredState { leader_epoch, start_offset, complete_count, batches, ..entry.state };
+                    return Ok(Some(snapshot(key, &state, entry.snapshot_epoch.wrapping_add(1), wall, wall)));
+                }
                 // A new batch can split an old one.
                 if entry.state.batches.len() + 2 * changes.batches.len() > BATCHES_MAX
                     && merged(&entry.state, changes).len() > BATCHES_MAX

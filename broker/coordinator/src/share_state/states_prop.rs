@@ -120,3 +120,19 @@ fn a_key_with_a_colon_in_its_group_is_parsed() {
     assert_eq!(SharePartitionKey::parse(&key().to_string()), Some(key()));
     assert_eq!(SharePartitionKey::parse("group:0"), None);
 }
+
+#[test]
+fn write_before_the_read_of_a_new_leader_replaces_the_state_once() {
+    let mut states = in_use();
+    let accepted = StateBatch { first: 30, last: 31, state: DeliveryState::Acknowledged, deliveries: 1 };
+    let mut apply = |operation| {
+        states.handle(&key(), operation, WALL).0?;
+        let state = states.durable_state()[&key()].clone();
+        Ok((state.start_offset, state.batches.len()))
+    };
+    assert_eq!(apply(write(1, 1, 20, vec![accepted])), Ok((20, 1)));
+    assert_eq!(apply(write(1, 2, 5, Vec::new())), Ok((5, 0)));
+    assert_eq!(apply(write(1, 1, 25, Vec::new())), Err(StateError::FencedLeaderEpoch));
+    assert_eq!(apply(write(1, 2, 9, Vec::new())), Ok((9, 0)));
+    assert_eq!(apply(write(1, 2, 5, Vec::new())), Ok((9, 0)), "a late copy changes nothing");
+}

@@ -19,6 +19,7 @@ mod service;
 mod sessions;
 mod state_client;
 mod state_rpc;
+mod truncation;
 
 pub use partition::{Acquire, Delivery, Pending, ShareError};
 pub use service::{ShareService, Shares};

@@ -1,9 +1,9 @@
 //! The task of one share-partition. It reads the stored state when a member first fetches, and again after
 //! the leader epoch or the state epoch has changed.
 
-use super::ShareService;
 use super::leadership::{Leadership, Waiters};
 use super::partition::{PartitionMessage, ShareError};
+use super::{ShareService, truncation};
 use crate::shard::fetch::offset_messages::Target;
 use ::coordinator::share_state::{SharePartitionKey, StateChanges, StateOperation};
 use model::config::ShareOffsetReset;
@@ -91,6 +91,7 @@ async fn load(
     key: SharePartitionKey,
     epoch: LeaderEpoch,
 ) -> Result<Leadership, ErrorCode> {
+    truncation::fit_state_to_log(&service, &key, epoch).await?;
     let started = service.tasks.now();
     let mut stored = service.call(&key, StateOperation::Read { leader_epoch: epoch.0 }).await?;
     if stored.start_offset < 0 {

@@ -140,6 +140,11 @@ impl ShareService {
         ShareGroupConfig::resolve(&image.layers_of(&ConfigResource::group(group), *node_id, given))
     }
 
+    /// Runs a task in the background.
+    pub fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.spawn(name, Box::pin(task));
+    }
+
     /// The leader epoch of a partition, if this broker leads it.
     pub(super) fn led_epoch(
         &self,

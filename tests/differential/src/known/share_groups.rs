@@ -16,12 +16,6 @@ pub const KNOWN: &[Known] = &[
         let was_read = d.steps.iter().any(|step| step.api == "ReadShareGroupState" && step.user.is_none());
         d.api("WriteShareGroupState") && d.errors("NONE", "FENCED_STATE_EPOCH") && !was_read
     }),
-    state("first-share-assignment", |d| {
-        d.api("ShareGroupHeartbeat")
-            && d.step().body["MemberEpoch"].as_i64().unwrap_or(0) == 0
-            && d.field() == "TopicPartitions"
-            && d.kafka.is_null()
-    }),
     response("denied-topic-id", |d| {
         let is_denied = |response: &Value| {
             find_all(response, "ErrorCode").iter().any(|code| *code == "TOPIC_AUTHORIZATION_FAILED")

@@ -1,8 +1,7 @@
 //! ShareGroupHeartbeat (key 76): a member joins or leaves a share group, and gets its assignment.
 //!
 //! * Version 1. The client needs Read on the group and Describe on each subscribed topic.
-//! * If subscribed partitions have no state yet, the response waits for their initialization and assigns
-//!   them. Apache Kafka assigns them with a later heartbeat.
+//! * If subscribed partitions have no state yet, a task initializes it, and a later heartbeat assigns them.
 //! * `share.auto.offset.reset` applies only to a topic for which the group has no state. Further partitions
 //!   start at offset 0, so the group gets the records from before their assignment (KAFKA-20742).
 
@@ -59,21 +58,18 @@ async fn heartbeat_and_initialize(
     group: &str,
     request: ShareHeartbeat,
 ) -> Result<ShareMembership, Failure> {
-    let mut membership = heartbeat(context, group, request.clone()).await?;
-    let Some(work) = membership.work.take() else { return Ok(membership) };
-    if !initialize(context, group, work).await? {
-        // The next heartbeat tries again.
-        return Ok(membership);
+    let mut membership = heartbeat(context, group, request).await?;
+    if let Some(work) = membership.work.take() {
+        let service = context.shares.service(&context.settings).await;
+        let (context, group) = (context.clone(), group.to_owned());
+        // The group has one attempt for a topic at a time. After a failure, a later heartbeat tries again.
+        service.spawn("share-initialize", async move { drop(initialize(&context, &group, work).await) });
     }
-    let mut next = heartbeat(context, group, request).await?;
-    if let Some(work) = next.work.take() {
-        initialize(context, group, work).await?;
-    }
-    Ok(ShareMembership { assignment: next.assignment.or(membership.assignment), ..next })
+    Ok(membership)
 }
 
-/// Initializes the state of the partitions in `work`. Returns whether that succeeded for all of them.
-async fn initialize(context: &Arc<Context>, group: &str, work: StateWork) -> Result<bool, Failure> {
+/// Initializes the state of the partitions in `work`.
+async fn initialize(context: &Arc<Context>, group: &str, work: StateWork) -> Result<(), Failure> {
     // The group's records list these topics, so a new coordinator chooses the same offsets.
     let known = match routing::call(context, group, ShareRequest::Describe).await? {
         ShareResponse::Described(description) => description.initialized,
@@ -81,7 +77,7 @@ async fn initialize(context: &Arc<Context>, group: &str, work: StateWork) -> Res
     };
     let added = work.partitions.iter().filter(|key| known.contains_key(&key.topic));
     let start_offsets = added.map(|key| (*key, 0)).collect();
-    Ok(routing::perform(context, group, work, &start_offsets).await?.is_empty())
+    routing::perform(context, group, work, &start_offsets).await.map(drop)
 }
 
 async fn heartbeat(
