@@ -47,6 +47,12 @@ pub trait ClusterView: Debug + Send + Sync {
     fn broker_config(&self, name: &str) -> Value {
         self.layers("").broker_value(name).expect("a config with a default")
     }
+
+    /// `max.message.bytes` of `__consumer_offsets`, which limits the records of one offset commit.
+    #[doc(hidden)]
+    fn commit_bytes_max(&self) -> usize {
+        self.broker_config("message.max.bytes").number() as usize
+    }
 }
 
 /// A cluster without topics, configs or features. A coordinator sees it until it is given another view.

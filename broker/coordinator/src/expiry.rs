@@ -88,12 +88,7 @@ impl Group {
 
     fn expired(&self, wall: Timestamp, context: &StepContext) -> Vec<OffsetCommitKey> {
         let retention = i64::try_from(context.settings.offsets_retention.as_millis()).unwrap_or(i64::MAX);
-        let emptied = match (&self.state, self.persisted.generation()) {
-            (State::Empty, Some(generation)) => {
-                Some(generation.current_state_timestamp).filter(|since| *since >= 0)
-            }
-            _ => None,
-        };
+        let emptied = self.empty_since();
         let is_expired = |value: &OffsetCommitValue| {
             if value.expire_timestamp != -1 {
                 return wall.0 >= value.expire_timestamp;

@@ -28,7 +28,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct Groups {
     pub(crate) settings: Settings,
-    cluster: Arc<dyn ClusterView>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
     pub(crate) by_id: GroupMap,
     timers: Timers,
     expiry_scan: ExpiryScan,
@@ -347,7 +347,12 @@ fn join_group(by_id: &mut GroupMap, token: Token, join: &Join, random_uuid: Uuid
         if !join.member.is_empty() {
             return context.reject_join(token, GroupError::UnknownMemberId, join.member.clone());
         }
+        let empty_since = group.empty_since().filter(|_| group.persisted.has_offsets());
         group.reset_kind(context);
+        if let Some(since) = empty_since {
+            // The retention period must continue until the first generation is persisted.
+            group.persist_empty(Timestamp(since), context);
+        }
     }
     let is_new = !join.group.is_empty() && join.member.is_empty() && !by_id.contains_key(&join.group);
     if is_new {

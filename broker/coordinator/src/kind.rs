@@ -4,7 +4,7 @@
 //! A group of another kind has its members in [`GroupKind`], and is an empty classic group otherwise. So
 //! offsets survive a change of kind, and may precede their group in a compacted log (KAFKA-20254).
 
-use crate::classic::group::Group;
+use crate::classic::group::{Group, State};
 use crate::consumer_group::{self, ConsumerGroup};
 use crate::offsets::Subscribed;
 use crate::share_group::{self, ShareGroup};
@@ -68,6 +68,11 @@ pub(crate) trait HeartbeatGroup {
 
     /// Whether the group commits offsets. If not, it rejects commits and never expires.
     fn stores_offsets(&self) -> bool;
+
+    /// The wall-clock time at which the last member left, in milliseconds. `None` while there are members.
+    fn empty_since(&self) -> Option<i64> {
+        None
+    }
 
     /// Checks the member that commits offsets.
     fn check_commit(&self, _commit: &Commit, _kind: CommitKind) -> Result<(), GroupError> {
@@ -139,6 +144,18 @@ impl Group {
         self.kind.get().is_none_or(HeartbeatGroup::stores_offsets)
     }
 
+    /// The wall-clock time at which the group became empty, in milliseconds, if it is empty and has had
+    /// members.
+    pub(crate) fn empty_since(&self) -> Option<i64> {
+        match (self.kind.get(), &self.state) {
+            (Some(group), _) => group.empty_since(),
+            (None, State::Empty) => {
+                Some(self.persisted.generation()?.current_state_timestamp).filter(|since| *since >= 0)
+            }
+            (None, _) => None,
+        }
+    }
+
     /// Turns a group without members into one that only has offsets, so that it can take another kind.
     pub(crate) fn reset_kind(&mut self, context: &mut StepContext) {
         assert_eq!(self.member_count(), 0, "only an empty group is reset");
@@ -152,5 +169,6 @@ impl Group {
             context.timers.clear(&mut pending.timer, &self.id, &id);
         }
         (self.generation, self.protocol_type) = (0, String::new());
+        self.subscriptions = None;
     }
 }

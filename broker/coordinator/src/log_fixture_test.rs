@@ -101,6 +101,22 @@ impl Fixture {
         self.now = until;
     }
 
+    /// Commits an offset, and calls `visit` shortly before it expires. The retention period must then start
+    /// again, also for a new coordinator.
+    pub(crate) fn check_retention_after(&mut self, visit: impl FnOnce(&mut Fixture)) {
+        let Settings { offsets_retention, expiry_check_every, .. } = Settings::default();
+        assert_eq!(self.committed(GroupRequest::Commit(self.commit("", -1, 0))), Ok(()));
+        self.advance(offsets_retention - expiry_check_every);
+        visit(self);
+        self.advance(2 * expiry_check_every);
+        self.compact();
+        self.fail_over();
+        self.advance(offsets_retention - 3 * expiry_check_every);
+        assert!(self.groups.by_id.get("g").is_some_and(|group| group.persisted.has_offsets()));
+        self.advance(3 * expiry_check_every);
+        assert!(self.groups.by_id.is_empty());
+    }
+
     pub(crate) fn fail_over(&mut self) {
         self.groups = self.replayed();
         let effects = self.groups.loaded(self.now, self.wall());

@@ -14,11 +14,6 @@ use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum total bytes of names and metadata in the records of one commit. Each record repeats the group ID,
-/// which the request holds only once. Kafka writes a commit as one batch, which has about this limit by
-/// default.
-pub(crate) const COMMIT_BYTES_MAX: usize = 1024 * 1024;
-
 impl Group {
     /// Handles OffsetCommit from a member, or from a client that assigns partitions itself.
     pub(crate) fn commit(
@@ -33,7 +28,7 @@ impl Group {
         if self.members.get(&commit.member).is_some() {
             self.renew_session(&commit.member, context);
         }
-        if commit_bytes(commit, context.settings) > COMMIT_BYTES_MAX {
+        if commit_bytes(commit, context.settings) > context.cluster.commit_bytes_max() {
             return vec![Err(GroupError::InvalidCommitOffsetSize); commit.offsets.len()];
         }
         let expire_timestamp = commit
@@ -139,7 +134,8 @@ impl Group {
         self.protocol_type == "consumer"
     }
 
-    /// The topics that the members subscribe to.
+    /// The topics that the members subscribe to. In a classic group, a change counts from the next
+    /// generation on.
     pub(crate) fn subscribed(&self) -> Subscribed {
         if let Some(group) = self.kind.get() {
             return group.subscribed();
@@ -147,11 +143,9 @@ impl Group {
         if !self.uses_consumer_protocol() || matches!(self.state, State::Empty) {
             return Subscribed::To(BTreeSet::new());
         }
-        let Some(protocol) = &self.protocol else { return Subscribed::Unknown };
+        let Some(subscriptions) = &self.subscriptions else { return Subscribed::Unknown };
         let mut all = BTreeSet::new();
-        for (_, member) in self.members.iter() {
-            // A member that has rejoined with other assignors has no metadata for this generation's assignor.
-            let Some(metadata) = member.parameters.metadata(protocol) else { continue };
+        for metadata in subscriptions {
             let Some(topics) = subscription::topics(metadata) else { return Subscribed::Unknown };
             all.extend(topics);
         }
@@ -164,7 +158,8 @@ pub(crate) fn is_metadata_too_large(offset: &CommitOffset, settings: &Settings) 
     offset.metadata.encode_utf16().count() > settings.offset_metadata_bytes_max
 }
 
-/// Total bytes of the strings in a commit's records.
+/// Total bytes of the strings in a commit's records. Each record repeats the group ID, which the request
+/// holds only once.
 pub(crate) fn commit_bytes(commit: &Commit, settings: &Settings) -> usize {
     let written = commit.offsets.iter().filter(|offset| !is_metadata_too_large(offset, settings));
     written.map(|offset| commit.group.len() + offset.topic.len() + offset.metadata.len()).sum()

@@ -213,8 +213,11 @@ fn offsets_of_subscribed_topics_cannot_be_deleted() {
     };
     assert_eq!(committed(&mut fixture, commit(member("g", "", -1), 0, 5)), Ok(()));
     let reads = |topic| Join { protocols: vec![("range".into(), subscription(&[topic]))], ..join("g", "") };
-    fixture.stable("g", vec![reads("t"), reads("u")]);
+    let ids = fixture.stable("g", vec![reads("t"), reads("u")]);
     let read = Ok(vec![Err(GroupError::GroupSubscribedToTopic); 2]);
+    assert_eq!(delete(&mut fixture, "g", "t"), read);
+    // A new subscription counts only from the next generation on.
+    fixture.send_and_commit(GroupRequest::Join(Join { member: ids[0].clone(), ..reads("v") }));
     assert_eq!([delete(&mut fixture, "g", "t"), delete(&mut fixture, "g", "u")], [read.clone(), read]);
     assert_eq!(delete(&mut fixture, "g", "v"), Ok(vec![Ok(()); 2]), "deleting a missing offset succeeds");
     assert_eq!(delete(&mut fixture, "h", "v"), Err(GroupError::GroupIdNotFound));
@@ -235,4 +238,9 @@ fn commit_with_oversized_records_is_rejected_whole() {
     assert_eq!(committed(&mut fixture, repeated(33)), Err(GroupError::InvalidCommitOffsetSize));
     assert_eq!(offset(&mut fixture, &group, TOPIC, 0), None);
     assert_eq!(committed(&mut fixture, repeated(31)), Ok(()));
+    let mut cluster = crate::cluster_fixture::TestCluster::default();
+    cluster.set_config("", "message.max.bytes", "2097152");
+    fixture.groups.set_cluster(std::sync::Arc::new(cluster));
+    assert_eq!(committed(&mut fixture, repeated(63)), Ok(()));
+    assert_eq!(committed(&mut fixture, repeated(65)), Err(GroupError::InvalidCommitOffsetSize));
 }

@@ -6,7 +6,7 @@
 
 use crate::classic::group::{Group, State};
 use crate::kind::CommitKind;
-use crate::offsets::{COMMIT_BYTES_MAX, commit_bytes, is_metadata_too_large, offset_value};
+use crate::offsets::{commit_bytes, is_metadata_too_large, offset_value};
 use crate::{Commit, GroupError, Groups, Member, Offsets};
 use model::{PartitionIndex, ProducerId, Timestamp};
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
@@ -85,7 +85,7 @@ impl Groups {
             None if commit.generation >= 0 => return Err(GroupError::IllegalGeneration),
             None => {}
         }
-        if commit_bytes(commit, &self.settings) > COMMIT_BYTES_MAX {
+        if commit_bytes(commit, &self.settings) > self.cluster.commit_bytes_max() {
             return Err(GroupError::InvalidCommitOffsetSize);
         }
         Ok(())

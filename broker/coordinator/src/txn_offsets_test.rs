@@ -105,6 +105,10 @@ fn oversized_commits_are_rejected() {
     large.offsets[0].metadata.pop();
     large.offsets = vec![large.offsets[0].clone(); 300];
     assert_eq!(write(&mut fixture, PRODUCER, &large), Err(GroupError::InvalidCommitOffsetSize));
+    let mut cluster = crate::cluster_fixture::TestCluster::default();
+    cluster.set_config("", "message.max.bytes", "2097152");
+    fixture.groups.set_cluster(std::sync::Arc::new(cluster));
+    assert_eq!(write(&mut fixture, PRODUCER, &large), Ok(()));
 }
 
 #[test]

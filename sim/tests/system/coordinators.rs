@@ -1,6 +1,9 @@
 //! Tests the group coordinator when it cannot commit (too few in-sync replicas, or a full disk), and when a
 //! topic is deleted during a coordinator failover.
 
+mod commit_limit;
+mod share_truncation;
+
 use super::retention::{Fixture, SMALL, run, topic};
 use ::runtime::Runtime;
 use model::time::Duration;

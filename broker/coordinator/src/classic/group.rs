@@ -90,6 +90,9 @@ pub(crate) struct Group {
     /// The leader's member ID. Invariant: names a member, and is set if the group has members.
     pub(crate) leader: Option<String>,
     pub(crate) members: Members,
+    /// The members' metadata at the start of this generation, on which its assignments are based. `None`
+    /// before the first generation.
+    pub(crate) subscriptions: Option<Vec<Bytes>>,
     /// Issued member IDs that have not been used to join yet.
     pub(crate) pending: BTreeMap<String, PendingMember>,
     /// Members that have not sent SyncGroup in this generation.
@@ -116,6 +119,7 @@ impl Group {
             protocol: None,
             leader: None,
             members: Members::default(),
+            subscriptions: None,
             pending: BTreeMap::new(),
             unsynced: BTreeSet::new(),
             deadline: GroupTimer::default(),
@@ -129,6 +133,7 @@ impl Group {
         let Some(value) = self.persisted.generation().cloned() else { return };
         self.protocol_type = value.protocol_type;
         self.generation = value.generation;
+        self.subscriptions = Some(value.members.iter().map(|it| it.subscription.clone()).collect());
         let protocol = value.protocol.unwrap_or_default();
         for member in value.members {
             let known = member.group_instance_id.as_ref().and_then(|id| self.members.by_instance(id));
@@ -259,6 +264,7 @@ impl Group {
         self.protocol = Some(self.members.select_protocol());
         self.leader = Some(leader);
         self.state = State::CompletingRebalance;
+        self.record_subscriptions();
         self.set_deadline(self.members.rebalance_timeout(), context);
         let ids: Vec<String> = self.members.iter().map(|(id, _)| id.clone()).collect();
         for id in &ids {
@@ -271,11 +277,23 @@ impl Group {
         self.unsynced = ids.into_iter().collect();
     }
 
+    fn record_subscriptions(&mut self) {
+        let protocol = self.protocol.as_deref().unwrap_or_default();
+        let metadata = self.members.iter().filter_map(|(_, member)| member.parameters.metadata(protocol));
+        self.subscriptions = Some(metadata.cloned().collect());
+    }
+
     fn become_empty(&mut self, context: &mut StepContext) {
         context.timers.clear(&mut self.deadline, &self.id, "");
         self.generation = next_generation(self.generation);
         (self.protocol, self.leader, self.state) = (None, None, State::Empty);
-        let value = self.value(context.wall, |_| Bytes::new());
+        self.persist_empty(context.wall, context);
+    }
+
+    /// Persists a generation without members.
+    pub(crate) fn persist_empty(&mut self, since: Timestamp, context: &mut StepContext) {
+        self.record_subscriptions();
+        let value = self.value(since, |_| Bytes::new());
         self.append(GroupRecord::Group(self.key(), Some(value)), context);
     }
 

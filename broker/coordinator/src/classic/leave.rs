@@ -8,15 +8,11 @@ use records::group::{GroupRecord, OffsetCommitKey};
 impl Group {
     /// Removes the leaving members and rebalances the group.
     pub(crate) fn leave(&mut self, leave: &Leave, context: &mut StepContext) -> Vec<Result<(), GroupError>> {
-        let (before, members) = (self.members.len(), leave.members.iter());
-        let results =
+        let members = leave.members.iter();
+        let results: Vec<_> =
             members.map(|(id, instance)| self.remove_leaving(id, instance.as_deref(), context)).collect();
-        if self.members.len() < before {
+        if results.contains(&Ok(())) && !matches!(self.state, State::Empty) {
             self.rebalance(context);
-        } else {
-            // A pending ID has no assignment, so no rebalance is needed, but the join phase may have been
-            // waiting for it.
-            self.complete_if_joined(context);
         }
         results
     }
@@ -37,6 +33,9 @@ impl Group {
         }
         if let Some(mut pending) = self.pending.remove(id) {
             context.timers.clear(&mut pending.timer, &self.id, id);
+            if !self.members.is_empty() {
+                self.report(RebalanceCause::Left, id, context);
+            }
             return Ok(());
         }
         self.members.check(id, instance)?;

@@ -45,12 +45,12 @@ fn leave_returns_one_result_per_member() {
 }
 
 #[test]
-fn leave_of_pending_id_causes_no_rebalance() {
+fn leave_of_pending_id_starts_a_rebalance_that_does_not_wait_for_it() {
     let mut fixture = Fixture::new(Settings::default());
     let ids = fixture.stable("g", vec![join("g", "")]);
     let pending = fixture.pending_id("g");
     assert_eq!(fixture.call(leave(&[(&pending, None)])), GroupResponse::Left(Ok(vec![Ok(())])));
-    assert_eq!(fixture.heartbeat(member("g", &ids[0], 1)), Ok(()));
+    assert_eq!(fixture.heartbeat(member("g", &ids[0], 1)), Err(GroupError::RebalanceInProgress));
     let awaited = fixture.pending_id("g");
     let token = fixture.send_and_commit(GroupRequest::Join(join("g", &ids[0])));
     assert_eq!(fixture.take_response(token), None);

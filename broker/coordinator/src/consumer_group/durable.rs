@@ -10,6 +10,7 @@ pub(crate) struct DurableGroup<'a> {
     epoch: i32,
     metadata_hash: i64,
     assignment_epoch: i32,
+    assignment_timestamp: i64,
     /// With their targets.
     members: BTreeMap<&'a String, (&'a Metadata, &'a Partitions, &'a Current)>,
     regexes: BTreeMap<&'a String, &'a BTreeSet<String>>,
@@ -21,6 +22,7 @@ impl ConsumerGroup {
             epoch: self.epoch,
             metadata_hash: self.metadata_hash,
             assignment_epoch: self.assignment_epoch,
+            assignment_timestamp: self.assignment_timestamp,
             members: self
                 .members
                 .iter()

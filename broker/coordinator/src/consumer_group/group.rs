@@ -31,6 +31,8 @@ pub(crate) struct ConsumerGroup {
     pub(super) metadata_hash: i64,
     /// The group epoch for which the members' targets were computed.
     pub(super) assignment_epoch: i32,
+    /// The wall-clock time of the last target assignment or, if the group is empty, at which it became so.
+    pub(super) assignment_timestamp: i64,
     pub(super) members: Members,
     pub(super) regexes: Regexes,
     /// Whether the log has a record of topic metadata from Kafka 4.0, which is stale after the next epoch.
@@ -62,6 +64,7 @@ impl ConsumerGroup {
             epoch: FIRST_EPOCH,
             metadata_hash: 0,
             assignment_epoch: FIRST_EPOCH,
+            assignment_timestamp: 0,
             members: Members::default(),
             regexes: Regexes::default(),
             has_partition_metadata: false,
@@ -141,6 +144,9 @@ impl ConsumerGroup {
             self.take_member(id, context);
         }
         self.update_epoch(!ids.is_empty(), context);
+        if self.members.is_empty() && !ids.is_empty() {
+            self.write_assignment_epoch(context.wall.0, context);
+        }
         for id in ids {
             self.write_member_tombstones(id, context);
         }
@@ -265,6 +271,10 @@ impl HeartbeatGroup for ConsumerGroup {
 
     fn stores_offsets(&self) -> bool {
         true
+    }
+
+    fn empty_since(&self) -> Option<i64> {
+        self.members.is_empty().then_some(self.assignment_timestamp)
     }
 
     fn check_commit(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {

@@ -164,13 +164,14 @@ impl ConsumerGroup {
         let id = update.id.clone();
         let resubscribed = self.apply(update, context);
         self.assign_if_due(context);
+        let knows_epoch = request.epoch != JOIN_EPOCH && request.epoch == self.members[&id].current.epoch;
         let changed = self.reconcile(&id, request.epoch, request.owned.as_ref(), resubscribed, context);
         self.renew_session(&id, context);
         let stale_regex = self.stale_regex(&id, context);
         let current = &self.members[&id].current;
-        // A member sends all fields after a failed request, whose response may have had an assignment. An old
-        // epoch shows a missed response too.
-        let is_unknown = is_full || changed || request.epoch != current.epoch;
+        // A member sends all fields after a failed request, whose response may have had an assignment. After
+        // a timeout librdkafka does not, but its old epoch shows the missed response.
+        let is_unknown = is_full || changed || !knows_epoch;
         HeartbeatReply {
             epoch: current.epoch,
             interval_ms: self.config.heartbeat_interval_ms,

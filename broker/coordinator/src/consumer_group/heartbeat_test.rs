@@ -273,3 +273,28 @@ fn added_partitions_wait_for_memory() {
     fixture.groups.limit_metadata(1 << 20, 0);
     assert_eq!(fixture.step(beat("a", epoch)).1.unwrap().len(), 1_000);
 }
+
+#[test]
+fn offsets_are_retained_from_the_time_at_which_the_last_member_is_gone() {
+    for (leaves, becomes_classic) in [(true, false), (false, false), (true, true)] {
+        Fixture::new().check_retention_after(|fixture| {
+            fixture.step(join("a"));
+            if leaves {
+                fixture.step(beat("a", LEAVE_EPOCH));
+            }
+            if becomes_classic {
+                let join = crate::consumer_group::fixture::classic_join("", &[]);
+                fixture.call(GroupRequest::Join(crate::Join { id_first: true, ..join }));
+            }
+        });
+    }
+}
+
+#[test]
+fn unchanged_assignment_is_repeated_only_after_a_missed_response() {
+    let mut fixture = Fixture::new();
+    assert_eq!(fixture.step(join("a")).0, 2);
+    fixture.step(Heartbeat { topics: Some(["other".to_owned()].into()), ..join("b") });
+    assert_eq!(fixture.step(beat("a", 2)), (3, None));
+    assert_eq!(fixture.step(fixture.owning("a", 2, &[0, 1, 2, 3])), (3, Some(vec![0, 1, 2, 3])));
+}

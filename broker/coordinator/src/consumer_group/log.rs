@@ -41,7 +41,8 @@ impl ConsumerGroup {
             }
             ConsumerRecord::Member(key, None) => drop(self.members.remove(&key.member_id)),
             ConsumerRecord::TargetEpoch(_, value) => {
-                self.assignment_epoch = value.map_or(FIRST_EPOCH, |value| value.assignment_epoch);
+                (self.assignment_epoch, self.assignment_timestamp) =
+                    value.map_or((FIRST_EPOCH, 0), |it| (it.assignment_epoch, it.assignment_timestamp));
             }
             ConsumerRecord::Target(key, None) if self.members.get(&key.member_id).is_none() => {}
             ConsumerRecord::Target(key, value) => {
@@ -77,7 +78,8 @@ impl ConsumerGroup {
         self.drop_partition_metadata(context);
     }
 
-    pub(super) fn write_assignment_epoch(&self, assignment_timestamp: i64, context: &mut StepContext) {
+    pub(super) fn write_assignment_epoch(&mut self, assignment_timestamp: i64, context: &mut StepContext) {
+        self.assignment_timestamp = assignment_timestamp;
         let key = ConsumerGroupTargetAssignmentMetadataKey { group_id: self.id.clone() };
         let assignment_epoch = self.assignment_epoch;
         let value = ConsumerGroupTargetAssignmentMetadataValue { assignment_epoch, assignment_timestamp };

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 pub(crate) struct DurableGroup<'a> {
     metadata: &'a StreamsGroupMetadataValue,
     assignment_epoch: i32,
+    assignment_timestamp: i64,
     topology: Option<&'a StreamsGroupTopologyValue>,
     /// With their targets.
     members: BTreeMap<&'a String, (&'a Metadata, &'a Tasks, &'a Current)>,
@@ -20,6 +21,7 @@ impl StreamsGroup {
         DurableGroup {
             metadata: &self.metadata,
             assignment_epoch: self.assignment_epoch,
+            assignment_timestamp: self.assignment_timestamp,
             topology: self.topology.as_ref().map(|topology| &topology.record),
             members: self
                 .members

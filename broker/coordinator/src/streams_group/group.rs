@@ -31,6 +31,8 @@ pub(crate) struct StreamsGroup {
     pub(super) metadata: StreamsGroupMetadataValue,
     /// The group epoch for which the members' targets were computed.
     pub(super) assignment_epoch: i32,
+    /// The wall-clock time of the last target assignment or, if the group is empty, at which it became so.
+    pub(super) assignment_timestamp: i64,
     pub(super) members: Members,
     /// `None` until the first member has joined.
     pub(super) topology: Option<Arc<Topology>>,
@@ -125,6 +127,9 @@ impl StreamsGroup {
     pub(super) fn remove_member(&mut self, id: &str, cause: RebalanceCause, context: &mut StepContext) {
         self.report(self.metadata.epoch, cause, Some(id), context);
         self.update_epoch(true, context);
+        if self.members.len() == 1 {
+            self.write_assignment_epoch(context);
+        }
         self.take_member(id, context);
         if self.members.is_empty() {
             (self.shutdown_by, self.endpoints) = Default::default();
@@ -222,6 +227,10 @@ impl HeartbeatGroup for StreamsGroup {
 
     fn stores_offsets(&self) -> bool {
         true
+    }
+
+    fn empty_since(&self) -> Option<i64> {
+        self.members.is_empty().then_some(self.assignment_timestamp)
     }
 
     fn check_commit(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {

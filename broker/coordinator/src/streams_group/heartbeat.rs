@@ -74,8 +74,8 @@ impl StreamsGroup {
             && sent.epoch >= stored.record.epoch
             && !stored.equals(sent)
         {
-            let message =
-                "The topology differs from the group's. Delete the group, or use another application.id.";
+            let message = "The topology differs from the group's. Delete the group, which also deletes its \
+                           committed offsets, or use another application.id, which starts without them.";
             return Err(GroupError::InvalidRequest.because(message));
         }
         Ok(holder.cloned())
@@ -123,6 +123,7 @@ impl StreamsGroup {
             }
         }
         let delayed = self.assign_if_due(context);
+        let knows_epoch = request.epoch != JOIN_EPOCH && request.epoch == self.members[id].current.epoch;
         let changed = self.reconcile(id, request.epoch, request.owned.as_ref(), context);
         self.renew_session(id, context);
         self.record_shutdown(request);
@@ -130,7 +131,7 @@ impl StreamsGroup {
         let member @ Member { current, .. } = &self.members[id];
         // After a failed request, a member reports its tasks again. The lost response may have changed them.
         let differs = request.owned.as_ref().is_some_and(|owned| !owned.iter().eq(current.assigned.keys()));
-        let is_unknown = changed || differs || request.epoch != current.epoch;
+        let is_unknown = changed || differs || !knows_epoch;
         HeartbeatReply {
             epoch: current.epoch,
             interval_ms: self.config.heartbeat_interval_ms,

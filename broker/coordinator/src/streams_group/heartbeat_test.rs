@@ -154,3 +154,22 @@ fn group_adopts_existing_offsets_and_its_deletion_leaves_no_record() {
     fixture.compact();
     assert_eq!((fixture.log.len(), fixture.groups.metadata_bytes()), (0, 0));
 }
+
+#[test]
+fn changed_topology_is_rejected_with_a_warning_about_the_offsets() {
+    let fixture = &mut coordinator(0);
+    step(fixture, join("a"));
+    let changed = Box::new(Heartbeat { topology: Some(topology("t")), ..join("b") });
+    let response = fixture.call(GroupRequest::Streams(super::super::StreamsRequest::Heartbeat(changed)));
+    assert!(format!("{response:?}").contains("also deletes its committed offsets"), "{response:?}");
+}
+
+#[test]
+fn offsets_are_retained_from_the_time_at_which_the_last_member_leaves() {
+    let fixture = &mut coordinator(0);
+    fixture.check_retention_after(|fixture| {
+        step(fixture, join("a"));
+        fixture.advance(Duration::from_secs(30));
+        step(fixture, beat("a", -1));
+    });
+}

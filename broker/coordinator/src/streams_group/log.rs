@@ -31,7 +31,8 @@ pub(crate) fn replay(kind: &mut GroupKind, id: &str, record: StreamsRecord) {
         StreamsRecord::Group(_, Some(value)) => group.metadata = value,
         StreamsRecord::Topology(_, value) => group.topology = value.map(|it| Arc::new(Topology::new(it))),
         StreamsRecord::TargetEpoch(_, value) => {
-            group.assignment_epoch = value.map_or(FIRST_EPOCH, |value| value.assignment_epoch);
+            (group.assignment_epoch, group.assignment_timestamp) =
+                value.map_or((FIRST_EPOCH, 0), |it| (it.assignment_epoch, it.assignment_timestamp));
         }
         StreamsRecord::Member(key, Some(value)) => members.update(&key.member_id, |it| it.metadata = value),
         StreamsRecord::Member(key, None) => drop(members.remove(&key.member_id)),
@@ -57,11 +58,12 @@ impl StreamsGroup {
         write(StreamsRecord::Topology(key, self.topology.as_ref().map(|it| it.record.clone())), context);
     }
 
-    pub(super) fn write_assignment_epoch(&self, context: &mut StepContext) {
+    pub(super) fn write_assignment_epoch(&mut self, context: &mut StepContext) {
+        self.assignment_timestamp = context.wall.0;
         let key = StreamsGroupTargetAssignmentMetadataKey { group_id: self.id.clone() };
         let value = StreamsGroupTargetAssignmentMetadataValue {
             assignment_epoch: self.assignment_epoch,
-            assignment_timestamp: context.wall.0,
+            assignment_timestamp: self.assignment_timestamp,
         };
         write(StreamsRecord::TargetEpoch(key, Some(value)), context);
     }

@@ -85,6 +85,13 @@ impl Plan {
         }
         validate(topology).map_err(mispartitioned)?;
         let mut wanted = repartition_counts(topology, |topic| self.existing[topic]);
+        // The classic protocol may have derived another count. Any count works, unless the topology fixes it
+        // or joins the topic with another.
+        for topic in topology.subtopologies.iter().flat_map(|it| &it.repartition_source_topics) {
+            if let Some(count) = self.existing.get(&*topic.name).filter(|_| topic.partitions == 0) {
+                wanted.insert(&topic.name, *count);
+            }
+        }
         self.copartition(topology, &mut wanted)?;
         let mut subtopologies = BTreeMap::new();
         for it in &topology.subtopologies {
@@ -136,7 +143,9 @@ impl Plan {
                         "Topics {a} and {b} must be copartitioned, but have {of_a} and {of_b} partitions."
                     )));
                 }
-                if let Some(&(_, count)) = fixed.first().or(free.iter().max_by_key(|(_, count)| count)) {
+                let largest =
+                    free.iter().max_by_key(|(topic, count)| (self.existing.contains_key(*topic), count));
+                if let Some(&(_, count)) = fixed.first().or(largest) {
                     wanted.extend(free.iter().map(|(topic, _)| (*topic, count)));
                 }
             }

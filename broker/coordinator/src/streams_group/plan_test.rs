@@ -47,6 +47,21 @@ fn repartition_topic_adapts_to_its_copartition_group() {
 }
 
 #[test]
+fn existing_repartition_topic_keeps_its_count_unless_it_is_fixed_or_joined() {
+    // A foreign-key join of `a` and `b`, whose result is grouped by another key.
+    let grouped = topology("a <response >subscription >grouped, b <subscription >response, <grouped #l");
+    let topics = [("a", 2), ("b", 3), ("subscription", 3), ("response", 2), ("grouped", 3), ("l", 3)];
+    let migrated = plan(&grouped, &topics);
+    assert_eq!((migrated.problem, migrated.task_count), (None, 8));
+    let topics = [("a", 5), ("b", 3), ("r", 2)];
+    assert_eq!(missing(&plan(&with_join("a >r, b >s, <r <s #l"), &topics)), [("l", 2), ("s", 2)]);
+    for text in ["a >r, b <r", "a >r, <r:5", "a >r, <r #b"] {
+        let status = plan(&with_join(text), &topics).problem.unwrap().0;
+        assert_eq!(status, Status::IncorrectlyPartitionedTopics, "{text}");
+    }
+}
+
+#[test]
 fn unusable_topics_prevent_tasks_and_topic_creation() {
     for (text, status) in [
         ("a x #l", Status::MissingSourceTopics),

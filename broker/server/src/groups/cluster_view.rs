@@ -1,5 +1,6 @@
 //! A metadata image as the group coordinator's core sees it.
 
+use super::OFFSETS_TOPIC;
 use ::coordinator::{ClusterView, TopicMetadata};
 use controller::{ClusterImage, ConfigResource, Topic};
 use model::config::{Layers, Overrides};
@@ -53,6 +54,13 @@ impl ClusterView for ImageView {
 
     fn layers(&self, group: &str) -> Layers<'_> {
         self.image.layers_of(&ConfigResource::group(group), self.node, &self.fixed)
+    }
+
+    fn commit_bytes_max(&self) -> usize {
+        // Every commit calls this, so it does not resolve the topic's other configs.
+        let layers = self.image.layers(OFFSETS_TOPIC, self.node, &self.fixed);
+        let own = layers.own.get("max.message.bytes").and_then(|text| text.trim().parse().ok());
+        own.unwrap_or_else(|| self.broker_config("message.max.bytes").number() as usize)
     }
 }
 

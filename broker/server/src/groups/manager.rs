@@ -147,7 +147,7 @@ impl<R: Runtime> Manager<R> {
         let coordinator = GroupCoordinator::new(
             self.rt.clone(),
             partition,
-            super::settings(groups, self.calendar),
+            super::settings(groups, self.views.latest().commit_bytes_max(), self.calendar),
             views,
             memory,
             self.timeline.clone(),

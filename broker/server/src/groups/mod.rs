@@ -22,8 +22,8 @@ use model::time::Duration;
 /// The topic that stores group metadata and committed offsets.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// Maximum bytes of one record. `max.message.bytes` does not apply to coordinators: Kafka's default is too
-/// small for a group of a thousand members that subscribe to many topics.
+/// Maximum bytes of one record, unless `max.message.bytes` of the topic is higher. Its default is too small
+/// for a group of a thousand members that subscribe to many topics.
 const RECORD_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// The partition of `__consumer_offsets` that a group belongs to. As in Kafka, it follows from Java's string
@@ -37,7 +37,7 @@ pub fn partition_of(group: &str, partitions: u32) -> i32 {
 }
 
 /// The settings for the coordinator core.
-fn settings(config: &GroupSettings, calendar: RetentionClock) -> Settings {
+fn settings(config: &GroupSettings, message_bytes_max: usize, calendar: RetentionClock) -> Settings {
     Settings {
         session_timeout_min_ms: config.session_timeout_ms_min,
         session_timeout_max_ms: config.session_timeout_ms_max,
@@ -46,7 +46,7 @@ fn settings(config: &GroupSettings, calendar: RetentionClock) -> Settings {
         offset_metadata_bytes_max: config.metadata_bytes_max as usize,
         offsets_retention: Duration::from_secs(config.retention_minutes * 60),
         expiry_check_every: Duration::from_millis(config.retention_check_ms),
-        record_bytes_max: RECORD_BYTES_MAX,
+        record_bytes_max: RECORD_BYTES_MAX.max(message_bytes_max),
         calendar,
     }
 }

@@ -12,6 +12,7 @@ use super::rebalances::Rebalances;
 use super::requests::{CHANGELOG, GROUP};
 use crate::check::{Checked, Required};
 use crate::log::{Header, Log, LogChange, LogEvent, wall};
+use bytes::Bytes;
 use coordinator::consumer_group::{self, ConsumerRequest, ConsumerResponse};
 use coordinator::share_group::{ShareDescription, ShareRequest, ShareResponse};
 use coordinator::streams_group::{self, StreamsRequest, StreamsResponse};
@@ -104,6 +105,8 @@ pub(super) struct Broker {
     pub(super) grace_until: Instant,
     /// The highest generation in any JoinGroup response of this coordinator.
     pub(super) latest_generation: i32,
+    /// The metadata of a classic group's members at the start of its generation.
+    pub(super) subscriptions: Vec<Bytes>,
     /// The requests to this coordinator for which it has generated no response yet.
     waiting: BTreeSet<Token>,
     /// The responses that no client has received, each with the high watermark that it waits for.
@@ -159,6 +162,7 @@ impl Broker {
             loaded_at: now,
             grace_until: now,
             latest_generation: -1,
+            subscriptions: Vec::new(),
             waiting: BTreeSet::new(),
             responses: BTreeMap::new(),
             requests: 0,
@@ -318,6 +322,7 @@ impl Broker {
     pub(super) fn start(&mut self, groups: Groups, effects: Effects) -> Checked {
         (self.groups, self.loaded_at, self.latest_generation) = (groups, self.now, -1);
         (self.waiting, self.responses, self.heartbeat_version, self.last_assignment) = Default::default();
+        self.load_subscriptions();
         if self.is_classic_only {
             self.model_classic_protocol();
         }
@@ -375,6 +380,8 @@ impl Broker {
 
     fn perform(&mut self, effects: Effects) -> Checked {
         self.append(&effects.records, None)?;
+        self.follow_subscriptions(&effects);
+        self.check_empty_since(&effects)?;
         // A deleted group restarts its generation numbers.
         if effects.records.iter().any(|record| matches!(record, GroupRecord::Group(_, None))) {
             self.latest_generation = -1;

@@ -140,7 +140,8 @@ impl Broker {
         let new = after.members.iter().find(is_sender).required()?;
         let knows_topics = self.note_cluster_version();
         ensure_eq!((reply.epoch, &request.client), (new.epoch, &new.client));
-        let must_send = request.epoch != reply.epoch || (request.topics.is_some() && request.owned.is_some());
+        let knows_epoch = before.members.iter().find(is_sender).is_some_and(|it| it.epoch == request.epoch);
+        let must_send = !knows_epoch || (request.topics.is_some() && request.owned.is_some());
         ensure!(!must_send || reply.assignment.is_some(), "{request:?} gets no assignment");
         if let (Some(owned), Some(assigned)) = (&request.owned, &reply.assignment)
             && owned.is_subset(assigned)

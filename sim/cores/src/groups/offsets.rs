@@ -9,7 +9,9 @@ use crate::log::{Entry, Header, wall};
 use coordinator::*;
 use model::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, Uuid};
 use proptest::prelude::*;
+use records::consumer_group::ConsumerRecord;
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
+use records::streams_group::StreamsRecord;
 
 /// The second group never has members.
 pub(super) const GROUPS: [&str; 2] = [GROUP, "h"];
@@ -62,13 +64,26 @@ fn keys() -> impl Iterator<Item = Key<'static>> {
     GROUPS.into_iter().flat_map(move |group| TOPICS.into_iter().flat_map(move |topic| of_topic(group, topic)))
 }
 
-/// The time at which a classic group became empty, or 0.
-fn emptied_at(log: &[Entry<Option<GroupRecord>>], group: &str) -> i64 {
-    let generation = log.iter().rev().find_map(|entry| match &entry.record {
-        Some(GroupRecord::Group(found, value)) if found.group == group => Some(value.as_ref()),
-        _ => None,
-    });
-    generation.flatten().filter(|it| it.members.is_empty()).map_or(0, |it| it.current_state_timestamp)
+/// The time in the group's last record of a generation without members or of a target assignment, or 0. In an
+/// empty group, it is the time at which the group became empty.
+fn last_change_at(log: &[Entry<Option<GroupRecord>>], group: &str) -> i64 {
+    let time = |record: &GroupRecord| {
+        if let GroupRecord::Group(key, value) = record {
+            let empty = value.as_ref().filter(|it| it.members.is_empty());
+            return (key.group == group).then(|| empty.map_or(0, |it| it.current_state_timestamp));
+        }
+        record.other_group().filter(|it| *it == group)?;
+        match (ConsumerRecord::decode(record), StreamsRecord::decode(record)) {
+            (Ok(Some(ConsumerRecord::TargetEpoch(_, it))), _) => {
+                Some(it.map_or(0, |it| it.assignment_timestamp))
+            }
+            (_, Ok(Some(StreamsRecord::TargetEpoch(_, it)))) => {
+                Some(it.map_or(0, |it| it.assignment_timestamp))
+            }
+            _ => None,
+        }
+    };
+    log.iter().rev().find_map(|entry| time(entry.record.as_ref()?)).unwrap_or(0)
 }
 
 /// A partition's offsets since its last tombstone.
@@ -249,6 +264,61 @@ impl Broker {
         Ok(())
     }
 
+    /// Takes a classic group's subscriptions from its last record.
+    pub(super) fn load_subscriptions(&mut self) {
+        let stored = self.log.history.iter().rev().find_map(|entry| match &entry.record {
+            Some(GroupRecord::Group(_, value)) => Some(value.as_ref()),
+            _ => None,
+        });
+        let members = stored.flatten().into_iter().flat_map(|it| &it.members);
+        self.subscriptions = members.map(|it| it.subscription.clone()).collect();
+    }
+
+    /// Follows a classic group's subscriptions. They change with a new generation or a downgrade, and not
+    /// when a static member returns.
+    pub(super) fn follow_subscriptions(&mut self, effects: &Effects) {
+        for response in &effects.answers {
+            if let GroupResponse::Joined(Ok(joined)) = &response.answer
+                && !joined.members.is_empty()
+                && !joined.skip_assignment
+            {
+                self.subscriptions = joined.members.iter().map(|it| it.2.clone()).collect();
+            }
+        }
+        // With a rebalance timeout of 0, one tick starts a generation and empties the group.
+        let is_converted = effects.records.iter().any(|it| it.other_group().is_some());
+        let is_emptied = effects.records.iter().any(
+            |it| matches!(it, GroupRecord::Group(_, value) if value.as_ref().is_none_or(|it| it.members.is_empty())),
+        );
+        if is_converted || is_emptied {
+            self.load_subscriptions();
+        }
+    }
+
+    /// Checks that the log has the time at which the last member of a consumer or streams group is removed.
+    pub(super) fn check_empty_since(&mut self, effects: &Effects) -> Checked {
+        let removes_member = effects.records.iter().any(|record| {
+            matches!(ConsumerRecord::decode(record), Ok(Some(ConsumerRecord::Member(_, None))))
+                || matches!(StreamsRecord::decode(record), Ok(Some(StreamsRecord::Member(_, None))))
+        });
+        if removes_member
+            && let group @ (Described::Consumer(_) | Described::Streams(_)) = self.describe()?
+            && group.members().is_empty()
+        {
+            ensure_eq!(
+                last_change_at(&self.log.history, GROUP),
+                wall(self.now).0,
+                "the retention starts early"
+            );
+        }
+        Ok(())
+    }
+
+    /// The time at which the group became empty according to the log below `end`, or 0.
+    fn emptied_at(&mut self, end: usize, group: &str) -> Checked<i64> {
+        Ok(if self.is_empty(group)? { last_change_at(&self.log.history[..end], group) } else { 0 })
+    }
+
     /// Whether the group's description proves that no member reads the topic.
     fn is_unused(&mut self, group: &str, topic: &str) -> Checked<bool> {
         if self.is_empty(group)? {
@@ -258,7 +328,7 @@ impl Broker {
             Described::Classic(it) => {
                 it.state == "Stable"
                     && it.protocol_type == "consumer"
-                    && it.members.iter().all(|it| !decode_subscription(&it.metadata).topics.is_empty())
+                    && self.subscriptions.iter().all(|it| !decode_subscription(it).topics.is_empty())
             }
             Described::Consumer(it) => it.members.iter().all(|it| it.regex.is_empty()),
             _ => false,
@@ -273,7 +343,8 @@ impl Broker {
         Ok(group == GROUP
             && match self.describe()? {
                 Described::Classic(it) => {
-                    it.members.iter().any(|it| has_topic(&decode_subscription(&it.metadata).topics))
+                    it.protocol_type == "consumer"
+                        && self.subscriptions.iter().any(|it| has_topic(&decode_subscription(it).topics))
                 }
                 Described::Consumer(group) => group.members.iter().any(|it| {
                     has_topic(&it.topics)
@@ -289,11 +360,11 @@ impl Broker {
         for at in start..self.log.end() {
             let Some(GroupRecord::Offset(key, _)) = self.log.history[at].record.clone() else { continue };
             ensure!(!self.is_subscribed(&key.group, &key.topic)?, "{key:?} expires while it is subscribed");
-            let before = &self.log.history[..at];
-            let stored = Stored::read(before, key_of(&key));
+            let emptied = self.emptied_at(at, &key.group)?;
+            let stored = Stored::read(&self.log.history[..at], key_of(&key));
             ensure!(!stored.is_pending(), "{key:?} expires during a transaction");
 
-            let deadline = self.expiry_time(stored.committed.required()?, emptied_at(before, &key.group));
+            let deadline = self.expiry_time(stored.committed.required()?, emptied);
             ensure!(deadline <= wall(self.now).0, "{key:?} expires {} ms early", deadline - wall(self.now).0);
         }
         Ok(())
@@ -310,10 +381,10 @@ impl Broker {
     pub(super) fn check_next_scan(&mut self) -> Checked {
         self.skip(self.settings.expiry_check_every)?;
         for key in keys() {
+            let emptied = self.emptied_at(self.log.end(), key.0)?;
             let stored = Stored::read(&self.log.history, key);
-            let is_due = stored.committed.is_some_and(|value| {
-                self.expiry_time(value, emptied_at(&self.log.history, key.0)) <= wall(self.now).0
-            });
+            let is_due =
+                stored.committed.is_some_and(|value| self.expiry_time(value, emptied) <= wall(self.now).0);
             if is_due && !stored.is_pending() {
                 ensure!(!self.is_unused(key.0, key.1)?, "{key:?} does not expire");
             }

@@ -116,10 +116,10 @@ impl Rebalances {
             GroupRequest::Leave(leave) => {
                 let results = leave.members.iter().map(|(id, instance)| self.leave(id, instance));
                 let results: Vec<_> = results.collect();
-                if results.contains(&Ok(true)) {
+                if results.contains(&Ok(())) && self.phase != Phase::Empty {
                     self.start_rebalance();
                 }
-                Some(GroupResponse::Left(Ok(results.into_iter().map(|it| it.map(drop)).collect())))
+                Some(GroupResponse::Left(Ok(results)))
             }
             GroupRequest::Delete(group) if group == GROUP && self.phase == Phase::Empty => {
                 return self.pending.clear();
@@ -331,15 +331,14 @@ impl Rebalances {
         Ok(())
     }
 
-    /// Returns whether the ID was that of a member, and not an unused one.
-    fn leave(&mut self, id: &str, instance: &Option<String>) -> Result<bool, GroupError> {
+    fn leave(&mut self, id: &str, instance: &Option<String>) -> Result<(), GroupError> {
         let id = self.resolve(id, instance);
         if self.pending.remove(&id).is_some() {
-            return Ok(false);
+            return Ok(());
         }
         self.check_id(&id, instance)?;
         self.remove(&id);
-        Ok(true)
+        Ok(())
     }
 
     fn member_timeout(&mut self, id: String) {

@@ -18,12 +18,6 @@ pub const KNOWN: &[Known] = &[
             && d.path[0] == "Groups"
             && has_repeats(d.requested_elements("Groups").iter().map(|group| &group["GroupId"]))
     }),
-    state("current-subscription", |d| {
-        let subscribed = "GROUP_SUBSCRIBED_TO_TOPIC";
-        let protocols = d.sent("JoinGroup", "Protocols");
-        let changed = protocols.iter().any(|other| other[0]["Metadata"] != protocols[0][0]["Metadata"]);
-        d.api("OffsetDelete") && changed && (d.errors(subscribed, "NONE") || d.errors("NONE", subscribed))
-    }),
     state("rejected-first-request", |d| {
         let mut errors = d.earlier.iter().flat_map(|exchange| find_all(&exchange.kafka, "ErrorCode"));
         let rejected = errors
@@ -34,9 +28,6 @@ pub const KNOWN: &[Known] = &[
         // either.
         let unwritten = d.api("DescribeGroups") && (d.kafka == "GROUP_ID_NOT_FOUND" || d.kafka == "Dead");
         rejected && (no_group || unwritten || d.api("ListGroups") && d.tidemark.is_null())
-    }),
-    state("pending-member", |d| {
-        is_group_api(d) && (0..d.steps.len()).any(|at| removes_a_pending_member(d, at))
     }),
     state("pending-instance-id", |d| {
         let was_pending =
@@ -109,21 +100,4 @@ pub const KNOWN: &[Known] = &[
 fn is_group_api(d: &Difference) -> bool {
     d.step().api.contains("Group")
         || ["Heartbeat", "OffsetCommit", "OffsetDelete"].iter().any(|api| d.api(api))
-}
-
-/// Whether this step is a LeaveGroup for a client whose last JoinGroup only gave it a member id.
-fn removes_a_pending_member(d: &Difference, at: usize) -> bool {
-    let is_pending = |member: &Value| {
-        let mut earlier = d.steps[..at].iter().zip(d.earlier);
-        let joins = |step: &Step, exchange: &Exchange| {
-            let failed = exchange.kafka["ErrorCode"]
-                .as_str()
-                .is_some_and(|error| !["NONE", "MEMBER_ID_REQUIRED"].contains(&error));
-            step.api == "JoinGroup" && step.body["MemberId"] == *member && !failed
-        };
-        earlier
-            .rfind(|(step, exchange)| joins(step, exchange))
-            .is_some_and(|(_, it)| it.kafka["ErrorCode"] == "MEMBER_ID_REQUIRED")
-    };
-    d.steps[at].api == "LeaveGroup" && find_all(&d.steps[at].body, "MemberId").into_iter().any(is_pending)
 }
