@@ -6,8 +6,8 @@
     idempotence.py ADDRESS TOPIC STATE forgotten a producer that is silent is not known any more, sooner or later
     idempotence.py ADDRESS TOPIC STATE go-on     the same after a restart, or of another leader: it knows what was sent before
 
-Only what Apache Kafka answers too is asked of it, but for two things: `go-on` needs a broker that knows more than a
-producer's last batch when it has restarted, and `heard` one that knows what is there though its place is forgotten.
+Apache Kafka gives the same responses, except in `go-on`: it needs a broker that knows more than a producer's last batch
+after a restart.
 """
 
 import json
@@ -21,7 +21,7 @@ PRODUCE_VERSION = 8
 UNKNOWN_TOPIC, NO_LEADER, NOT_LEADER = 3, 5, 6
 TIMED_OUT = 7
 NOT_LEADER = 6
-OUT_OF_ORDER, DUPLICATE, STALE_EPOCH, NOT_ALLOWED, INVALID_REQUEST = 45, 46, 47, 53, 42
+OUT_OF_ORDER, STALE_EPOCH, NOT_ALLOWED, INVALID_REQUEST = 45, 47, 53, 42
 RECORDS = 2
 """Records of each batch."""
 NOW = int(time.time() * 1000)
@@ -160,13 +160,6 @@ class Client:
         self.socket.sendall(self.produce_frame(batch(*args, **kwargs)))
         return self.produced()
 
-    def anywhere(self, producer, sequence):
-        """A batch that is not its producer's first one. Of a partition that has just been opened Tidemark asks for that before."""
-        end = time.monotonic() + 60
-        while (found := self.produce(producer, 0, sequence))[0] == NOT_LEADER and time.monotonic() < end:
-            time.sleep(0.1)
-        return found
-
     def wait_for_leader(self, *args):
         """Produces until whoever is asked leads."""
         end = time.monotonic() + 60
@@ -195,9 +188,7 @@ def begin(client, state):
     expect("six batches follow each other", first, [(0, base + RECORDS * n, -1) for n in range(6)])
     for n in range(1, 6):
         expect(f"batch {n} again", client.produce(producer, 0, RECORDS * n), (0, base + RECORDS * n, NOW))
-    sixth = client.produce(producer, 0, 0)[:2]
-    # As Kafka says, or that it is there.
-    expect("the sixth from behind is nowhere", sixth in ((OUT_OF_ORDER, -1), (DUPLICATE, -1)), True)
+    expect("the sixth-last batch", client.produce(producer, 0, 0)[:2], (OUT_OF_ORDER, -1))
     expect("a gap", client.produce(producer, 0, RECORDS * 7)[:2], (OUT_OF_ORDER, -1))
     # As a client sends them that has lost its connection: without waiting, some again.
     again = [5, 6, 6, 7, 6, 7, 9, 8]
@@ -213,7 +204,7 @@ def begin(client, state):
     expect("the epoch before, again", client.produce(producer, 0, RECORDS * 8)[0], STALE_EPOCH)
     expect("of a transaction, in none", client.produce(producer, 1, RECORDS, transactional=True)[0], NOT_ALLOWED)
     unknown = others[0][1]
-    found = client.anywhere(unknown, 77)
+    found = client.produce(unknown, 0, 77)
     expect("an unknown producer begins anywhere", found[:2], (0, base + RECORDS * 10))
     later = [client.produce(producer, 1, RECORDS * n)[:2] for n in range(1, 5)]
     expect("and others go on", later, [(0, base + RECORDS * (10 + n)) for n in range(1, 5)])
@@ -232,16 +223,11 @@ def go_on(client, state):
     for sequence, offset in list(offsets.items())[-5:]:
         expect(f"sequence {sequence} again", client.produce(producer, epoch, sequence)[:2], (0, offset))
     last = max(offsets)
-    # What belongs before may be owed an answer by the leader before: Tidemark has it come again with that, Apache Kafka refuses it.
-    early = client.produce(producer, epoch, last + 2 * RECORDS)[0]
-    expect("a gap, right after another has led", early in (OUT_OF_ORDER, NOT_LEADER), True)
+    expect("a gap at a new leader", client.produce(producer, epoch, last + 2 * RECORDS)[0], OUT_OF_ORDER)
     expect("the epoch before", client.produce(producer, epoch - 1, 0)[0], STALE_EPOCH)
     error, offset, _ = client.produce(producer, epoch, last + RECORDS)
     expect("what comes next, at the log's end", (error, offset), (0, max(offsets.values()) + RECORDS))
-    # What is missing was refused a moment ago, and may come again: Tidemark waits for it, until what is behind it comes a second time.
-    gap = [client.produce(producer, epoch, last + 3 * RECORDS)[0] for _ in range(2)]
-    expect("a gap, behind what was refused", gap[0] in (OUT_OF_ORDER, NOT_LEADER), True)
-    expect("a gap", gap[1], OUT_OF_ORDER)
+    expect("a gap", client.produce(producer, epoch, last + 3 * RECORDS)[0], OUT_OF_ORDER)
     error, other, _ = client.init()
     expect("an id that is not its", (error, other == producer), (0, False))
     save(state, producer, epoch, offsets | {last + RECORDS: offset})
@@ -251,9 +237,7 @@ def unheard(client, state):
     with open(state) as file:
         known = json.load(file)
     sequence = max(int(sequence) for sequence in known["offsets"]) + RECORDS
-    # The last time it is the sixth from behind: there, with a place that is not remembered, and not committed.
-    # (A leader that hears nothing of its followers for seconds sends its clients away.)
-    for n in [0, 0, 1, 2, 3, 4, 5, 0]:
+    for n in [0, 0, 1, 2, 3, 4, 0]:
         frame = client.produce_frame(batch(known["producer"], known["epoch"], sequence + RECORDS * n), timeout_ms=200)
         client.socket.sendall(frame)
         expect("it is appended and not committed", client.produced()[0], TIMED_OUT)
@@ -264,7 +248,7 @@ def forgotten(client, _state):
     _, producer, _ = client.init()
     expect("its first batch", client.produce(producer, 0, 0)[0], 0)
     end = time.monotonic() + 60
-    while (error := client.anywhere(producer, 1000)[0]) == OUT_OF_ORDER and time.monotonic() < end:
+    while (error := client.produce(producer, 0, 1000)[0]) == OUT_OF_ORDER and time.monotonic() < end:
         time.sleep(0.05)
     expect("an unknown producer begins anywhere", error, 0)
 
@@ -274,8 +258,7 @@ def heard(client, state):
         known = json.load(file)
     offsets = {int(sequence): offset for sequence, offset in known["offsets"].items()}
     last = max(offsets)
-    expect("it is there, somewhere", client.produce(known["producer"], known["epoch"], last + RECORDS)[:2], (DUPLICATE, -1))
-    later = {last + RECORDS * n: offsets[last] + RECORDS * n for n in range(2, 7)}
+    later = {last + RECORDS * n: offsets[last] + RECORDS * n for n in range(1, 6)}
     for sequence, offset in later.items():
         again = client.produce(known["producer"], known["epoch"], sequence)
         expect("it is where it was appended first", again[:2], (0, offset))

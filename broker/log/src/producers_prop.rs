@@ -41,7 +41,6 @@ fn sent() -> impl Strategy<Value = Sent> {
 enum Outcome {
     New,
     Known(Offset),
-    Written,
 }
 
 /// All appended batches, in order.
@@ -64,20 +63,6 @@ impl History {
         current
     }
 
-    /// The sequence numbers before the last five batches, back to the latest gap.
-    fn older_sequences(current: &[BatchHeader]) -> Vec<i32> {
-        let gap = |pair: &[BatchHeader]| {
-            pair[0].last_sequence().wrapping_add(1) & i32::MAX != pair[1].base_sequence
-        };
-        let from = current.windows(2).rposition(gap).map_or(0, |at| at + 1);
-        let till = current.len().saturating_sub(5).max(from);
-        let of = |header: &BatchHeader| {
-            let base = header.base_sequence;
-            (0..header.record_count).map(move |n| base.wrapping_add(n) & i32::MAX)
-        };
-        current[from..till].iter().flat_map(of).collect()
-    }
-
     fn validate(&self, header: &BatchHeader) -> Result<Outcome, ProducerStateError> {
         let current = self.current(header.producer_id.0);
         let Some(last) = current.last() else { return Ok(Outcome::New) };
@@ -88,12 +73,6 @@ impl History {
             if old.producer_epoch == header.producer_epoch && sequences {
                 return Ok(Outcome::Known(old.base_offset));
             }
-        }
-        let written = Self::older_sequences(&current);
-        let within = written.iter().position(|sequence| *sequence == header.base_sequence);
-        let fits = within.is_some_and(|at| at + header.record_count as usize <= written.len());
-        if header.producer_epoch == last.producer_epoch && fits {
-            return Ok(Outcome::Written);
         }
         let (found, first) = (header.producer_epoch, header.base_sequence);
         let last = i64::from(last.base_sequence) + i64::from(last.record_count) - 1;
@@ -151,7 +130,7 @@ proptest! {
                 let found = draft.admit(&header).map(|admission| match admission {
                     Admission::Append => Outcome::New,
                     Admission::Duplicate(kept) => Outcome::Known(kept.first_offset()),
-                    Admission::Written { .. } => Outcome::Written,
+                    Admission::Written { .. } => unreachable!("never returned"),
                 });
                 prop_assert_eq!(found, expected, "{:?}", header);
                 if found == Ok(Outcome::New) {

@@ -82,7 +82,7 @@ fn sequence_gap_is_rejected() {
 }
 
 #[test]
-fn retry_is_duplicate_within_last_five_batches_and_written_before_them() {
+fn retry_is_duplicate_within_last_five_batches_and_out_of_order_before_them() {
     let mut log = Partition::default();
     for first in [0, 2, 4, 6, 8, 10] {
         assert_eq!(log.send(batch(3, first, 2)), Ok(Admission::Append));
@@ -97,7 +97,7 @@ fn retry_is_duplicate_within_last_five_batches_and_written_before_them() {
         );
     }
     assert_eq!(log.end, 12);
-    assert_eq!(log.send(batch(3, 0, 2)), Ok(Admission::Written { below: Offset(2) }), "the sixth-last batch");
+    assert_eq!(log.send(batch(3, 0, 2)), out_of_order(0, 11), "the sixth-last batch");
     for (first, records) in [(2, 1), (3, 1), (2, 4), (10, 3), (0, 3), (i32::MAX, 1), (-1, 1)] {
         assert_eq!(log.send(batch(3, first, records)), out_of_order(first, 11), "not the same batch");
     }
@@ -105,20 +105,13 @@ fn retry_is_duplicate_within_last_five_batches_and_written_before_them() {
 }
 
 #[test]
-fn batch_outside_known_sequence_run_is_out_of_order() {
-    // Sequences before the producer's first batch in this log, or before a gap that another leader left, may
-    // be missing.
+fn restarted_sequence_is_out_of_order_until_the_next_epoch() {
     let mut log = Partition::default();
-    for first in [4, 5, 6, 7, 8, 9] {
+    for first in 0..100 {
         assert_eq!(log.send(batch(0, first, 1)), Ok(Admission::Append));
     }
-    assert_eq!(log.send(batch(0, 3, 1)), out_of_order(3, 9));
-    assert_eq!(log.send(batch(0, 4, 1)), Ok(Admission::Written { below: Offset(1) }));
-    log.copy(batch(0, 20, 1));
-    assert_eq!(log.send(batch(0, 4, 1)), out_of_order(4, 20));
-    (21..26).for_each(|first| log.copy(batch(0, first, 1)));
-    assert_eq!(log.send(batch(0, 4, 1)), out_of_order(4, 25));
-    assert_eq!(log.send(batch(0, 20, 1)), Ok(Admission::Written { below: Offset(7) }));
+    assert_eq!(log.send(batch(0, 0, 1)), out_of_order(0, 99));
+    assert_eq!(log.send(batch(1, 0, 1)), Ok(Admission::Append));
 }
 
 #[test]

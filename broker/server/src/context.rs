@@ -231,6 +231,11 @@ impl Context {
         }
     }
 
+    /// Whether another node is a controller, or can become one.
+    pub fn may_have_other_controllers(&self) -> bool {
+        self.settings.other_controllers().next().is_some() || self.replicas.controllers.load().are_dynamic()
+    }
+
     /// A time at which the controllers had all replicas of a partition in its ISR. Returns `None` if this
     /// broker's metadata has a replica outside the ISR, or if its age is unknown.
     pub async fn all_in_sync_at(self: Arc<Self>, key: PartitionKey) -> Option<Instant> {

@@ -2,12 +2,13 @@
 //! unreachable addresses.
 
 mod disks;
+mod replaced_leaders;
 
 use super::*;
 use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
 use crate::trace::RecordKind;
 use ::client::Connection;
-use ::client::single::{self, FetchLimits, Topic};
+use ::client::single::{self, Topic};
 use ::runtime::{Event, FencingReason, Runtime};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
@@ -22,9 +23,8 @@ use std::sync::{Arc, Mutex};
 const CREATE: i16 = 2;
 /// A Metadata version without topic IDs.
 const METADATA: i16 = 9;
-/// Produce and Fetch versions without topic IDs.
+/// A Produce version without topic IDs.
 const PRODUCE: i16 = 9;
-const FETCH: i16 = 12;
 /// Number of requests in flight when the controller is paused.
 const REQUESTS: usize = 8;
 /// Time limit for all responses after a new controller is elected, in nanoseconds.
@@ -174,23 +174,22 @@ impl Fixture {
 
     /// Appends a record to a topic's partition, and waits for all replicas.
     async fn produce(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> ErrorCode {
+        self.produce_with(-1, connection, topic).await
+    }
+
+    async fn produce_with(
+        &self,
+        acks: i16,
+        connection: &mut Connection<SimRuntime>,
+        topic: &str,
+    ) -> ErrorCode {
         let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
         let mut batch = BatchBuilder::new(Offset(0), LeaderEpoch(-1));
         batch.push(Timestamp(1), None, Some(b"x"));
-        let request = single::produce(&topic, PartitionIndex(0), -1, 30_000, batch.build());
+        let request = single::produce(&topic, PartitionIndex(0), acks, 30_000, batch.build());
         let deadline = self.client.now() + Duration::from_secs(60);
         let response = connection.call(PRODUCE, &request, deadline).await.unwrap();
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
-    }
-
-    /// Fetches from offset `from` with a maximum wait, and returns the error code.
-    async fn fetch(&self, connection: &mut Connection<SimRuntime>, topic: &str, from: i64) -> ErrorCode {
-        let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
-        let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
-        let request = single::fetch(&topic, PartitionIndex(0), Offset(from), limits);
-        let deadline = self.client.now() + Duration::from_secs(60);
-        let response = connection.call(FETCH, &request, deadline).await.unwrap();
-        ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
     }
 
     /// The leader of a topic's partition, according to `node`.
@@ -351,42 +350,6 @@ fn metadata_request_just_after_leader_death_returns_new_leader() {
             fixture.seconds(3).await;
             let (_, brokers) = fixture.leader_and_brokers(&mut connection, "t").await;
             assert!(!brokers.contains(&(first as i32 + 1)), "seed {seed}: {brokers:?}");
-        });
-    }
-}
-
-#[test]
-fn partitioned_leader_soon_rejects_produce_and_fetch() {
-    for seed in 0..4 {
-        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.create_replicated("t").await;
-            fixture.seconds(3).await;
-            let leader = fixture.leader_of(0, "t").await;
-            let mut connection = fixture.connect(leader).await;
-            assert_eq!(fixture.produce(&mut connection, "t").await, ErrorCode::None);
-            assert_eq!(fixture.fetch(&mut connection, "t", 1).await, ErrorCode::None);
-            let others: Vec<_> =
-                (0..3).filter(|node| *node != leader).map(|node| fixture.nodes[node].id()).collect();
-            fixture.world.net().partition(&[fixture.nodes[leader].id()], &others);
-            let partitioned_at = fixture.world.now_nanos();
-            assert_eq!(
-                fixture.produce(&mut connection, "t").await,
-                ErrorCode::NotLeaderOrFollower,
-                "seed {seed}"
-            );
-            let after_ms = (fixture.world.now_nanos() - partitioned_at) / 1_000_000;
-            assert!((3_000..5_000).contains(&after_ms), "seed {seed}: after {after_ms} ms");
-            // A caught-up consumer, which would otherwise keep waiting, gets the same error.
-            let result = fixture.fetch(&mut connection, "t", 1).await;
-            assert_eq!(result, ErrorCode::NotLeaderOrFollower, "seed {seed}");
-            let next = fixture.leader_of((leader + 1) % 3, "t").await;
-            assert_ne!(next, leader, "seed {seed}");
-            assert_eq!(
-                fixture.produce(&mut fixture.connect(next).await, "t").await,
-                ErrorCode::None,
-                "seed {seed}"
-            );
         });
     }
 }

@@ -86,6 +86,10 @@ impl Fixture {
             ("log.retention.check.interval.ms", "1000".to_string()),
             ("log.cleaner.backoff.ms", "1000".to_string()),
             ("log.segment.delete.delay.ms", "2000".to_string()),
+            (
+                "replica.selector.class",
+                "org.apache.kafka.common.replica.RackAwareReplicaSelector".to_string(),
+            ),
             ("max.incremental.fetch.session.cache.slots", "2".to_string()),
         ];
         self.nodes[node].boot(move |runtime| async move {

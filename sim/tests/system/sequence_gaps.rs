@@ -21,10 +21,10 @@ impl Fixture {
 }
 
 #[test]
-fn new_leader_returns_retriable_error_for_sequence_gap() {
-    let mut tried = 0;
+fn new_leader_responds_to_sequence_gaps_at_once() {
+    let (done, finished) = std::sync::mpsc::channel();
     for seed in 20..26 {
-        let (done, finished) = std::sync::mpsc::channel();
+        let done = done.clone();
         run(seed, &[], move |fixture| async move {
             fixture.in_sync(3).await;
             fixture.produce(1, 1).await;
@@ -33,45 +33,30 @@ fn new_leader_returns_retriable_error_for_sequence_gap() {
             if old == 0 {
                 return;
             }
-            assert_eq!(
-                [fixture.produce_sequence(old, 7, 0).await, fixture.produce_sequence(old, 8, 0).await],
-                [ErrorCode::None; 2]
-            );
+            assert_eq!(fixture.produce_sequence(old, 7, 0).await, ErrorCode::None);
             fixture.nodes[old].kill();
             fixture.in_sync(2).await;
             fixture.produce(1, 1).await;
-            let (new, _) = fixture.leader().await;
-            // Producer 9 may have sent its first batch to the old leader, which died with it.
-            for (producer, sequence) in [(7, 2), (9, 1)] {
-                assert_eq!(
-                    fixture.produce_sequence(new, producer, sequence).await,
-                    ErrorCode::NotLeaderOrFollower
-                );
-            }
-            assert_eq!(
-                [fixture.produce_sequence(new, 9, 0).await, fixture.produce_sequence(new, 9, 1).await],
-                [ErrorCode::None; 2]
-            );
-            assert_eq!(
-                [fixture.produce_sequence(new, 7, 1).await, fixture.produce_sequence(new, 7, 2).await],
-                [ErrorCode::None; 2]
-            );
-            assert_eq!(
-                fixture.produce_sequence(new, 7, 4).await,
-                ErrorCode::OutOfOrderSequenceNumber,
-                "3 was never sent"
-            );
-            fixture.seconds(61).await;
-            assert_eq!(
-                fixture.produce_sequence(new, 8, 2).await,
-                ErrorCode::OutOfOrderSequenceNumber,
-                "the grace period has expired"
-            );
+            let ((new, _), began) = (fixture.leader().await, fixture.client.now());
+            assert_eq!(fixture.produce_sequence(new, 7, 2).await, ErrorCode::OutOfOrderSequenceNumber);
+            assert!(fixture.client.now().since(began) < Duration::from_millis(100));
+            assert_eq!(fixture.produce_sequence(new, 9, 40).await, ErrorCode::None, "an unknown producer");
             done.send(()).unwrap();
         });
-        tried += finished.try_iter().count();
     }
-    assert!(tried > 0, "the controller was the leader in every seed");
+    assert!(finished.try_recv().is_ok(), "the controller was the leader in every seed");
+}
+
+#[test]
+fn restarted_sequence_is_out_of_order() {
+    run(31, &[], |fixture| async move {
+        fixture.produce(1, 1).await;
+        let (leader, _) = fixture.leader().await;
+        for sequence in 0..6 {
+            assert_eq!(fixture.produce_sequence(leader, 7, sequence).await, ErrorCode::None);
+        }
+        assert_eq!(fixture.produce_sequence(leader, 7, 0).await, ErrorCode::OutOfOrderSequenceNumber);
+    });
 }
 
 #[test]
@@ -81,7 +66,7 @@ fn batch_after_rejected_batch_gets_same_retriable_error() {
         let (leader, _) = fixture.leader().await;
         // The leader and the controller must stay up.
         let other = if leader == 1 { 2 } else { 1 };
-        fixture.seconds(61).await;
+        fixture.produce(1, 1).await;
         assert_eq!(
             [fixture.produce_sequence(leader, 7, 0).await, fixture.produce_sequence(leader, 7, 1).await],
             [ErrorCode::None; 2]
@@ -110,38 +95,7 @@ fn batch_after_rejected_batch_gets_same_retriable_error() {
 }
 
 #[test]
-fn unknown_producer_continues_at_new_leader_after_one_retry() {
-    let mut tried = 0;
-    for seed in 20..26 {
-        let (done, finished) = std::sync::mpsc::channel();
-        run(seed, &[], move |fixture| async move {
-            fixture.in_sync(3).await;
-            fixture.produce(2, 1).await;
-            let (old, _) = fixture.leader().await;
-            // The controller must stay up.
-            if old == 0 {
-                return;
-            }
-            assert_eq!(fixture.delete(old, 1).await, Ok(1));
-            fixture.nodes[old].kill();
-            fixture.in_sync(2).await;
-            fixture.produce(1, 1).await;
-            let (new, _) = fixture.leader().await;
-            for expected in [ErrorCode::NotLeaderOrFollower, ErrorCode::None] {
-                assert_eq!(
-                    [fixture.produce_sequence(new, 7, 40).await, fixture.produce_sequence(new, 7, 41).await],
-                    [expected; 2]
-                );
-            }
-            done.send(()).unwrap();
-        });
-        tried += finished.try_iter().count();
-    }
-    assert!(tried > 0, "the controller was the leader in every seed");
-}
-
-#[test]
-fn replaced_leader_returns_retriable_error_for_sequence_gap() {
+fn batch_that_a_follower_has_rejected_stays_first_when_that_follower_leads() {
     let (done, finished) = std::sync::mpsc::channel();
     for seed in 20..26 {
         let done = done.clone();
@@ -149,19 +103,21 @@ fn replaced_leader_returns_retriable_error_for_sequence_gap() {
             fixture.in_sync(3).await;
             fixture.produce(1, 1).await;
             let (old, _) = fixture.leader().await;
-            // The controller must stay reachable.
+            // The controller must stay up.
             if old == 0 {
                 return;
             }
-            assert_eq!(fixture.produce_sequence(old, 7, 0).await, ErrorCode::None);
-            let others = [fixture.nodes[0].id(), fixture.nodes[3 - old].id()];
-            fixture.world.net().partition(&[fixture.nodes[old].id()], &others);
+            for follower in [0, 3 - old] {
+                assert_eq!(fixture.produce_sequence(follower, 7, 0).await, ErrorCode::NotLeaderOrFollower);
+            }
+            fixture.nodes[old].kill();
             fixture.in_sync(2).await;
             fixture.produce(1, 1).await;
             let (new, _) = fixture.leader().await;
-            assert_eq!(fixture.produce_sequence(new, 7, 1).await, ErrorCode::None);
-            assert_eq!(fixture.produce_sequence(old, 7, 2).await, ErrorCode::NotLeaderOrFollower);
-            assert_eq!(fixture.produce_sequence(new, 7, 2).await, ErrorCode::None);
+            assert_eq!(fixture.produce_sequence(new, 7, 1).await, ErrorCode::NotLeaderOrFollower);
+            for sequence in [0, 1] {
+                assert_eq!(fixture.produce_sequence(new, 7, sequence).await, ErrorCode::None);
+            }
             done.send(()).unwrap();
         });
     }

@@ -87,7 +87,7 @@ pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
             let is_repeated =
                 (before.last_offset(), before.last_sequence()) == (last.last_offset, last.last_sequence);
             if is_repeated || before.last_offset() < last.first_offset() {
-                (producer.batches, producer.run) = (before.batches, before.run);
+                producer.batches = before.batches;
                 if !is_repeated {
                     producer.cache_batch(last);
                 }
@@ -110,7 +110,6 @@ fn read(entry: &[u8]) -> (ProducerId, Producer) {
     let mut producer = Producer {
         epoch: i16::from_be_bytes(field(entry, 8)),
         batches: Vec::new(),
-        run: 0,
         coordinator_epoch: i32::from_be_bytes(field(entry, 34)),
         timestamp,
         transaction: (transaction >= Offset::ZERO).then_some(transaction),

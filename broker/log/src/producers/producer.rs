@@ -2,10 +2,8 @@
 //! batch.
 //!
 //! The rules are those of Kafka's `ProducerStateEntry` and `ProducerAppendInfo`: KIP-98, and KIP-360 for
-//! producers that are unknown because their records were deleted or they expired. Tidemark adds one rule: a
-//! batch that precedes the cached batches but is certainly in the log is not rejected as out of order. The
-//! Java client would retry such a batch until its delivery timeout. This happens when it continues on a new
-//! leader while a request to the old leader is still in flight.
+//! producers that are unknown because their records were deleted or they expired. A batch that precedes the
+//! cached batches is out of order: it may be a new batch of a producer that has restarted its sequence.
 
 use super::Marker;
 use model::{Offset, Timestamp};
@@ -15,10 +13,6 @@ use records::batch::BatchHeader;
 /// client.
 pub const BATCHES_MAX: usize = 5;
 
-/// Maximum length of a run of records that sequence numbers can identify. They wrap at 2^31, and half of the
-/// range counts as the future.
-const RUN_MAX: u32 = 1 << 30;
-
 /// The state of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Producer {
@@ -27,9 +21,6 @@ pub struct Producer {
     /// Its last batches in this epoch, oldest first, at most [`BATCHES_MAX`]. Empty after a marker with a new
     /// epoch.
     pub(super) batches: Vec<BatchMetadata>,
-    /// The number of consecutive records in this epoch, up to the last one, that are known to be in the log.
-    /// At most [`RUN_MAX`].
-    pub(super) run: u32,
     /// Epoch of the coordinator that ended its last transaction; -1 before that.
     pub(super) coordinator_epoch: i32,
     /// The max timestamp of its last batch or marker.
@@ -58,7 +49,7 @@ pub enum Admission {
     Append,
     /// The batch is a duplicate of this cached batch.
     Duplicate(BatchMetadata),
-    /// The batch is a duplicate, but its offset is no longer cached.
+    /// Never returned. A batch that is older than the cached ones is [`ProducerStateError::OutOfOrder`].
     Written {
         /// An exclusive upper bound of its offsets.
         below: Offset,
@@ -108,11 +99,6 @@ impl BatchMetadata {
         Offset(self.last_offset.0.saturating_sub(self.offset_delta.into()))
     }
 
-    /// The number of sequence numbers that it spans.
-    fn records(&self) -> u32 {
-        u32::try_from(self.offset_delta).map_or(1, |delta| delta + 1)
-    }
-
     /// Sequence number of its first record. They wrap from the highest int32 to 0.
     pub fn first_sequence(&self) -> i32 {
         self.last_sequence.wrapping_sub(self.offset_delta) & i32::MAX
@@ -125,7 +111,6 @@ impl Default for Producer {
         Producer {
             epoch: -1,
             batches: Vec::new(),
-            run: 0,
             coordinator_epoch: -1,
             timestamp: Timestamp::NONE,
             transaction: None,
@@ -184,9 +169,6 @@ impl Producer {
         if let Some(batch) = self.find_duplicate(header) {
             return Ok(Admission::Duplicate(batch));
         }
-        if let Some(below) = self.written_below(header) {
-            return Ok(Admission::Written { below });
-        }
         self.validate_epoch(header, may_begin)?;
         let (epoch, first) = (header.producer_epoch, header.base_sequence);
         let next = match (self.epoch, self.last_sequence()) {
@@ -232,18 +214,6 @@ impl Producer {
         self.batches.iter().find(same).copied()
     }
 
-    /// The first offset of the cached batches, if this batch precedes them and all of its records are known
-    /// to be in the log.
-    fn written_below(&self, header: &BatchHeader) -> Option<Offset> {
-        let oldest = self.batches.first().filter(|_| header.producer_epoch == self.epoch)?;
-        // The distance from a sequence number to the last one.
-        let ago = |sequence: i32| (self.last_sequence().wrapping_sub(sequence) & i32::MAX) as u32;
-        let (first, last) = (ago(header.base_sequence), ago(header.last_sequence()));
-        let cached_records = self.batches.iter().fold(0u32, |sum, batch| sum.saturating_add(batch.records()));
-        let before = cached_records <= last && last <= first && first < self.run;
-        (before && header.base_sequence >= 0).then(|| oldest.first_offset())
-    }
-
     /// Applies a data batch that is in the log.
     pub(super) fn append(&mut self, header: &BatchHeader) {
         self.set_epoch(header.producer_epoch);
@@ -263,9 +233,6 @@ impl Producer {
     }
 
     pub(super) fn cache_batch(&mut self, batch: BatchMetadata) {
-        let follows = self.last_sequence().wrapping_add(1) & i32::MAX == batch.first_sequence();
-        let before = if follows { self.run } else { 0 };
-        self.run = before.saturating_add(batch.records()).min(RUN_MAX);
         if self.batches.len() == BATCHES_MAX {
             self.batches.remove(0);
         }
@@ -279,7 +246,7 @@ impl Producer {
     fn set_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.batches.clear();
-            (self.run, self.epoch) = (0, epoch);
+            self.epoch = epoch;
         }
     }
 }

@@ -85,8 +85,7 @@ impl<R: Runtime> Broker<R> {
 
     /// Registers with the controller and waits to be unfenced.
     async fn join(&mut self, mut lifecycle: Lifecycle<R>) -> Result<(), StartError> {
-        let has_other_nodes = self.context.settings.other_controllers().next().is_some()
-            || self.context.replicas.controllers.load().are_dynamic();
+        let has_other_nodes = self.context.may_have_other_controllers();
         tokio::select! { biased;
             why = self.dir_failure.wait() => {
                 self.wait_marked_unclean().await;

@@ -5,6 +5,7 @@ use crate::shard::corruption::{CorruptionReceiver, CorruptionReporter};
 use crate::shard::fetch::tail_cache::TailCache;
 use crate::shard::handle::Shards;
 use crate::shard::outbox::{AssignmentReceiver, AssignmentSender, ProposalReceiver, ProposalSender};
+use crate::shard::produce::pauses::Pauses;
 use crate::shard::{INBOX_MAX, Shard, ShardHandles};
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
@@ -55,6 +56,7 @@ pub(super) struct StorageTasks {
     pub space: DiskSpaceMonitor,
     pub stall: DiskStall,
     pub corruption: CorruptionReporter,
+    pub pauses: Pauses,
 }
 
 /// What the shards send to the replication tasks, which start later.
@@ -87,6 +89,7 @@ impl StorageTasks {
         let (assignment_sender, assignments) = AssignmentSender::new();
         let (proposal_sender, proposals) = ProposalSender::new();
         let (corruption, corruption_reports) = CorruptionReporter::new();
+        let pauses = Pauses::default();
         let handles = ShardHandles {
             assignments: assignment_sender,
             proposals: proposal_sender,
@@ -96,9 +99,11 @@ impl StorageTasks {
             file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
             corruption: corruption.clone(),
+            pauses: pauses.clone(),
         };
         let shards = start_shards(rt, settings, &checkpoints, &dir_failure, &handles);
-        let tasks = StorageTasks { shards, checkpoints, journal, dir_failure, space, stall, corruption };
+        let tasks =
+            StorageTasks { shards, checkpoints, journal, dir_failure, space, stall, corruption, pauses };
         (tasks, ShardOutputs { assignments, proposals, corruption: corruption_reports })
     }
 }

@@ -141,8 +141,7 @@ impl PendingAppend {
             };
             let Err(rejected) = produced.result else { return Ok(()) };
             debug!(code = %rejected.code, "the coordinator's records are not known to be committed");
-            // A leader that has lost contact with its followers fails waiting produces. The records in its
-            // log may still be committed.
+            // A shard with a full purgatory fails a produce at once. Its records may still be committed.
             self.source = CommitSource::HighWatermark(log.watch(rt, rejected.appended.ok_or(ReloadNeeded)?));
         }
     }

@@ -25,13 +25,16 @@ impl<R: Runtime> Shard<R> {
         }
         let mut completed = Vec::new();
         self.purgatory.advance(key, WatchedOffset::End, partition.log.end().0, &mut completed);
-        self.purgatory.advance(key, WatchedOffset::Local, partition.local_end(), &mut completed);
         if let Some(Advance { to, .. }) = step.advance {
             self.rt.observe(Event::HighWatermark { partition: key, to });
             self.purgatory.advance(key, WatchedOffset::Committed, to, &mut completed);
             partition.forget_stable_transactions();
         }
         self.purgatory.advance(key, WatchedOffset::Stable, partition.last_stable_offset(), &mut completed);
+        if self.purgatory.has_waits(WatchedOffset::Local) {
+            let end = self.watched_offset(key, WatchedOffset::Local);
+            self.purgatory.advance(key, WatchedOffset::Local, end, &mut completed);
+        }
         if self.deleting_until.is_some()
             && let Some(start) = self.low_watermark(key)
         {
@@ -49,7 +52,7 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn watched_offset(&self, key: PartitionKey, watched: WatchedOffset) -> Offset {
         let Some(partition) = self.partitions.get(&key) else { return Offset::ZERO };
         match watched {
-            WatchedOffset::Local => partition.local_end(),
+            WatchedOffset::Local => self.acknowledged_end(partition),
             WatchedOffset::Committed => partition.high_watermark(),
             WatchedOffset::Stable => partition.last_stable_offset(),
             WatchedOffset::End => partition.log.end().0,
@@ -69,22 +72,18 @@ impl<R: Runtime> Shard<R> {
         self.deleting_until = self.deleting_until.filter(|until| *until > now);
     }
 
-    /// Fails the delayed requests of `key`.
+    /// Fails the delayed requests of `key`, and wakes the fetches of its consumers.
     pub(crate) fn evict(&mut self, key: PartitionKey, code: ErrorCode) {
         if let Some(partition) = self.partitions.get_mut(&key) {
             partition.notify_watchers();
         }
         use WatchedOffset::{Committed, Deleted, Local, Stable};
-        self.evict_from(key, &[Local, Committed, Stable, Deleted], code);
-    }
-
-    /// Fails or wakes the delayed requests that watch these offsets of `key`.
-    pub(crate) fn evict_from(&mut self, key: PartitionKey, offsets: &[WatchedOffset], code: ErrorCode) {
-        let completed = self.purgatory.evict(key, offsets, |delayed| match delayed {
-            DelayedRequest::Produce(delayed_produce) => delayed_produce.fail_partition(key, code),
-            DelayedRequest::Fetch(_) => {}
-            DelayedRequest::Delete(deleting) => deleting.fail_partition(key, code),
-        });
+        let completed =
+            self.purgatory.evict(key, &[Local, Committed, Stable, Deleted], |delayed| match delayed {
+                DelayedRequest::Produce(delayed_produce) => delayed_produce.fail_partition(key, code),
+                DelayedRequest::Fetch(_) => {}
+                DelayedRequest::Delete(deleting) => deleting.fail_partition(key, code),
+            });
         for delayed in completed {
             match delayed {
                 DelayedRequest::Produce(delayed_produce) => delayed_produce.done(),

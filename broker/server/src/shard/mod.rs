@@ -62,6 +62,7 @@ use open_files::OpenFiles;
 use outbox::{AssignmentSender, ProposalSender};
 use partition::{Partition, SyncProgress};
 use produce::delayed_produce::DelayedProduce;
+use produce::pauses::Pauses;
 use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
@@ -143,6 +144,8 @@ pub struct ShardHandles {
     pub file_ranges: FileRangeLimit,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
+    /// Pauses of this process.
+    pub pauses: Pauses,
 }
 
 /// A request in the shard's purgatory.

@@ -36,12 +36,10 @@ pub struct Partition<D: Disk> {
     pub log: Log<D>,
     /// The replication state for this broker's role.
     state: RoleState,
-    /// Batches rejected by this leader that the producers will retry.
-    sequence_gate: SequenceGate,
+    /// Batches rejected by this replica that the producers will retry.
+    pub(super) sequence_gate: SequenceGate,
     /// The verification guards that this leader has issued.
     pub(super) verifications: Verifications,
-    /// Whether the log may have lost a producer's state: before it was opened, or by expiry since.
-    pub(super) forgot_producers: bool,
     /// The partition epoch of the last ISR event. Every ISR change has a new epoch.
     isr_observed: Option<PartitionEpoch>,
     /// The last checkpointed high watermark.
@@ -139,7 +137,6 @@ impl<D: Disk> Partition<D> {
             host,
             key,
             name: PartitionName::new(&**topic, key.index),
-            forgot_producers: log.end().0 > Offset::ZERO,
             log,
             state,
             sequence_gate,
@@ -177,7 +174,6 @@ impl<D: Disk> Partition<D> {
             (Role::Leader(leadership), RoleState::Follower(_)) => {
                 self.log.begin_epoch(leadership.epoch);
                 self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
-                self.sequence_gate = SequenceGate::new(leadership.epoch, self.log.end().0, now);
                 let rules = LeaderConfig { durability: self.config.durability(), lag_max: self.host.lag_max };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
                 let to = leader.high_watermark();
@@ -189,7 +185,6 @@ impl<D: Disk> Partition<D> {
             (Role::Follower { epoch, leader }, _) => {
                 let durability = self.config.durability();
                 self.state = RoleState::Follower(Follower::new(epoch, leader, durability, ends, committed));
-                self.sequence_gate = SequenceGate::default();
                 self.verifications = Verifications::default();
                 Step::default()
             }
@@ -246,6 +241,12 @@ impl<D: Disk> Partition<D> {
             RoleState::Leader(leader) => Ok(leader),
             RoleState::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
         }
+    }
+
+    /// Whether another broker has a replica.
+    pub fn has_other_replicas(&self) -> bool {
+        // A follower always has another replica: its leader.
+        self.leader().map_or(true, |leader| leader.isr().replicas().count() > 1)
     }
 
     /// The current durable end and fetch position.
@@ -369,7 +370,7 @@ impl<D: Disk> Partition<D> {
 
     /// Records that `batch` was rejected with the retriable error `code` before it reached the log.
     pub fn expect_retry(&mut self, batch: &[u8], code: ErrorCode, now: Instant) {
-        if let (Ok(_), Ok(header)) = (self.leader(), BatchHeader::parse(batch)) {
+        if let Ok(header) = BatchHeader::parse(batch) {
             self.sequence_gate.rejected(&header, code, now);
         }
     }
@@ -384,6 +385,8 @@ impl<D: Disk> Partition<D> {
         tail: &mut TailCache,
     ) -> Result<AppendOutcome, AppendError> {
         if let Err(code) = self.leader() {
+            // This replica may lead when the producer's next batch arrives.
+            parts.iter().for_each(|part| self.expect_retry(&part.batch, code, now));
             let results = parts.iter().map(|_| Err(code.into())).collect();
             return Ok(AppendOutcome { results, new: None, step: Step::default() });
         }
@@ -438,7 +441,7 @@ impl<D: Disk> Partition<D> {
         Ok(AppendOutcome { results, new: Some(new), step })
     }
 
-    /// Offset below which `acks=1` requests may be acknowledged.
+    /// Offset below which this leader's own log meets `acks=1`.
     pub fn local_end(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
     }

@@ -20,7 +20,8 @@ use std::ops::RangeInclusive;
 /// The offset of a partition that an operation waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WatchedOffset {
-    /// The leader's durable end or log end, depending on the partition's durability mode.
+    /// The offset that meets acks=1: the leader's durable end or log end, depending on the partition's
+    /// durability mode. After a pause it is at most the high watermark.
     Local,
     /// The high watermark.
     Committed,
@@ -129,7 +130,7 @@ impl<T> Purgatory<T> {
         to: Offset,
         completed: &mut Vec<T>,
     ) {
-        if self.wait_counts[watched as usize] == 0 {
+        if !self.has_waits(watched) {
             return;
         }
         for (reached, token) in self.take_waits(partition, watched, to) {
@@ -195,6 +196,11 @@ impl<T> Purgatory<T> {
         let waits = self.watchers.iter().map(|(wait, _)| *wait).filter(move |wait| wait.watched == watched);
         let mut last = None;
         waits.map(|wait| wait.partition).filter(move |partition| last.replace(*partition) != Some(*partition))
+    }
+
+    /// Whether any operation watches this offset of any partition.
+    pub fn has_waits(&self, watched: WatchedOffset) -> bool {
+        self.wait_counts[watched as usize] > 0
     }
 
     /// The earliest deadline.

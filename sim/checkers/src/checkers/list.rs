@@ -83,6 +83,7 @@ impl Checkers {
             with_events(recovered::Recovered::default()),
             without_events(durability::replayed_state::ReplayedState),
             with_events(durability::file_removals::FileRemovals::default()),
+            with_events(durability::paused_leaders::PausedLeaders::default()),
             with_events(durability::corrupt_journal::CorruptJournal::default()),
             without_events(durability::stored_files::StoredFiles),
             without_events(cluster_recovery::ClusterRecovery),

@@ -89,17 +89,10 @@ impl Expected {
         }
     }
 
-    /// Finds a batch among the cached ones, or its records between the last sequence gap and those.
+    /// Finds a batch among the cached ones.
     fn find(&self, batch: &BatchHeader) -> Option<Admission> {
-        let (cached, range) = (self.cached(), |it: &BatchHeader| (it.base_sequence, it.record_count));
-        if let Some(same) = cached.iter().find(|it| range(it) == range(batch)) {
-            return Some(Admission::Duplicate(metadata(same)));
-        }
-        let gap = self.batches.windows(2).rposition(|it| sequence_after(&it[0]) != it[1].base_sequence);
-        let older = self.batches.get(gap.map_or(0, |at| at + 1)..self.batches.len() - cached.len())?;
-        let has = |sequence| older.iter().any(|it| advance(sequence, -it.base_sequence) < it.record_count);
-        let is_written = (0..batch.record_count).all(|at| has(advance(batch.base_sequence, at)));
-        is_written.then(|| Admission::Written { below: cached[0].base_offset })
+        let range = |it: &BatchHeader| (it.base_sequence, it.record_count);
+        self.cached().iter().find(|it| range(it) == range(batch)).map(|it| Admission::Duplicate(metadata(it)))
     }
 
     pub(super) fn admit_marker(&self, marker: &TransactionMarker, version: i8) -> Result<(), MarkerError> {

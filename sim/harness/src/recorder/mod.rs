@@ -513,9 +513,13 @@ impl Inner {
             RecordKind::Process(ProcessEvent::PowerLost) => {
                 self.note(record.at_nanos, Note::PowerLost { broker })
             }
-            RecordKind::Process(ProcessEvent::Paused | ProcessEvent::Resumed)
-            | RecordKind::Wire(_)
-            | RecordKind::Note(_) => {}
+            RecordKind::Process(event @ (ProcessEvent::Paused | ProcessEvent::Resumed)) => {
+                let is_paused = matches!(event, ProcessEvent::Paused);
+                let what = if is_paused { Observation::Paused(broker) } else { Observation::Resumed(broker) };
+                let audited = Audited { client: "harness", began: record.at_nanos, what };
+                self.checkers.observe(record.at_nanos, &Seen::Audited(&audited));
+            }
+            RecordKind::Wire(_) | RecordKind::Note(_) => {}
         }
         Vec::new()
     }

@@ -2,8 +2,9 @@
 //!
 //! Kafka's own client does this when it moves to a new leader while responses from the old one are
 //! outstanding. Each attempt is an independent operation, and unacknowledged batches are resent in order. A
-//! broker that has accepted a later batch must have the earlier ones, so if it rejects one of them with a
-//! sequence or producer error, that is recorded as a definite error. These producers use only durable topics.
+//! broker that has accepted a later batch must have the earlier ones, so if it rejects one of the producer's
+//! last five with a sequence or producer error, that is recorded as a definite error. An older one is out of
+//! order, as in Kafka, and must not be appended again. These producers use only durable topics.
 
 use super::{Client, Session, code};
 use bytes::Bytes;
@@ -21,9 +22,12 @@ use sim_runtime::runtime::SimTask;
 use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Range of the number of later batches sent before a duplicate. Brokers cache the last five batches; for
-/// older ones they know only that they were written.
+/// The number of a producer's last batches that a broker recognizes as duplicates.
+const RECOGNIZED: u64 = 5;
+/// Range of the number of later batches sent before a duplicate.
 const LATER_MIN: u64 = 1;
 const LATER_MAX: u64 = 20;
 /// Chance that a duplicate uses a new connection, possibly to a different leader, in parts per million.
@@ -53,6 +57,8 @@ struct Repeater {
     sent: VecDeque<Sent>,
     /// The number of the first batch in `sent`.
     first: u64,
+    /// The number of batches so far, for the tasks that await responses.
+    made: Arc<AtomicU64>,
     /// Per broker: the number of leading batches that its log is known to have.
     has: BTreeMap<SocketAddr, u64>,
     /// The counter in the next record's value, and the distance of its sequence number from the first.
@@ -85,7 +91,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     };
     let settings = RepeaterSettings {
         number: *number,
-        unanswered: (*unanswered).max(1) as usize,
+        unanswered: u64::from(*unanswered).clamp(1, RECOGNIZED) as usize,
         late_ppm: late_percent * 10_000,
         batch_records: u64::from((*batch_records).max(1)),
         value_bytes: u64::from((*value_bytes).max(1)),
@@ -109,6 +115,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         id,
         sent,
         first: 0,
+        made: Arc::default(),
         has,
         next: 0,
         late: None,
@@ -207,10 +214,10 @@ impl Repeater {
         }
     }
 
-    /// The maximum number of batches in flight. A leader cannot tell which batch of an unknown producer is
-    /// the first unless its sequence number is 0, so any other first batch is sent alone.
+    /// The maximum number of batches in flight. A leader accepts any batch of an unknown producer as its
+    /// first, so that one is sent alone.
     fn in_flight_max(&self) -> usize {
-        if self.settings.first_sequence > 0 && self.has.is_empty() { 1 } else { self.settings.unanswered }
+        if self.has.is_empty() { 1 } else { self.settings.unanswered }
     }
 
     /// Resends an earlier batch on a separate connection.
@@ -266,16 +273,15 @@ impl Repeater {
         }
         self.next += count;
         self.sent.push_back(Sent { values, batch: builder.build(), acked: false });
-        self.first + self.sent.len() as u64 - 1
+        self.made.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Records that a broker has written a batch, and therefore all earlier ones.
     fn mark_acked(&mut self, number: u64, by: SocketAddr) {
         let has = self.has.entry(by).or_default();
         *has = (*has).max(number + 1);
-        if let Some(sent) = number.checked_sub(self.first).and_then(|at| self.sent.get_mut(at as usize)) {
-            sent.acked = true;
-        }
+        let written = (number + 1).saturating_sub(self.first) as usize;
+        self.sent.iter_mut().take(written).for_each(|sent| sent.acked = true);
         while self.sent.len() as u64 > LATER_MAX + 1 && self.sent.front().is_some_and(|sent| sent.acked) {
             self.sent.pop_front();
             self.first += 1;
@@ -304,8 +310,10 @@ impl Repeater {
         };
         let deadline = self.client.after_ms(self.settings.timeout_ms + 500);
         let (recorder, name) = (self.client.context.hub.clone(), self.client.name.clone());
+        let made = self.made.clone();
         Some(self.client.runtime.spawn("repeater-answer", async move {
-            let step = outcome(&pending.response(deadline).await, &place, has);
+            let response = pending.response(deadline).await;
+            let step = outcome(&response, &place, has && made.load(Ordering::Relaxed) - number <= RECOGNIZED);
             let written = matches!(step, Step::Ok { .. });
             recorder.finish(&name, op, step);
             written
@@ -313,7 +321,7 @@ impl Repeater {
     }
 }
 
-/// The outcome of an attempt. `has` is whether the broker is known to have the batch.
+/// The outcome of an attempt. `has` is whether the broker must recognize the batch.
 fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition, has: bool) -> Step {
     let result = match reply {
         Err(e) => return Step::Info { error: e.to_string() },
@@ -323,8 +331,6 @@ fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition, h
     let error = || code(result.error_code);
     match ErrorCode::from_code(result.error_code) {
         ErrorCode::None => Step::Ok { reply: Reply::Produced { base: result.base_offset } },
-        // The broker recognized the duplicate but no longer knows its offset.
-        ErrorCode::DuplicateSequenceNumber => Step::Ok { reply: Reply::Produced { base: -1 } },
         ErrorCode::OutOfOrderSequenceNumber
         | ErrorCode::UnknownProducerId
         | ErrorCode::InvalidProducerEpoch

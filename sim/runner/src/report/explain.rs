@@ -28,6 +28,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
     ("corrupt_journal", "A broker opened a log without records that its corrupt journal had held."),
+    ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("definite_error", "A broker rejected records that it has stored."),
     ("error_causes", "A client got an error that no fault, leader change or request of its own explains."),

@@ -76,17 +76,6 @@ pub const KNOWN: &[Known] = &[
             || d.field() == "RecordErrors";
         d.api("Produce") && flagged && (about_time || d.tidemark == CLOSED)
     }),
-    response("old-duplicate", |d| {
-        d.api("Produce") && d.errors("OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")
-    }),
-    state("unknown-producer", |d| {
-        let retry = d.errors("NONE", "NOT_LEADER_OR_FOLLOWER")
-            || d.field() == "NodeEndpoints"
-            || d.tidemark == CLOSED;
-        let after_a_gap =
-            |batch: &&Value| batch["producer_id"].as_i64() >= Some(0) && batch["sequence"].as_i64() > Some(0);
-        d.api("Produce") && retry && d.requested("Records").iter().any(after_a_gap)
-    }),
 ];
 
 /// Whether Tidemark rejected a batch with this fault, and Kafka accepted it or found only a later fault.

@@ -8,12 +8,12 @@
 //! * Internal topics get INVALID_TOPIC_EXCEPTION, because coordinators trust their contents. Kafka allows the
 //!   client ID `__admin_client` to write to them, but any client can use that ID.
 //! * Batches of idempotent producers must have consecutive sequence numbers (KIP-98). A duplicate of one of
-//!   the last five batches gets the original offset and timestamp, once it meets `acks`. An older duplicate
-//!   that is known to be in the log gets DUPLICATE_SEQUENCE_NUMBER at the same point. Other violations get
+//!   the last five batches gets the original offset and timestamp, once it meets `acks`. Other violations get
 //!   OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_PRODUCER_EPOCH. An unknown producer may start at any sequence
-//!   (KIP-360). A batch that overtakes one with a retriable error, or one that still awaits a response
-//!   elsewhere, must be retried with it; see the shard's sequence gate. A leader that may have been replaced
-//!   reports no gap; see `sequence_errors`.
+//!   (KIP-360). A batch that overtakes one with a retriable error must be retried with it; see the shard's
+//!   sequence gate.
+//! * After a pause of this process, acks=1 waits for the followers or for current metadata; see the shard's
+//!   `pauses`.
 //! * The first batch of a transaction in a partition waits until the transaction coordinator has verified the
 //!   partition or, from version 12 on, added it (KIP-890); see `transactional`. Transactional batches without
 //!   a transactional ID, or of more than one producer, fail the whole request.
@@ -32,7 +32,6 @@ mod own_writes;
 mod response;
 mod schema_scan;
 mod schemas;
-mod sequence_errors;
 mod transactional;
 mod validation;
 
@@ -118,8 +117,7 @@ async fn apply(
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
-        let mut slots = results.await;
-        sequence_errors::confirm(&context, request_ctx.arrived, &mut slots).await;
+        let slots = results.await;
         let events = acknowledged(&slots, acks);
         let throttle_time_ms = quotas::throttle_ms(throttle);
         let response =

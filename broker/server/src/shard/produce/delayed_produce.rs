@@ -1,8 +1,8 @@
 //! A produce request between its append and its response.
 //!
 //! As in Kafka, the request's timeout limits the wait for followers only. A request does not time out while
-//! the leader's own fsync is outstanding: the records are stored by then, and a producer that retries would
-//! write them twice.
+//! it waits for the leader's own fsync, or for the confirmation after a pause: the records are stored by
+//! then, and a producer that retries would write them twice.
 
 use crate::shard::messages::{AppendRejection, AppendedBatch, Produced};
 use crate::shard::purgatory::{Until, Wait, WatchedOffset};
@@ -42,10 +42,11 @@ impl<R: Runtime> Shard<R> {
     /// Handles a request whose deadline has passed while the `open` waits are unsatisfied.
     pub(crate) fn produce_expired(&mut self, produce: DelayedProduce, open: Vec<Wait>, now: Instant) {
         let waited = now.since(produce.began);
-        let awaits_fsync = open
-            .iter()
-            .any(|wait| self.watched_offset(wait.partition, WatchedOffset::Local) < wait.threshold);
-        if !awaits_fsync || waited >= FSYNC_WAIT {
+        let awaits_leader = open.iter().any(|wait| {
+            let local_end = self.partitions.get(&wait.partition).map(|partition| partition.local_end());
+            wait.watched == WatchedOffset::Local || local_end < Some(wait.threshold)
+        });
+        if !awaits_leader || waited >= FSYNC_WAIT {
             return produce.failed(&open, ErrorCode::RequestTimedOut);
         }
         // Doubles the wait, so that a stalled disk causes few checks.

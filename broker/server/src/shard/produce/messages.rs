@@ -151,10 +151,9 @@ impl From<ErrorCode> for AppendRejection {
 /// The offsets and timestamp of an appended batch.
 #[derive(Clone, Copy, Debug)]
 pub struct AppendedBatch {
-    /// Offset of its first record; `None` for a duplicate that is older than the batches in the producer
-    /// state.
-    pub base: Option<Offset>,
-    /// One past its last record, or any offset beyond that.
+    /// Offset of its first record.
+    pub base: Offset,
+    /// One past its last record.
     pub end: Offset,
     /// The broker's time, for topics with LogAppendTime; `Timestamp::NONE` otherwise.
     pub log_append_time: Timestamp,

@@ -4,6 +4,7 @@ pub(crate) mod append;
 pub(crate) mod delayed_produce;
 pub(crate) mod describe_producers;
 pub(crate) mod messages;
+pub(crate) mod pauses;
 pub(crate) mod placement;
 pub(crate) mod producer_expiry;
 pub(crate) mod sequence_gate;

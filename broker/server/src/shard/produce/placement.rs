@@ -1,6 +1,5 @@
 //! Validates a produced batch on the leader, and assigns its offsets or finds that it is a duplicate.
 
-use super::sequence_gate::History;
 use super::transactions::WriteState;
 use crate::shard::error_codes;
 use crate::shard::fetch::tail_cache::Entry;
@@ -80,7 +79,7 @@ impl<D: Disk> Partition<D> {
         let origin = if led_in.is_some() { AppendOrigin::Coordinator } else { AppendOrigin::Client };
         if origin == AppendOrigin::Client && !header.is_control() {
             let WriteState { producers, sequence_gate, .. } = state;
-            sequence_gate.check(&header, producers.get(header.producer_id), self.producer_history(), now)?;
+            sequence_gate.check(&header, producers.get(header.producer_id), now)?;
         }
         let admission = match transaction {
             TransactionCheck::Marker { transaction_version } => {
@@ -91,20 +90,14 @@ impl<D: Disk> Partition<D> {
             }
             _ => state.producers.admit(&header).map_err(error_codes::producer)?,
         };
-        let known = match admission {
-            Admission::Append => None,
-            Admission::Duplicate(kept) => Some(AppendedBatch {
-                base: Some(kept.first_offset()),
-                end: kept.last_offset.plus(1),
-                log_append_time: kept.timestamp,
-                log_start,
-            }),
-            Admission::Written { below } => {
-                Some(AppendedBatch { base: None, end: below, log_append_time: Timestamp::NONE, log_start })
+        match admission {
+            Admission::Append => {}
+            Admission::Duplicate(kept) => {
+                let (base, end, log_append_time) =
+                    (kept.first_offset(), kept.last_offset.plus(1), kept.timestamp);
+                return Ok(Placement::Duplicate(AppendedBatch { base, end, log_append_time, log_start }));
             }
-        };
-        if let Some(placed) = known {
-            return Ok(Placement::Duplicate(placed));
+            Admission::Written { .. } => unreachable!("the producer state never returns it"),
         }
         let (pieces, keeps_alive) = if batch.len() < COPY_BELOW || batch.len() < keeps_alive / 2 {
             let mut copy = BytesMut::with_capacity(batch.len());
@@ -116,17 +109,8 @@ impl<D: Disk> Partition<D> {
             ([head, body], keeps_alive)
         };
         let end = header.next_offset();
-        let placed = AppendedBatch { base: Some(base), end, log_append_time, log_start };
+        let placed = AppendedBatch { base, end, log_append_time, log_start };
         Ok(Placement::New { header, entry: Entry { base, end, pieces, keeps_alive }, placed })
-    }
-
-    /// Whether the log knows every producer that has written to the partition.
-    fn producer_history(&self) -> History {
-        // A replica that copies a log with a deleted prefix or a compacted log misses producers, and a full
-        // table drops a tenth of them.
-        let is_whole = self.log.start() == Offset::ZERO && !self.config.cleanup.compact;
-        let was_full = self.log.producers().len() > log::producers::PRODUCERS_MAX / 2;
-        if is_whole && !was_full && !self.forgot_producers { History::Complete } else { History::Partial }
     }
 }
 

@@ -41,9 +41,8 @@ impl<R: Runtime> Shard<R> {
         let (wall, expiration_ms) = (Timestamp(self.rt.wall_ms()), self.producer_expiry.expiration_ms);
         let mut forgotten = 0;
         for partition in self.partitions.values_mut() {
-            let expired = partition.log.expire_producers(wall, expiration_ms);
-            partition.forgot_producers |= expired > 0;
-            forgotten += expired;
+            forgotten += partition.log.expire_producers(wall, expiration_ms);
+            partition.sequence_gate.expire(now);
             partition.verifications.expire(now);
         }
         if forgotten > 0 {

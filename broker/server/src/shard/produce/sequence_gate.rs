@@ -8,50 +8,28 @@
 //! first seen from its producer, Kafka accepts it, and the rejected batches before it are lost. The gate
 //! instead makes the producer retry the early batch after its predecessors.
 //!
-//! A new leader may get a batch of an unknown producer whose sequence is not 0. Either the producer's first
-//! batches are still in flight to the old leader, or this replica no longer has the producer's state. Where
-//! [`History`] rules out the second case, the leader rejects the batch until the earlier ones arrive.
-//! Otherwise it rejects the batch once. A client retries its oldest unacknowledged batch first, and only when
-//! no earlier one is in flight, so the leader accepts the lowest rejected batch when it comes again. That
-//! costs the producer one retry.
+//! The gate acts only on this replica's own rejections, also those that it made as a follower. It rejects
+//! each early batch once, so a producer that has abandoned the missing batch gets Kafka's response next.
 
 use log::producers::Producer;
+use model::ProducerId;
 use model::time::{Duration, Instant};
-use model::{LeaderEpoch, Offset, ProducerId};
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use std::collections::BTreeMap;
 
-/// Maximum time that a client waits for a previous leader's response, or before a retry: librdkafka's
-/// `socket.timeout.ms`, the longest default.
+/// Maximum time that a client waits before a retry: librdkafka's `socket.timeout.ms`, the longest default.
 const CLIENT_TIMEOUT_MAX: Duration = Duration::from_secs(60);
-/// Time after a partition's first leader opens its log during which requests may follow one that was rejected
-/// before the log was open.
-const OPENED_MAX: Duration = Duration::from_secs(1);
 /// Maximum number of producers tracked per partition. Others are validated by the log alone.
 const PRODUCERS_MAX: usize = 1000;
 
 /// Maximum number of batches that an idempotent producer has in flight to a partition.
 const IN_FLIGHT_MAX: usize = 5;
 
-/// Whether a replica's producer state covers the partition's whole history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum History {
-    /// It has every producer with a batch in the partition.
-    Complete,
-    /// Producers may have expired, or their batches were deleted before this replica copied the log.
-    Partial,
-}
-
-/// The sequence numbers of each producer that a leader has rejected and expects again.
+/// The sequence numbers of each producer that a replica has rejected and expects again.
 #[derive(Debug, Default)]
 pub struct SequenceGate {
     rejected: BTreeMap<ProducerId, RejectedRange>,
-    /// Log end offset when this broker became the leader.
-    led_from: Offset,
-    /// Until when clients may still await responses from the previous leader or, in the first epoch, from
-    /// before the log was open.
-    grace_until: Instant,
 }
 
 /// A range of one producer's rejected sequence numbers.
@@ -73,12 +51,6 @@ struct RejectedRange {
 }
 
 impl SequenceGate {
-    /// Creates the gate for a leader of `epoch` whose log ends at `led_from`.
-    pub fn new(epoch: LeaderEpoch, led_from: Offset, now: Instant) -> SequenceGate {
-        let max = if epoch > LeaderEpoch(0) { CLIENT_TIMEOUT_MAX } else { OPENED_MAX };
-        SequenceGate { rejected: BTreeMap::new(), led_from, grace_until: now + max }
-    }
-
     /// Records that a valid batch was rejected with a retriable error.
     pub fn rejected(&mut self, batch: &BatchHeader, code: ErrorCode, now: Instant) {
         if !batch.has_producer_id() || batch.is_control() {
@@ -93,7 +65,7 @@ impl SequenceGate {
             return;
         }
         if self.rejected.len() == PRODUCERS_MAX {
-            self.rejected.retain(|_, range| now < range.until);
+            self.expire(now);
         }
         if self.rejected.len() < PRODUCERS_MAX {
             self.rejected.insert(batch.producer_id, new);
@@ -112,17 +84,20 @@ impl SequenceGate {
         }
     }
 
+    /// Drops the expired ranges.
+    pub fn expire(&mut self, now: Instant) {
+        self.rejected.retain(|_, range| now < range.until);
+    }
+
     /// Rejects a batch that must be retried after earlier ones. `producer` is the log's state for the batch's
     /// producer.
     pub fn check(
         &mut self,
         batch: &BatchHeader,
         producer: Option<&Producer>,
-        history: History,
         now: Instant,
     ) -> Result<(), ErrorCode> {
-        let in_grace = now < self.grace_until;
-        if !batch.has_producer_id() || (self.rejected.is_empty() && !in_grace) {
+        if !batch.has_producer_id() || self.rejected.is_empty() {
             return Ok(());
         }
         let first = batch.base_sequence;
@@ -145,22 +120,6 @@ impl SequenceGate {
             }
             range.last = latest(range.last, batch.last_sequence());
             return Err(range.code);
-        }
-        let is_oldest_retried = |range: &RejectedRange| {
-            range.epoch == batch.producer_epoch && now < range.until && range.first == first
-        };
-        if producer.is_none()
-            && history == History::Partial
-            && self.rejected.get(&batch.producer_id).is_some_and(is_oldest_retried)
-        {
-            return Ok(());
-        }
-        // This leader has appended nothing from the producer, so the missing batches may still be in flight
-        // to the previous leader.
-        let is_new_to_leader = producer.is_none_or(|known| known.last_offset() < self.led_from);
-        if in_grace && is_new_to_leader && next.map_or(first != 0, |next| is_after(first, next)) {
-            self.rejected(batch, ErrorCode::NotLeaderOrFollower, now);
-            return Err(ErrorCode::NotLeaderOrFollower);
         }
         Ok(())
     }

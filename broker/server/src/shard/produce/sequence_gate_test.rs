@@ -2,7 +2,7 @@
 
 use super::*;
 use ::log::producers::{Admission, Draft, ProducerStateError, Producers};
-use model::{LeaderEpoch, Timestamp};
+use model::{LeaderEpoch, Offset, Timestamp};
 use proptest::prelude::*;
 use records::batch::BatchBuilder;
 use std::collections::{BTreeSet, VecDeque};
@@ -15,19 +15,8 @@ fn batch(sequence: i32) -> BatchHeader {
     BatchHeader::parse(&batch.build()).unwrap()
 }
 
-/// Submits a batch to a leader with a complete history. The inner error is the gate's, and the outer one the
-/// log's.
+/// Submits a batch to a leader. The inner error is the gate's, and the outer one the log's.
 fn place(
-    gate: &mut SequenceGate,
-    log: &mut Draft<'_>,
-    batch: (i32, Offset),
-    now: Instant,
-) -> Result<Result<Admission, ErrorCode>, ProducerStateError> {
-    place_with(History::Complete, gate, log, batch, now)
-}
-
-fn place_with(
-    history: History,
     gate: &mut SequenceGate,
     log: &mut Draft<'_>,
     (sequence, end): (i32, Offset),
@@ -35,7 +24,7 @@ fn place_with(
 ) -> Result<Result<Admission, ErrorCode>, ProducerStateError> {
     let mut header = batch(sequence);
     header.assign_offset(end, LeaderEpoch(0));
-    if let Err(code) = gate.check(&header, log.get(ID), history, now) {
+    if let Err(code) = gate.check(&header, log.get(ID), now) {
         return Ok(Err(code));
     }
     let result = log.admit(&header)?;
@@ -93,43 +82,13 @@ fn gate_stops_waiting_for_an_abandoned_batch() {
 }
 
 #[test]
-fn new_leader_rejects_nonzero_first_sequence_during_grace_period() {
+fn unknown_producer_starts_at_any_sequence() {
     let table = Producers::default();
-    let now = Instant(5);
-    for first in [1, i32::MAX / 2, i32::MAX / 2 + 1, i32::MAX - 1] {
-        let mut gate = SequenceGate::new(LeaderEpoch(1), Offset(9), now);
-        let mut log = table.draft();
-        let mut place = |sequence, now| place(&mut gate, &mut log, (sequence, Offset(9)), now);
-        let later = Ok(Err(ErrorCode::NotLeaderOrFollower));
-        for _ in 0..3 {
-            assert_eq!([place(first, now), place(after(first), now)], [later, later], "{first}");
-        }
-        // `first` has been rejected by then, so the batch after it is not accepted in its place.
-        let nearly = now + (CLIENT_TIMEOUT_MAX - Duration::from_nanos(1));
-        assert_eq!(
-            [place(after(first), nearly), place(after(first), now + CLIENT_TIMEOUT_MAX)],
-            [later, later]
-        );
-        assert_eq!(place(first, now + CLIENT_TIMEOUT_MAX), Ok(Ok(Admission::Append)));
-        assert_eq!(place(after(first), now + CLIENT_TIMEOUT_MAX), Ok(Ok(Admission::Append)));
-    }
-}
-
-#[test]
-fn a_producer_that_may_have_been_forgotten_continues_with_the_retry_of_its_oldest_batch() {
-    let (table, now) = (Producers::default(), Instant(5));
-    let (retry, appended) = (Ok(Err(ErrorCode::NotLeaderOrFollower)), Ok(Ok(Admission::Append)));
-    let cases: [&[(i32, _)]; 3] = [
-        &[(7, retry), (8, retry), (7, appended), (8, appended)],
-        // The old leader still had batch 6, so batch 7 must not be accepted as the first one.
-        &[(7, retry), (6, retry), (7, retry), (7, retry), (6, appended), (7, appended)],
-        &[(1, retry), (0, appended), (1, appended)],
-    ];
-    for case in cases {
-        let (mut gate, mut log) = (SequenceGate::new(LeaderEpoch(1), Offset(9), now), table.draft());
-        for (sequence, expected) in case {
-            let placed = place_with(History::Partial, &mut gate, &mut log, (*sequence, Offset(9)), now);
-            assert_eq!(placed, *expected, "{sequence} of {case:?}");
+    for first in [0, 1, i32::MAX / 2 + 1, i32::MAX] {
+        let (mut gate, mut log) = (SequenceGate::default(), table.draft());
+        for sequence in [first, after(first)] {
+            let placed = place(&mut gate, &mut log, (sequence, Offset(9)), Instant(5));
+            assert_eq!(placed, Ok(Ok(Admission::Append)), "{sequence}");
         }
     }
 }
@@ -154,16 +113,12 @@ proptest! {
     #[test]
     fn retrying_producer_is_never_out_of_order(
         from in prop_oneof![Just(0), Just(i32::MAX - 7), 1..1000],
-        is_new_leader in any::<bool>(),
         rejections in proptest::collection::vec(any::<bool>(), 0..60),
         delays in proptest::collection::vec(0..IN_FLIGHT_MAX, 0..60),
     ) {
         const BATCHES: i32 = 20;
         let (table, now) = (Producers::default(), Instant(0));
-        let (mut gate, history) = match is_new_leader {
-            true => (SequenceGate::new(LeaderEpoch(1), Offset(0), now), History::Partial),
-            false => (SequenceGate::default(), History::Complete),
-        };
+        let mut gate = SequenceGate::default();
         let (mut log, mut end) = (table.draft(), Offset(0));
         let (mut rejections, mut delays) = (rejections.into_iter(), delays.into_iter());
         let mut unsent: BTreeSet<i32> = (0..BATCHES).collect();
@@ -178,7 +133,7 @@ proptest! {
                     gate.rejected(&header, ErrorCode::NotEnoughReplicas, now);
                     Err(ErrorCode::NotEnoughReplicas)
                 } else {
-                    place_with(history, &mut gate, &mut log, (header.base_sequence, end), now).unwrap()
+                    place(&mut gate, &mut log, (header.base_sequence, end), now).unwrap()
                 };
                 if response == Ok(Admission::Append) {
                     prop_assert_eq!(end, Offset(at.into()), "a batch was appended out of order");

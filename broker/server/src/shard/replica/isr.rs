@@ -5,12 +5,10 @@
 //! a follower is about to join.
 
 use super::messages::IsrChangeResult;
-use crate::shard::purgatory::WatchedOffset;
 use crate::shard::{Shard, TICK_EVERY};
 use crate::support::idle_fetch_wait::idle_fetch_wait;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
-use protocol::ErrorCode;
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,19 +46,7 @@ impl<R: Runtime> Shard<R> {
                 self.offsets_changed(key, step);
             }
         }
-        self.fail_isolated_requests();
-    }
-
-    /// Fails the requests that wait for the high watermark of an isolated leader. Another leader may have
-    /// been elected, and clients that wait here would not find it. Their records may still commit, as after
-    /// any leader change.
-    fn fail_isolated_requests(&mut self) {
-        for watched in [WatchedOffset::Committed, WatchedOffset::Stable] {
-            let is_isolated = |key: &PartitionKey| self.is_isolated(*key);
-            for key in self.purgatory.waited_for(watched).filter(is_isolated).collect::<Vec<_>>() {
-                self.evict_from(key, &[watched], ErrorCode::NotLeaderOrFollower);
-            }
-        }
+        self.acknowledge_after_pause();
     }
 
     /// Whether this broker leads the partition and is out of contact with all other ISR members.

@@ -56,6 +56,10 @@ pub enum Observation {
     OffsetFetched { group: String, found: bool },
     /// The harness asked a broker to shut down while all others were running.
     ShutdownRequested(i32),
+    /// This broker's process was paused.
+    Paused(i32),
+    /// This broker's process has resumed.
+    Resumed(i32),
     /// The harness has started a test of the liveness phase.
     Liveness(super::Attempt),
     /// The harness has cut the link from this voter to the quorum leader, or with `None` restored it.

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 
 const NO_EFFECT: Rule = Rule::new(
     "no_effect",
-    "A record that got a definite error is never read. A late duplicate of a stored batch is not rejected \
-     as out of order.",
+    "A record that got a definite error is never read. A duplicate of one of a producer's last five \
+     batches is not rejected as out of order.",
 );
 
 /// The state of the `definite_error` checker.

@@ -7,6 +7,7 @@ pub(crate) mod corrupt_journal;
 pub(crate) mod definite_error;
 pub(crate) mod file_removals;
 pub(crate) mod log_dir_failures;
+pub(crate) mod paused_leaders;
 pub(crate) mod recovered;
 pub(crate) mod replayed_state;
 pub(crate) mod stored_files;

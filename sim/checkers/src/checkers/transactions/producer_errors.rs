@@ -2,7 +2,8 @@
 //!
 //! * A transaction whose commit has definitely failed is not committed.
 //! * A batch with the next sequence number is not out of order. A replica that has copied a log after a
-//!   deletion may know a producer only by a marker, as in Kafka.
+//!   deletion may know a producer only by a marker, as in Kafka. A replaced leader lacks the batches of its
+//!   successor.
 //! * A producer loses its epoch only to another InitProducerId request, a timeout, or the expiry of its ID.
 //!   A replaced coordinator may respond from an old state, and another clock may end a timeout early. At
 //!   `transaction.version` 0, a coordinator that has loaded its state fences a retried InitProducerId.
@@ -120,9 +121,14 @@ impl Checker for ProducerErrors {
             }
             Observed::Rejected { producer, api, code, place } => {
                 let why = match (code, place) {
-                    (ErrorCode::OutOfOrderSequenceNumber, Some(place)) => (!self
-                        .may_lack_sequences(place, context))
-                    .then(|| format!("the batch has the next sequence number of {}-{}", place.0, place.1)),
+                    (ErrorCode::OutOfOrderSequenceNumber, Some(place)) => {
+                        let began = self.epochs[producer].began[1];
+                        let mut leaders = context.leaderships(&place.0, Some(place.1));
+                        let is_replaced = leaders.any(|it| it.had_replaced_leader(began));
+                        (!is_replaced && !self.may_lack_sequences(place, context)).then(|| {
+                            format!("the batch has the next sequence number of {}-{}", place.0, place.1)
+                        })
+                    }
                     _ => {
                         report.evaluated(FENCING_CAUSE);
                         (!self.may_have_lost(client, *producer, *api, context))

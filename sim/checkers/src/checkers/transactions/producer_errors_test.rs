@@ -40,6 +40,12 @@ fn next_sequence_number_is_accepted_even_after_a_timeout() {
 }
 
 #[test]
+fn replaced_leader_may_find_a_sequence_gap() {
+    let replaced = initialized(run(), 60_000).elected("t", 1, 0).elected("t", 2, 1);
+    replaced.saw(rejected(ErrorCode::OutOfOrderSequenceNumber)).assert_violations(&[]);
+}
+
+#[test]
 fn fencing_needs_a_successor_a_timeout_or_an_expiry() {
     let (fenced, healthy) = (|| rejected(ErrorCode::InvalidProducerEpoch), || initialized(run(), 60_000));
     healthy().saw(fenced()).assert_violations(&["producer_errors"]);

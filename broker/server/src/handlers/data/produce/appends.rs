@@ -9,7 +9,7 @@ use crate::shard::messages::{
     AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced, TransactionCheck,
 };
 use model::time::Duration;
-use model::{Instant, LeaderEpoch, PartitionIndex, PartitionKey};
+use model::{Instant, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::produce::{TopicProduceData, TopicProduceResponse};
 use runtime::Acks;
@@ -23,8 +23,6 @@ pub(super) struct ProduceSlot {
     pub(super) index: i32,
     /// The partition's key, if the partition exists.
     pub(super) partition: Option<PartitionKey>,
-    /// Its leader epoch before the append, if it has several replicas.
-    pub(super) replicated_epoch: Option<LeaderEpoch>,
     pub(super) result: Result<AppendedBatch, AppendRejection>,
     /// The records that schema validation has rejected.
     pub(super) schema_faults: Vec<SchemaFault>,
@@ -66,9 +64,8 @@ impl<'a> Appends<'a> {
         let known = find_topic(admission.image, &topic.name, topic.topic_id).map(Arc::as_ref);
         for data in topic.partition_data {
             let index = PartitionIndex(data.index);
-            let state = known.and_then(|topic| topic.partitions.get(&index));
-            let partition = state.and(known).map(|topic| topic.key(index));
-            let replicated_epoch = state.filter(|it| it.replicas.len() > 1).map(|it| it.leader_epoch);
+            let partition =
+                known.filter(|topic| topic.partitions.contains_key(&index)).map(|topic| topic.key(index));
             let batch = data.records.unwrap_or_default();
             let error = match admission.admit(at, known, partition, &batch, validator) {
                 Ok((topic, partition)) => {
@@ -87,14 +84,7 @@ impl<'a> Appends<'a> {
                 Err(error) => error,
             };
             let (result, schema_faults) = (Err(error), validator.take_schema_faults());
-            self.slots.push(ProduceSlot {
-                topic: at,
-                index: data.index,
-                partition,
-                replicated_epoch,
-                result,
-                schema_faults,
-            });
+            self.slots.push(ProduceSlot { topic: at, index: data.index, partition, result, schema_faults });
         }
         TopicProduceResponse { name: topic.name, topic_id: topic.topic_id, ..TopicProduceResponse::default() }
     }

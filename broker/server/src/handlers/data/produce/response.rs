@@ -29,13 +29,7 @@ pub(super) fn respond(
     for ProduceSlot { topic, index, partition, result, schema_faults, .. } in slots {
         let mut response = PartitionProduceResponse { index, ..PartitionProduceResponse::default() };
         match result {
-            Ok(AppendedBatch { base: None, .. }) => {
-                // Clients treat this error as success without an offset. Any other error would make them
-                // retry until they time out.
-                response.error_code = ErrorCode::DuplicateSequenceNumber as i16;
-                response.base_offset = -1;
-            }
-            Ok(appended @ AppendedBatch { base: Some(base), .. }) => {
+            Ok(appended @ AppendedBatch { base, .. }) => {
                 response.base_offset = base.0;
                 response.log_append_time_ms = appended.log_append_time.0;
                 response.log_start_offset = appended.log_start.0;
@@ -85,10 +79,7 @@ fn schema_error(SchemaFault { index, reason }: SchemaFault) -> BatchIndexAndErro
 pub(super) fn acknowledged(slots: &[ProduceSlot], acks: Acks) -> Vec<Event> {
     let event = |slot: &ProduceSlot| {
         let (partition, appended) = (slot.partition?, slot.result.as_ref().ok()?);
-        // For a duplicate whose offset is no longer cached, the event states only that the log up to `end`
-        // meets `acks`.
-        let base = appended.base.unwrap_or(appended.end);
-        Some(Event::Acknowledged { partition, base, end: appended.end, acks })
+        Some(Event::Acknowledged { partition, base: appended.base, end: appended.end, acks })
     };
     slots.iter().filter_map(event).collect()
 }

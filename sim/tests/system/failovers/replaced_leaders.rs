@@ -1,0 +1,164 @@
+//! Tests the responses of a leader that may have been replaced: after its own pause, without its followers,
+//! and without a controller.
+
+use super::*;
+use ::client::single::FetchLimits;
+use protocol::messages::create_topics::CreatableReplicaAssignment;
+
+/// A Fetch version without topic IDs.
+const FETCH: i16 = 12;
+const NO_EPOCH: i32 = -1;
+const ONE_CONTROLLER: ClusterLayout = ClusterLayout { controllers: 1, unreachable: false };
+
+impl Fixture {
+    /// Creates the topic `t` with one record. Returns its leader, and a connection to it.
+    async fn with_record(&self) -> (usize, Connection<SimRuntime>) {
+        self.ready().await;
+        self.create_replicated("t").await;
+        self.seconds(3).await;
+        let leader = self.leader_of(0, "t").await;
+        let mut connection = self.connect(leader).await;
+        assert_eq!(self.produce(&mut connection, "t").await, ErrorCode::None);
+        (leader, connection)
+    }
+
+    /// Fetches at `from`. Returns the high watermark.
+    async fn fetch(&self, node: usize, topic: &str, from: i64, epoch: i32) -> Result<i64, ErrorCode> {
+        let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
+        let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
+        let mut request = single::fetch(&topic, PartitionIndex(0), Offset(from), limits);
+        request.topics[0].partitions[0].current_leader_epoch = epoch;
+        let deadline = self.client.now() + Duration::from_secs(60);
+        let response = self.connect(node).await.call(FETCH, &request, deadline).await.unwrap();
+        let result = single::fetched(&response).unwrap();
+        match ErrorCode::from_code(result.error_code) {
+            ErrorCode::None => Ok(result.high_watermark),
+            code => Err(code),
+        }
+    }
+
+    /// Pauses the nodes now, and resumes them after `seconds`.
+    fn pause_for(&self, nodes: impl Iterator<Item = usize>, seconds: u64) {
+        for node in nodes.map(|node| self.nodes[node].clone()) {
+            node.pause();
+            let world = self.world.clone();
+            self.world.spawn(async move {
+                world.sleep(Duration::from_secs(seconds)).await;
+                node.resume();
+            });
+        }
+    }
+
+    fn ms_since(&self, nanos: u64) -> u64 {
+        (self.world.now_nanos() - nanos) / 1_000_000
+    }
+}
+
+fn others(node: usize) -> impl Iterator<Item = usize> {
+    (0..3).filter(move |other| *other != node)
+}
+
+#[test]
+fn leader_that_was_replaced_during_its_pause_rejects_acks_1() {
+    for seed in 0..6 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (leader, mut connection) = fixture.with_record().await;
+            fixture.pause_for([leader].into_iter(), 3);
+            assert_eq!(fixture.produce_with(1, &mut connection, "t").await, ErrorCode::NotLeaderOrFollower);
+        });
+    }
+}
+
+#[test]
+fn leader_without_a_controller_acknowledges_after_its_pause_what_the_followers_have() {
+    for seed in 0..4 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (leader, mut connection) = fixture.with_record().await;
+            // No controller can fence the leader, and the followers resume with it.
+            let began = fixture.world.now_nanos();
+            fixture.pause_for(0..3, 3);
+            assert_eq!(
+                fixture.produce_with(1, &mut connection, "t").await,
+                ErrorCode::None,
+                "led by {leader}"
+            );
+            assert!(fixture.ms_since(began) < 3_400, "seed {seed}: {} ms", fixture.ms_since(began));
+        });
+    }
+}
+
+#[test]
+fn leader_that_reaches_no_other_node_after_its_pause_acknowledges_after_nine_seconds() {
+    run(0, DEFAULT_LAYOUT, move |fixture| async move {
+        let (leader, mut connection) = fixture.with_record().await;
+        let began = fixture.world.now_nanos();
+        fixture.pause_for([leader].into_iter(), 1);
+        others(leader).for_each(|node| fixture.nodes[node].kill());
+        assert_eq!(fixture.produce_with(1, &mut connection, "t").await, ErrorCode::None);
+        assert!((10_000..11_000).contains(&fixture.ms_since(began)), "{} ms", fixture.ms_since(began));
+    });
+}
+
+#[test]
+fn leader_with_paused_followers_acknowledges_acks_1_and_holds_acks_all() {
+    for seed in 0..4 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (leader, mut connection) = fixture.with_record().await;
+            fixture.pause_for(others(leader), 12);
+            fixture.seconds(5).await;
+            let began = fixture.world.now_nanos();
+            assert_eq!(fixture.produce_with(1, &mut connection, "t").await, ErrorCode::None);
+            assert!(fixture.ms_since(began) < 400, "seed {seed}");
+            assert_eq!(fixture.produce(&mut connection, "t").await, ErrorCode::None, "seed {seed}");
+            assert_eq!(fixture.fetch(leader, "t", 0, NO_EPOCH).await, Ok(3), "seed {seed}");
+        });
+    }
+}
+
+#[test]
+fn partitioned_leader_sends_away_only_consumers_with_a_leader_epoch() {
+    for seed in 0..4 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (leader, _) = fixture.with_record().await;
+            let others: Vec<_> = others(leader).map(|node| fixture.nodes[node].id()).collect();
+            fixture.world.net().partition(&[fixture.nodes[leader].id()], &others);
+            fixture.seconds(6).await;
+            assert_eq!(fixture.fetch(leader, "t", 1, 0).await, Err(ErrorCode::NotLeaderOrFollower));
+            assert_eq!(fixture.fetch(leader, "t", 1, NO_EPOCH).await, Ok(1));
+            let next = fixture.leader_of((leader + 1) % 3, "t").await;
+            assert_eq!(fixture.produce(&mut fixture.connect(next).await, "t").await, ErrorCode::None);
+            assert_eq!(fixture.fetch(leader, "t", 2, NO_EPOCH).await, Err(ErrorCode::NotLeaderOrFollower));
+        });
+    }
+}
+
+#[test]
+fn only_replica_returns_out_of_range_without_a_quorum() {
+    run(0, DEFAULT_LAYOUT, move |fixture| async move {
+        fixture.ready().await;
+        fixture.seconds(3).await;
+        let leader = fixture.leader_of(0, "ready-0").await;
+        others(leader).for_each(|node| fixture.nodes[node].kill());
+        fixture.seconds(5).await;
+        assert_eq!(fixture.fetch(leader, "ready-0", 9, NO_EPOCH).await, Err(ErrorCode::OffsetOutOfRange));
+    });
+}
+
+#[test]
+fn leader_whose_followers_fetch_returns_out_of_range_without_a_controller() {
+    run(0, ONE_CONTROLLER, move |fixture| async move {
+        fixture.ready().await;
+        let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 3] }];
+        let (name, num_partitions, replication_factor) = ("t".into(), -1, -1);
+        let topic =
+            CreatableTopic { name, num_partitions, replication_factor, assignments, ..Default::default() };
+        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
+        let soon = fixture.client.now() + Duration::from_secs(10);
+        let response = fixture.connect(0).await.call(CREATE, &request, soon).await.unwrap();
+        assert_eq!(response.topics[0].error_code, 0);
+        fixture.seconds(3).await;
+        fixture.nodes[0].kill();
+        fixture.seconds(10).await;
+        assert_eq!(fixture.fetch(1, "t", 9, NO_EPOCH).await, Err(ErrorCode::OffsetOutOfRange));
+    });
+}
