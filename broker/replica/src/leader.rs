@@ -252,6 +252,17 @@ impl Leader {
         others.peek().is_some() && others.all(|(_, remote)| silent(remote))
     }
 
+    /// A time since which every other ISR member has fetched in this epoch, so that none of them led before
+    /// it. `None` while the ISR is too small, because a replica outside it may then be elected.
+    #[doc(hidden)]
+    pub fn followed_since(&self, now: Instant) -> Option<Instant> {
+        if self.isr().is_short() {
+            return None;
+        }
+        let mut members = self.followers.iter().filter(|(id, _)| self.membership.may_contain(**id));
+        members.try_fold(now, |earliest, (_, remote)| Some(earliest.min(remote.last_fetch()?)))
+    }
+
     /// Checks whether the leader may accept a produce request with `acks`.
     pub fn admit(&self, acks: Acks) -> Result<(), AdmitError> {
         let isr = self.isr();

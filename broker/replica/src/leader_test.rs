@@ -241,6 +241,19 @@ fn leader_is_isolated_when_no_in_sync_follower_fetches() {
 }
 
 #[test]
+fn leader_is_followed_since_the_oldest_last_fetch_of_its_isr() {
+    let all = [ME, OTHER, THIRD];
+    let mut led = leader(Durability::PageCache, Isr::new(&all, &all, 1), ends(0, 4, 4));
+    let _step = led.follower_fetched(OTHER, &at(4), later(100)).unwrap();
+    assert_eq!(led.followed_since(later(900)), None, "one member has not fetched");
+    let _step = led.follower_fetched(THIRD, &at(4), later(200)).unwrap();
+    assert_eq!(led.followed_since(later(900)), Some(later(100)));
+    let alone = |min| leader(Durability::PageCache, Isr::new(&all, &[ME], min), ends(0, 4, 4));
+    assert_eq!(alone(1).followed_since(later(900)), Some(later(900)));
+    assert_eq!(alone(2).followed_since(later(900)), None, "an eligible leader replica may lead");
+}
+
+#[test]
 fn leader_waits_for_joining_follower_until_it_stalls_or_is_fenced() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(leader.follower_fetched(OTHER, &at(1), NOW).unwrap().advance, None);

@@ -71,9 +71,14 @@ impl FollowerProgress {
         self.broker
     }
 
+    /// Time of the last fetch in this epoch.
+    pub(crate) fn last_fetch(&self) -> Option<Instant> {
+        self.last.map(|(at, _)| at)
+    }
+
     /// Time of the last fetch. For an ISR member that has not fetched, the start of the epoch.
     pub(crate) fn last_contact(&self) -> Option<Instant> {
-        self.last.map(|(at, _)| at).max(self.caught_up)
+        self.last_fetch().max(self.caught_up)
     }
 
     /// Sets whether the follower may join the ISR.

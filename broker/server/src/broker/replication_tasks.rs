@@ -11,10 +11,14 @@ use crate::replication::fetcher::Cluster;
 use crate::replication::{alter_partition, fetcher, replica_repair};
 use crate::shard::cleanup::log_cleaner;
 use model::BrokerEpoch;
+use model::time::Duration;
 use runtime::Runtime;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
+
+/// Interval at which the only controller checks whether its quorum has become dynamic.
+const QUORUM_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl<R: Runtime> Startup<R> {
     /// The lifecycle of a broker whose client listeners have the `bound` addresses.
@@ -37,7 +41,8 @@ impl<R: Runtime> Startup<R> {
         Lifecycle::new(rt.clone(), settings, identity, &metadata.members, handles)
     }
 
-    /// Starts AlterPartition, the allocation of producer IDs, the cleaner, replica repair and the fetchers.
+    /// Starts AlterPartition, the allocation of producer IDs, the cleaner, the detection of pauses, replica
+    /// repair and the fetchers.
     pub(super) fn start_replication_tasks(
         &self,
         context: &Arc<Context>,
@@ -54,6 +59,7 @@ impl<R: Runtime> Startup<R> {
         alter_partition::start(rt, me, epoch.clone(), for_isr, shards.clone(), from_shards.proposals);
         producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
         self.start_log_cleaner(context.clone());
+        self.start_pause_detection(context.clone());
 
         let cluster = Cluster {
             settings: Arc::new(settings.clone()),
@@ -73,6 +79,20 @@ impl<R: Runtime> Startup<R> {
         );
         let (suspect_leaders, quotas) = (context.suspect_leaders.clone(), context.quotas.clone());
         fetcher::start(rt, cluster, shards.clone(), suspect_leaders, quotas, from_shards.assignments);
+    }
+
+    fn start_pause_detection(&self, context: Arc<Context>) {
+        let (rt, pauses) = (self.rt.clone(), self.storage.pauses.clone());
+        self.rt.spawn_detached("pauses", async move {
+            // No other node can fence the only controller.
+            while !context.may_have_other_controllers() {
+                tokio::select! { biased;
+                    () = context.closing() => return,
+                    () = context.sleep_until(context.now() + QUORUM_CHECK_INTERVAL) => {}
+                }
+            }
+            pauses.watch(&rt, |since| context.is_current(since), context.closing()).await;
+        });
     }
 
     fn start_log_cleaner(&self, context: Arc<Context>) {

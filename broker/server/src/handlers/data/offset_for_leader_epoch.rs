@@ -20,7 +20,7 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, ResponseResult, check_entry_count, encode, find_topic,
 };
 use crate::shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
-use controller::{ClusterImage, Topic};
+use controller::{ClusterImage, Partition, Topic};
 use model::security::{AclOperation, ResourceType};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;
@@ -66,14 +66,19 @@ fn denied_topic(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult {
     }
 }
 
-/// Whether the request has an epoch above a partition's leader epoch in this broker's image.
+/// Whether the requested epoch is above the leader epoch, and another replica may lead in it.
+fn may_be_of_successor(requested: &OffsetForLeaderPartition, partition: &Partition) -> bool {
+    requested.leader_epoch > partition.leader_epoch.0 && partition.replicas.len() > 1
+}
+
+/// Whether the request has such an epoch, by this broker's image.
 fn has_future_epoch(image: &ClusterImage, request: &OffsetForLeaderEpochRequest) -> bool {
     request.topics.iter().any(|topic| {
         let known = find_topic(image, &topic.topic, Uuid::ZERO);
         let later = |requested: &OffsetForLeaderPartition| {
             let partition =
                 known.and_then(|known| known.partitions.get(&PartitionIndex(requested.partition)));
-            partition.is_some_and(|partition| requested.leader_epoch > partition.leader_epoch.0)
+            partition.is_some_and(|partition| may_be_of_successor(requested, partition))
         };
         topic.partitions.iter().any(later)
     })
@@ -99,7 +104,7 @@ async fn respond(
         for requested in topic.partitions {
             let index = PartitionIndex(requested.partition);
             let known = known.filter(|topic| topic.partitions.contains_key(&index));
-            let later = |topic: &Topic| requested.leader_epoch > topic.partitions[&index].leader_epoch.0;
+            let later = |topic: &Topic| may_be_of_successor(&requested, &topic.partitions[&index]);
             let error = match known {
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(topic) if !is_current && later(topic) => ErrorCode::UnknownLeaderEpoch,

@@ -6,22 +6,32 @@ use super::read::ReadLimits;
 use crate::shard::purgatory::Until;
 use crate::shard::replica::isr;
 use crate::shard::{DELAYED_MAX, DelayedRequest, SWEEP_MIN, Shard};
+use model::LeaderEpoch;
 use protocol::ErrorCode;
 use replica::Step;
 use runtime::Runtime;
 use tokio::sync::mpsc;
 
+/// Maximum partitions of one fetch for which a shard plans a read from disk. Each may keep a file open.
+const DISK_READS_MAX: usize = 256;
+
 impl<R: Runtime> Shard<R> {
+    /// Reads the partitions of a fetch. The size of a read from disk is not known yet, so it does not count
+    /// against the limit here. The response applies the limit to the real sizes.
     pub(crate) fn fetch(&mut self, fetch: Fetch) {
         let mut left = fetch.bytes_max;
-        let mut any = false;
+        let (mut any, mut disk_reads) = (false, 0);
         let mut results = Vec::with_capacity(fetch.parts.len());
         let mut steps = Vec::new();
         let (now, is_deleting) = (self.rt.now(), self.deleting_until.is_some());
         let heard_since = self.silent_before(now);
         for part in &fetch.parts {
-            let limits =
-                ReadLimits { bytes_max: part.bytes_max.min(left), at_least_one: !any, tail: &self.tail };
+            let limits = ReadLimits {
+                bytes_max: part.bytes_max.min(left),
+                at_least_one: !any,
+                may_read_disk: disk_reads < DISK_READS_MAX,
+                tail: &self.tail,
+            };
             let result = match (self.partitions.get_mut(&part.partition), &part.replica) {
                 // No more data will arrive here, so the client must not wait.
                 _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
@@ -42,10 +52,16 @@ impl<R: Runtime> Shard<R> {
             let result = result.map(|(mut found, bytes)| {
                 left = left.saturating_sub(bytes);
                 any |= !matches!(found.records, Records::None);
-                // This matters only to a consumer that has read everything.
-                found.is_isolated = part.replica.is_none()
-                    && part.from >= found.read_limit
-                    && self.is_isolated(part.partition);
+                disk_reads += usize::from(matches!(found.records, Records::Disk { .. }));
+                if part.replica.is_none() && part.from >= found.read_limit {
+                    // KafkaJS, which sends no leader epoch, would rejoin its group after every fetch.
+                    found.is_isolated =
+                        part.epoch != LeaderEpoch::UNKNOWN && self.is_isolated(part.partition);
+                }
+                if part.replica.is_none() && found.divergence.is_some() {
+                    let leader = self.partitions.get(&part.partition).and_then(|it| it.leader().ok());
+                    found.followed_since = leader.and_then(|leader| leader.followed_since(now));
+                }
                 found
             });
             results.push(Fetched { slot: part.slot, result });

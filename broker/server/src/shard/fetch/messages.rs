@@ -98,9 +98,10 @@ pub struct PartitionRead {
     pub divergence: Option<LogDivergence>,
     /// Whether the leader served the read.
     pub is_led: bool,
-    /// Whether waiting for more is probably pointless: the leader is out of contact with its ISR, which may
-    /// have a new leader, or this follower has fallen behind.
+    /// Whether the consumer should look for another leader, because this one is out of contact with its ISR.
     pub is_isolated: bool,
+    /// For a consumer that has diverged from the leader: since when all other ISR members have fetched.
+    pub followed_since: Option<Instant>,
     /// Whether another read would give the same result and have no effect, until a watcher is notified.
     pub is_idle: bool,
     /// The followers that could serve the fetch, with their log end offsets, if requested.

@@ -28,6 +28,8 @@ pub struct ReadLimits<'a> {
     pub bytes_max: usize,
     /// Whether the first batch may exceed `bytes_max`.
     pub at_least_one: bool,
+    /// Whether to plan a read from disk for records that the cache lacks.
+    pub may_read_disk: bool,
     /// The cache of recent batches.
     pub tail: &'a TailCache,
 }
@@ -83,8 +85,8 @@ impl<D: Disk> Partition<D> {
     /// Reads for a consumer: whole batches from `part.from` up to the high watermark or, with
     /// `read_committed`, the last stable offset.
     ///
-    /// A follower whose high watermark lags returns no records. It redirects to the leader if the offset is
-    /// outside its log. The leader suggests only followers that have fetched since `heard_since`.
+    /// A follower whose high watermark lags returns no records. The leader suggests only followers that have
+    /// fetched since `heard_since`.
     pub fn read_for_consumer(
         &self,
         part: &FetchPart,
@@ -97,12 +99,12 @@ impl<D: Disk> Partition<D> {
             // may be shorter than the leader's.
             self.leader()?;
         }
-        let divergence = self.divergence(part);
-        if !matches!(divergence, Ok(None)) {
-            // The leader may have records that this follower has deleted or not yet fetched.
+        let divergence = self.divergence(part)?;
+        // The leader may have records that this follower has not fetched yet. A consumer with a rack returns
+        // to the leader through its preferred read replica, and any other through new metadata.
+        if divergence.is_some() && part.served_by != ServingReplicas::Nearest {
             self.leader()?;
         }
-        let divergence = divergence?;
         let (high_watermark, followers) = match (self.leader(), part.served_by) {
             (Ok(leader), ServingReplicas::Nearest) => {
                 (leader.high_watermark(), leader.followers_with_offset(part.from, heard_since).collect())
@@ -127,6 +129,7 @@ impl<D: Disk> Partition<D> {
             divergence,
             is_led: self.leader().is_ok(),
             is_isolated: false,
+            followed_since: None,
             is_idle: part.from >= read_limit && divergence.is_none(),
             followers,
             traffic: None,
@@ -187,6 +190,7 @@ impl<D: Disk> Partition<D> {
             divergence,
             is_led: true,
             is_isolated: false,
+            followed_since: None,
             // The high watermark can advance without a notification, and a follower joins the ISR by a fetch.
             is_idle: part.from >= read_limit
                 && divergence.is_none()
@@ -206,23 +210,18 @@ impl<D: Disk> Partition<D> {
 
     /// The validator for reads of the log in its current state.
     fn validator(&self) -> ReadValidator {
-        // A follower always has another replica: its leader.
-        let has_others = match self.leader() {
-            Ok(leader) => leader.isr().replicas().count() > 1,
-            Err(_) => true,
-        };
         let (open, corruption) = (Arc::downgrade(&self.open), self.host.corruption.clone());
-        ReadValidator { key: self.key, open, corruption, has_others }
+        ReadValidator { key: self.key, open, corruption, has_others: self.has_other_replicas() }
     }
 
-    /// Adds the records from `part.from` up to the read limit.
+    /// Adds the records from `part.from` up to the read limit. Also returns the bytes that are in memory.
     fn fill(
         &self,
         mut found: PartitionRead,
         part: &FetchPart,
         limits: ReadLimits<'_>,
     ) -> (PartitionRead, usize) {
-        let ReadLimits { bytes_max, at_least_one, tail } = limits;
+        let ReadLimits { bytes_max, at_least_one, tail, may_read_disk } = limits;
         let (from, below) = (part.from, found.read_limit);
         if from >= below || (bytes_max == 0 && !at_least_one) {
             return (found, 0);
@@ -234,6 +233,9 @@ impl<D: Disk> Partition<D> {
                 found.records = Records::Memory { pieces: slice.pieces, bytes, to: slice.to };
             }
             return (found, bytes);
+        }
+        if !may_read_disk {
+            return (found, 0);
         }
         let slice = self.log.slice(from, below, bytes_max, at_least_one);
         let validator = self.validator();
@@ -263,7 +265,7 @@ impl<D: Disk> Partition<D> {
             })
         });
         found.records = Records::Disk { bytes_max, read };
-        (found, bytes_max)
+        (found, 0)
     }
 
     /// Looks up an offset. Returns OFFSET_NOT_AVAILABLE if the result depends on a high watermark that may

@@ -64,15 +64,8 @@ pub(super) async fn can_complete(
     let known = found.iter().flatten().filter_map(|found| found.records.extent());
     let mut bytes: usize = known.map(|(bytes, _)| bytes).sum();
     bytes += counted.iter().map(|counted| counted.bytes).sum::<usize>();
-    if bytes > 0 {
-        let all = slots.iter().zip(found.iter()).zip(counted.iter());
-        let unused = all.filter_map(|((slot, found), counted)| {
-            Some(unused_limit(&counted.remainder(slot.part.ok()?), found.as_ref().ok()?))
-        });
-        bytes = unused.fold(bytes, usize::saturating_add);
-    }
     let is_follower = slots.iter().any(|slot| slot.part.is_ok_and(|part| part.replica.is_some()));
-    for (slot, counted) in found.iter_mut().zip(counted) {
+    for (slot, counted) in found.iter_mut().zip(counted.iter_mut()) {
         if bytes >= bytes_min {
             break;
         }
@@ -100,11 +93,18 @@ pub(super) async fn can_complete(
             }
         }
     }
+    if (1..bytes_min).contains(&bytes) {
+        let all = slots.iter().zip(found.iter()).zip(counted.iter());
+        let unused = all.filter_map(|((slot, found), counted)| {
+            Some(unused_limit(&counted.remainder(slot.part.ok()?), found.as_ref().ok()?))
+        });
+        bytes = unused.fold(bytes, usize::saturating_add);
+    }
     bytes >= bytes_min
 }
 
-/// The rest of a partition's limit, if a limit has cut its records short. Whole batches rarely fill a limit
-/// exactly, and waiting does not add to them.
+/// The rest of a partition's limit, if a limit has cut its records short or left it unread. Whole batches
+/// rarely fill a limit exactly, and waiting does not add to them.
 fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
     let (bytes, to) = match found.records {
         Records::Memory { bytes, to, .. } => (bytes, to),

@@ -15,10 +15,10 @@
 //! * If the local log is corrupt and other replicas exist, the partition gets KAFKA_STORAGE_ERROR
 //!   (NOT_LEADER_OR_FOLLOWER up to version 5). Clients refresh their metadata, and replica repair soon moves
 //!   the leadership.
-//! * A consumer that is ahead of the log resets its offset, often to the earliest. So only a leader that has
-//!   confirmed its leadership reports this: a replaced leader may not know it yet, and may lack records that
-//!   its successor has. If the leader has lost contact with the other replicas, a waiting consumer gets
-//!   NOT_LEADER_OR_FOLLOWER when its wait ends.
+//! * A consumer that is ahead of the log resets its offset, often to the earliest. So only a partition's only
+//!   replica, or a leader that has confirmed its leadership, reports this: a replaced leader may not know it
+//!   yet, and may lack records that its successor has. If the leader has lost contact with the other
+//!   replicas, a waiting consumer that sends a leader epoch gets NOT_LEADER_OR_FOLLOWER when its wait ends.
 //! * Followers read up to the log end offset, and their fetch offset reports their progress. If a request's
 //!   last fetched epoch does not match this log, the response has the diverging epoch (KIP-595).
 //! * Fetch sessions (KIP-227) belong to their connection. When all
@@ -28,8 +28,8 @@
 //!   not wait for new records.
 //! * If `replica.selector.class` enables it, a consumer that sends its rack is redirected to a replica in
 //!   that rack (KIP-392). From version 11 on, every replica serves the records that it knows to be committed.
-//!   A replica that cannot replicate sends caught-up consumers back to the leader; in Apache Kafka they get
-//!   nothing new until their metadata is five minutes old.
+//!   A replica that cannot replicate redirects such consumers to the leader once they are caught up; in
+//!   Apache Kafka they get nothing new until their metadata is five minutes old.
 //! * A `read_committed` consumer gets only batches below the last stable offset, and the list of the aborted
 //!   transactions among them, whose records it skips (KIP-98).
 //! * A consumer needs Read on each topic. A change of the ACLs applies to its session, and to a fetch that is

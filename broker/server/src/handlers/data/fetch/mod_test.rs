@@ -55,6 +55,7 @@ fn found(records: Records) -> Result<PartitionRead, ErrorCode> {
         divergence: None,
         is_led: true,
         is_isolated: false,
+        followed_since: None,
         is_idle: false,
         followers: Vec::new(),
         traffic: None,
@@ -196,6 +197,14 @@ fn a_partition_with_more_records_than_fit_counts_with_its_whole_limit() {
     assert_eq!(completes(&slots[..1], vec![memory(900)], 1000), (false, 900), "there is no more");
     assert_eq!(completes(&slots, vec![backlog(memory(600)), backlog(memory(600))], 2000), (true, 1200));
     assert_eq!(completes(&slots, vec![memory(10), backlog(found(Records::None))], 1010), (true, 10));
+}
+
+#[test]
+fn fetch_does_not_wait_if_a_partition_with_a_backlog_was_left_unread() {
+    let slots = [known(0), known(1)];
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), found(Records::None)], 500), (true, 10));
+    // The second partition's first batch exceeds its limit.
+    assert_eq!(completes(&slots, vec![disk(Ok(10)), disk(Ok(0))], 500), (true, 10));
 }
 
 #[test]

@@ -50,27 +50,36 @@ pub(super) fn preferred_read_replicas(
     found.iter_mut().map(one).collect()
 }
 
-/// Sends caught-up consumers back to the leader if this follower may get no new records for a long time.
+/// Makes the leader the preferred read replica wherever this follower cannot serve a consumer with a rack:
+/// its offset is beyond this log, or it is caught up and no records may arrive for a long time. KafkaJS and
+/// franz-go would keep their preferred read replica after an error.
 pub(super) fn redirect_to_leader(
     context: &Context,
     slots: &[FetchSlot],
     found: &mut [Result<PartitionRead, ErrorCode>],
+    read_replicas: &mut [Option<BrokerId>],
 ) {
-    let all = slots.iter().zip(found);
-    let mut idle = all
-        .filter_map(|(slot, found)| Some((slot.part.as_ref().ok()?, found.as_mut().ok()?)))
-        .filter(|(part, found)| !found.is_led && part.from >= found.read_limit)
-        .peekable();
-    if idle.peek().is_none() {
+    if !found.iter().flatten().any(|found| !found.is_led) {
         return;
     }
-    let (now, image) = (context.now(), context.image());
+    let (me, now, image) = (context.settings.node_id, context.now(), context.image());
     let lost = context.suspect_leaders.lost_for(now, LEADER_LOST_AFTER);
     // With a full disk, this broker does not even learn that it has left the ISR.
     let is_stuck = context.metadata.is_stuck(now);
-    for (part, found) in idle {
-        found.is_isolated =
-            is_stuck || is_stale_follower(&image, context.settings.node_id, part.partition, &lost);
+    for ((slot, result), read_replica) in slots.iter().zip(found).zip(read_replicas) {
+        let (Ok(part), Ok(found)) = (&slot.part, &mut *result) else { continue };
+        if found.is_led || part.served_by != ServingReplicas::Nearest {
+            continue;
+        }
+        let has_diverged = found.divergence.take().is_some();
+        let is_stale = || is_stuck || is_stale_follower(&image, me, part.partition, &lost);
+        if has_diverged || part.from >= found.read_limit && is_stale() {
+            let leader = image.partition(part.partition).and_then(|known| known.leader);
+            *read_replica = leader.filter(|leader| *leader != me);
+        }
+        if has_diverged && read_replica.is_none() {
+            *result = Err(ErrorCode::NotLeaderOrFollower);
+        }
     }
 }
 

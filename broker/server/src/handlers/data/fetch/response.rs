@@ -37,6 +37,8 @@ struct ResponseBudget<'a> {
     missing: Option<usize>,
     /// Whether compaction has replaced a segment that a partition was to be read from.
     has_replaced: bool,
+    /// Whether records have been left out because they did not fit.
+    is_full: bool,
     allowance: Allowance,
     pool: &'a Pool,
 }
@@ -92,7 +94,8 @@ pub(super) async fn load(
     found: Vec<Result<PartitionRead, ErrorCode>>,
     allowance: Allowance,
 ) -> Result<LoadedRecords, LoadError> {
-    let mut budget = ResponseBudget { used: 0, missing: None, has_replaced: false, allowance, pool };
+    let mut budget =
+        ResponseBudget { used: 0, missing: None, has_replaced: false, is_full: false, allowance, pool };
     let mut partitions = Vec::with_capacity(found.len());
     for (slot, found) in slots.iter().zip(found) {
         let partition_max = slot.part.as_ref().map_or(0, |part| part.bytes_max);
@@ -119,6 +122,7 @@ pub(super) async fn respond(
     let ResponseOptions { read_committed, account, throttle } = options;
     let image = context.image();
     let mut builder = ResponseBuilder {
+        me: context.settings.node_id,
         version: request_ctx.version,
         read_committed,
         hints: LeaderHints::new(&image, request_ctx.listener_name(context)),
@@ -171,6 +175,7 @@ pub(super) async fn respond(
 
 /// Collects the partitions of a response.
 struct ResponseBuilder<'a> {
+    me: BrokerId,
     version: i16,
     read_committed: bool,
     hints: LeaderHints<'a>,
@@ -254,6 +259,8 @@ impl ResponseBuilder<'_> {
         if matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch)
             && self.version >= HINTS_FROM
             && let Some((leader, epoch)) = slot.part.ok().and_then(|part| self.hints.leader(part.partition))
+            // franz-go requests no metadata after a hint, so it would not find this broker's successor.
+            && (leader != self.me || code == ErrorCode::FencedLeaderEpoch)
         {
             data.current_leader = LeaderIdAndEpoch { leader_id: leader.0, leader_epoch: epoch.0 };
         }
@@ -294,24 +301,26 @@ async fn fill(
         high_watermark,
         last_stable,
         log_start,
-        divergence: parting,
-        is_isolated: is_alone,
+        divergence,
+        is_isolated,
         is_idle,
         traffic,
         records,
         aborted,
         ..
     } = found?;
-    let diverging = match parting {
+    let diverging = match divergence {
         Some(LogDivergence::Beyond) => return Err(ErrorCode::OffsetOutOfRange),
         Some(LogDivergence::At(end)) => Some(end),
-        None if is_alone => return Err(ErrorCode::NotLeaderOrFollower),
+        None if is_isolated => return Err(ErrorCode::NotLeaderOrFollower),
         None => None,
     };
     let (used, left) = (budget.used, budget.allowance.bytes_max.saturating_sub(budget.used));
     let fits = |bytes: usize| used == 0 || bytes <= left;
+    // A partition often has less than its limit, so it is read while the response is at most half full.
+    let may_fit = !budget.is_full && used <= left;
     let mut records = match records {
-        Records::Disk { bytes_max, read } if fits(bytes_max) => {
+        Records::Disk { bytes_max, read } if fits(bytes_max) || may_fit => {
             let _open = context.cold_reads.acquire().await;
             read.await?
         }
@@ -322,6 +331,7 @@ async fn fill(
     // Each shard applies the limit separately and gives a first batch whole, but only the first batch of the
     // response may exceed a limit.
     if !fits(len) || used > 0 && len > partition_max {
+        budget.is_full |= !fits(len);
         records = Records::None;
     } else if !budget.allowance.stretch(budget.pool, used + len) {
         budget.missing = (used == 0).then_some(len);

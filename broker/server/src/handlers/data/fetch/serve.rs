@@ -215,24 +215,23 @@ impl PendingFetch<'_> {
     /// Reads the records that the client may get into memory. Also returns the preferred read replicas.
     async fn load_records(&mut self, mut reads: Reads) -> (LoadedRecords, Vec<Option<BrokerId>>) {
         let PendingFetch { context, request_ctx, .. } = *self;
-        // Whether this broker is sure to lead still. Checked once, and only for a consumer that is ahead
-        // of its log.
-        let mut leads = None;
+        // Whether the metadata is current. Checked once, and only for a consumer that is ahead of this log.
+        let mut is_current = None;
         loop {
-            let Reads { mut found, allowance, read_replicas } = reads;
-            if self.options.follower.is_none() && leads.is_none() && found.iter().any(has_diverged) {
+            let Reads { mut found, allowance, mut read_replicas } = reads;
+            redirect_to_leader(context, &self.slots, &mut found, &mut read_replicas);
+            let is_ahead = |(slot, found)| is_ahead_of_replica(context, slot, found);
+            if is_current.is_none() && self.slots.iter().zip(&found).any(is_ahead) {
                 drop((found, allowance));
-                leads = Some(context.is_current(request_ctx.arrived).await);
+                is_current = Some(context.is_current(request_ctx.arrived).await);
             } else {
-                let is_current = leads.unwrap_or(true);
-                for found in found.iter_mut().filter(|found| !is_current && has_diverged(found)) {
-                    *found = Err(ErrorCode::NotLeaderOrFollower);
+                if is_current == Some(false) {
+                    self.withhold_unconfirmed_divergence(&mut found);
                 }
                 // The client chooses how long its fetch waits, so it could otherwise outlast a revocation.
                 if request_ctx.access.acl_changes() != self.acl_changes {
                     self.readable.withhold_denied(context, &self.slots, &mut found);
                 }
-                redirect_to_leader(context, &self.slots, &mut found);
                 // Boxed, like `respond`, to keep the future of a delayed fetch small.
                 match Box::pin(load(context, self.sizing.pool, &self.slots, found, allowance)).await {
                     Ok(loaded) => return (loaded, read_replicas),
@@ -243,11 +242,31 @@ impl PendingFetch<'_> {
             reads = self.query().await;
         }
     }
+
+    /// Returns NOT_LEADER_OR_FOLLOWER wherever a successor of this leader may have the consumer's offset.
+    /// While the controllers are down, the followers' fetches show that there is no successor.
+    fn withhold_unconfirmed_divergence(&self, found: &mut [Result<PartitionRead, ErrorCode>]) {
+        let lacks_controller = self.context.metadata.lacks_controller(self.context.now());
+        let is_followed = |found: &PartitionRead| found.followed_since >= Some(self.request_ctx.arrived);
+        for (slot, found) in self.slots.iter().zip(found) {
+            let is_confirmed = lacks_controller && found.as_ref().is_ok_and(is_followed);
+            if !is_confirmed && is_ahead_of_replica(self.context, slot, found) {
+                *found = Err(ErrorCode::NotLeaderOrFollower);
+            }
+        }
+    }
 }
 
-/// Whether the requester has records that this log does not have.
-fn has_diverged(found: &Result<PartitionRead, ErrorCode>) -> bool {
-    found.as_ref().is_ok_and(|found| found.divergence.is_some())
+/// Whether a consumer has records that this log does not have, and that another replica may have.
+fn is_ahead_of_replica(
+    context: &Context,
+    slot: &FetchSlot,
+    found: &Result<PartitionRead, ErrorCode>,
+) -> bool {
+    let (Ok(part), Ok(found)) = (&slot.part, found) else { return false };
+    part.replica.is_none()
+        && found.divergence.is_some()
+        && context.image().partition(part.partition).is_none_or(|known| known.replicas.len() > 1)
 }
 
 /// Completes when the follower's next fetch arrives. Never completes for a consumer.

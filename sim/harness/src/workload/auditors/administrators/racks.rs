@@ -42,6 +42,11 @@ async fn serving_broker(client: &Client, session: &mut Session, request: FetchRe
     if to < 0 {
         return Some(leader);
     }
+    // A broker that has become a follower may redirect to its leader, in any rack.
+    let (topic, index) = (&request.topics[0], request.topics[0].partitions[0].partition);
+    let metadata = session.refresh(client).await.ok()?;
+    let known = metadata.topics.iter().find(|it| it.name.as_ref() == Some(&topic.topic))?;
+    known.partitions.iter().find(|it| it.partition_index == index && it.leader_id == leader)?;
     client.report_admin(Observed::Redirected { leader, rack: request.rack_id, to });
     Some(to)
 }
