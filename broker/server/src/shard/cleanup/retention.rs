@@ -1,5 +1,6 @@
 //! Retention by `retention.ms` and `retention.bytes`, checked every `log.retention.check.interval.ms` in any
-//! role. `log::Retention` has the rules.
+//! role. `log::Retention` has the rules. The first check comes after `log.initial.task.delay.ms`, so that a
+//! broker that restarts often deletes too.
 //!
 //! Most logs are checked in memory. If files must be read, another task does that, and its result is used
 //! unless the log was truncated meanwhile. If all records have expired, the active segment is rolled first.
@@ -24,10 +25,12 @@ use tracing::{error, warn};
 /// Maximum number of logs that one task checks.
 const CHECKS_MAX: usize = 64;
 
+/// Maximum interval between checks while a starting shard may still be opening its logs.
+const STARTUP_INTERVAL_MAX: Duration = Duration::from_secs(30);
+
 /// Schedule and state of the retention checks.
 pub(crate) struct RetentionChecker<R: Runtime> {
-    next: Instant,
-    interval: Duration,
+    schedule: Schedule,
     /// Logs still to be checked. Size limit: the shard's partitions.
     remaining: VecDeque<PartitionKey>,
     /// The running check task, if any.
@@ -38,6 +41,32 @@ pub(crate) struct RetentionChecker<R: Runtime> {
     /// A log whose check waits for the end of its compaction.
     deferred: Option<PartitionKey>,
     clock: RetentionClock,
+}
+
+/// The times of the checks.
+struct Schedule {
+    next: Instant,
+    interval: Duration,
+    /// The number of open logs at the previous check, until a check finds no more than the one before.
+    logs_at_startup: Option<usize>,
+}
+
+impl Schedule {
+    fn new(now: Instant, first_after: Duration, interval: Duration) -> Schedule {
+        Schedule { next: now + first_after, interval, logs_at_startup: Some(0) }
+    }
+
+    /// Whether a check is due. If so, schedules the next one. Logs open only after the broker has registered,
+    /// which may take longer than the first check's delay.
+    fn take_due(&mut self, now: Instant, open_logs: usize) -> bool {
+        if now < self.next {
+            return false;
+        }
+        let is_starting = self.logs_at_startup.is_some_and(|before| open_logs == 0 || open_logs > before);
+        self.logs_at_startup = is_starting.then_some(open_logs);
+        self.next = now + if is_starting { self.interval.min(STARTUP_INTERVAL_MAX) } else { self.interval };
+        true
+    }
 }
 
 /// The result of checking one log.
@@ -52,8 +81,7 @@ impl<R: Runtime> RetentionChecker<R> {
     pub(crate) fn new(now: Instant, interval: Duration, clock: RetentionClock) -> RetentionChecker<R> {
         let (remaining, expired) = (VecDeque::new(), VecDeque::new());
         RetentionChecker {
-            next: now + interval,
-            interval,
+            schedule: Schedule::new(now, interval.min(STARTUP_INTERVAL_MAX), interval),
             remaining,
             task: None,
             expired,
@@ -64,7 +92,7 @@ impl<R: Runtime> RetentionChecker<R> {
 
     /// When the shard must next run retention work.
     pub(crate) fn due(&self) -> Instant {
-        if self.expired.is_empty() { self.next } else { Instant::default() }
+        if self.expired.is_empty() { self.schedule.next } else { Instant::default() }
     }
 
     /// Whether a check task is running.
@@ -109,8 +137,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Starts retention checks if they are due.
     pub(crate) fn start_retention_checks(&mut self, now: Instant) {
-        if now >= self.retention.next {
-            self.retention.next = now + self.retention.interval;
+        if self.retention.schedule.take_due(now, self.partitions.len()) {
             self.schedule_leftover_segments(now);
             if self.retention.remaining.is_empty() {
                 self.retention.remaining = self.partitions.keys().copied().collect();
@@ -215,3 +242,7 @@ impl<D: Disk> Partition<D> {
         (config.cleanup.delete && (retention.bytes.is_some() || ms.is_some())).then_some(retention)
     }
 }
+
+#[cfg(test)]
+#[path = "retention_test.rs"]
+mod tests;
