@@ -33,6 +33,18 @@ fn locked_directory_is_reported_with_exit_code() {
 }
 
 #[test]
+fn removed_partition_directory_is_reported_with_the_recovery_procedure() {
+    let Some(mut broker) = Broker::start_own(&[]) else { return };
+    let Some(mut produce) = kcat(&broker.address(), &["-P", "-t", "removed", "-p", "0"]) else { return };
+    run(&mut produce, b"record\n").expect("kcat");
+    broker.stop();
+    std::fs::remove_dir_all(broker.data().join("removed-0")).expect("removing the partition");
+    let (status, printed) = broker.run_second_process(&[]);
+    assert!(!status.success(), "{printed}");
+    assert!(printed.contains("section Corrupt logs of docs/operate/recovery.md"), "{printed}");
+}
+
+#[test]
 fn invalid_setting_is_reported_with_exit_code() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let (status, printed) = broker.run_second_process(&["num.partitions=several"]);

@@ -6,6 +6,7 @@
 use runtime::OfflineReason;
 use std::sync::Arc;
 use tokio::sync::SetOnce;
+use tracing::error;
 
 /// The failure flag of the log directory. Cheap to clone; all clones share it.
 #[derive(Clone, Debug)]
@@ -23,7 +24,14 @@ impl LogDirFailure {
 
     /// Marks the directory as failed. Returns true for the first failure, whose reason is the one kept.
     pub fn fail(&self, why: OfflineReason) -> bool {
-        self.reason.set(why).is_ok()
+        let is_first = self.reason.set(why).is_ok();
+        if is_first && matches!(why, OfflineReason::Damaged | OfflineReason::Unreadable) {
+            error!(
+                "a log is corrupt or unreadable, or its files were removed: follow the section Corrupt logs \
+                 of docs/operate/recovery.md in the manual"
+            );
+        }
+        is_first
     }
 
     /// Whether the directory has failed.
