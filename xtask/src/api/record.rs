@@ -9,8 +9,13 @@ use std::process::{Command, Stdio};
 /// The libraries in these directories are released.
 const DIRECTORIES: [&str; 2] = ["broker", "sim"];
 
+/// The directory and the alias of the simulator. The libraries in its subdirectories are internal: only what
+/// the simulator re-exports from them is released.
+const SIMULATOR: &str = "sim";
+
 struct Library {
     package: String,
+    is_internal: bool,
     /// The name of the crate, and of rustdoc's file.
     target: String,
 }
@@ -25,18 +30,22 @@ pub(super) fn run(commit: &str, hidden_items: bool) -> Outcome {
         command.args(libraries.iter().flat_map(|library| ["--package", &library.package]));
         command
     };
-    let messages = stdout(compile("check").arg("--message-format=json-render-diagnostics"))?;
-    let messages = messages.lines().map(parse).collect::<Result<Vec<_>, _>>()?;
     let hidden = if hidden_items { " --document-hidden-items" } else { "" };
     let flags = format!("-Zunstable-options --output-format=json --cap-lints=allow{hidden}");
     run_command(compile("doc").arg("--no-deps").env("RUSTDOCFLAGS", cargo::with_flag(&flags)))?;
+    // This comes second, because `cargo doc` may compile a library again but not all of its dependents.
+    let messages = stdout(compile("check").arg("--message-format=json-render-diagnostics"))?;
+    let messages = messages.lines().map(parse).collect::<Result<Vec<_>, _>>()?;
 
     let mut recorder = cargo::command(&["run", "--quiet", "--package", "tidemark-api-recorder", "--"]);
     recorder.args(["tests/released-api", &release]);
-    for Library { package, target } in &libraries {
+    for Library { package, is_internal, target } in &libraries {
         let artifacts = messages.iter().filter(|message| message["target"]["name"] == target.as_str());
         let rmeta = artifacts.filter_map(|artifact| artifact["filenames"][0].as_str()).next_back();
-        recorder.arg(package.trim_start_matches("tidemark-").replace('-', "_"));
+        match is_internal {
+            true => recorder.args(["internal", SIMULATOR]),
+            false => recorder.arg("released").arg(package.trim_start_matches("tidemark-").replace('-', "_")),
+        };
         recorder.arg(source.join(format!("target/doc/{target}.json")));
         recorder.arg(rmeta.ok_or_else(|| format!("cargo check reported no file for {package}"))?);
     }
@@ -60,8 +69,11 @@ fn libraries(source: &Path) -> Result<Vec<Library>, String> {
     let library = |package: &Value| {
         let manifest = Path::new(package["manifest_path"].as_str()?);
         let target = package["targets"].as_array()?.iter().find(|target| target["kind"][0] == "lib")?;
-        let library =
-            Library { package: package["name"].as_str()?.into(), target: target["name"].as_str()?.into() };
+        let library = Library {
+            package: package["name"].as_str()?.into(),
+            is_internal: manifest.parent()?.parent()?.starts_with(source.join(SIMULATOR)),
+            target: target["name"].as_str()?.into(),
+        };
         DIRECTORIES.iter().any(|directory| manifest.starts_with(source.join(directory))).then_some(library)
     };
     Ok(metadata["packages"].as_array().into_iter().flatten().filter_map(library).collect())

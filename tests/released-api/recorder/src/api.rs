@@ -10,8 +10,10 @@ use std::path::{Path, PathBuf};
 
 /// One library of the release.
 pub(crate) struct Library {
-    /// The name by which the generated program imports it.
+    /// The name by which the generated program imports it, or the library that re-exports an internal one.
     pub alias: String,
+    /// Whether only those items are released that another library re-exports.
+    pub is_internal: bool,
     pub rmeta: PathBuf,
     pub docs: Crate,
 }
@@ -23,7 +25,7 @@ impl Library {
             let json = json.display();
             format!("{json}: {why}; if its format_version is not {FORMAT_VERSION}, update rustdoc-types")
         })?;
-        Ok(Library { alias: alias.to_string(), rmeta: rmeta.to_path_buf(), docs })
+        Ok(Library { alias: alias.to_string(), is_internal: false, rmeta: rmeta.to_path_buf(), docs })
     }
 
     pub(crate) fn item(&self, id: &Id) -> &Item {
@@ -67,7 +69,7 @@ impl<'a> Api<'a> {
         });
         let mut api =
             Api { libraries, exports: Vec::new(), items: items.collect(), preferred_paths: HashMap::new() };
-        for library in libraries {
+        for library in libraries.iter().filter(|library| !library.is_internal) {
             api.export_members((library, library.item(&library.docs.root)), &library.alias, false)?;
         }
         api.exports.sort_by_cached_key(|Export { path, target, through_glob }| {

@@ -90,7 +90,8 @@ impl Check {
 pub(crate) fn all(api: &Api) -> Vec<Check> {
     let mut checks: Vec<Check> = api.exports.iter().flat_map(|export| of_export(api, export)).collect();
     checks.extend(api.libraries.iter().flat_map(|library| impls::checks(Printer::new(api, library))));
-    checks.extend(api.libraries.iter().flat_map(|library| unnameable(api, library)));
+    let released = api.libraries.iter().filter(|library| !library.is_internal);
+    checks.extend(released.flat_map(|library| unnameable(api, library)));
     checks.sort_by(|a, b| (&a.subject, a.line()).cmp(&(&b.subject, b.line())));
     checks
 }

@@ -12,6 +12,9 @@ use std::process::Command;
 
 const FILE: &str = "checks.rs";
 
+/// rustc's errors for a crate that it cannot load. They say nothing about the check in which they occur.
+const LOAD_ERRORS: [&str; 3] = ["E0460", "E0463", "E0464"];
+
 /// Runs rustc with the libraries of the release and their dependencies.
 pub(crate) struct Compiler {
     /// The metadata file of each crate, by the name that imports it.
@@ -28,7 +31,8 @@ impl Compiler {
             let built = dependencies.filter(|dependency| dependency.path.parent() == library.rmeta.parent());
             crates.extend(built.map(|dependency| (dependency.name.clone(), dependency.path.clone())));
         }
-        crates.extend(libraries.iter().map(|library| (library.alias.clone(), library.rmeta.clone())));
+        let released = libraries.iter().filter(|library| !library.is_internal);
+        crates.extend(released.map(|library| (library.alias.clone(), library.rmeta.clone())));
         Ok(Compiler { crates, support: std::path::absolute(support)? })
     }
 
@@ -74,6 +78,9 @@ impl Compiler {
         let diagnostics = stderr.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         let mut errors = BTreeMap::new();
         for error in diagnostics.filter(|diagnostic| diagnostic["level"] == "error") {
+            if LOAD_ERRORS.iter().any(|code| error["code"]["code"] == *code) {
+                return Err(format!("rustc cannot load the release: {}", error["message"]).into());
+            }
             let spans = error["spans"].as_array().into_iter().flatten();
             let spans = spans.filter(|span| span["is_primary"] == true && span["file_name"] == FILE);
             let indexes = spans.filter_map(|span| Some(span["line_start"].as_u64()? as usize - 1));

@@ -22,7 +22,8 @@ use std::process::ExitCode;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-const USAGE: &str = "usage: tidemark-api-recorder PACKAGE_DIRECTORY RELEASE (ALIAS RUSTDOC_JSON RMETA)…";
+const USAGE: &str = "usage: tidemark-api-recorder PACKAGE_DIRECTORY RELEASE \
+                     (released|internal ALIAS RUSTDOC_JSON RMETA)…";
 
 fn main() -> ExitCode {
     match run(&std::env::args().skip(1).collect::<Vec<_>>()) {
@@ -37,7 +38,14 @@ fn main() -> ExitCode {
 fn run(args: &[String]) -> Result<()> {
     let [package, release, libraries @ ..] = args else { return Err(USAGE.into()) };
     let (libraries @ [_, ..], []) = libraries.as_chunks() else { return Err(USAGE.into()) };
-    let read = |[alias, json, rmeta]: &[String; 3]| Library::read(alias, Path::new(json), Path::new(rmeta));
+    let read = |[kind, alias, json, rmeta]: &[String; 4]| -> Result<Library> {
+        let is_internal = match kind.as_str() {
+            "released" => false,
+            "internal" => true,
+            _ => return Err(USAGE.into()),
+        };
+        Ok(Library { is_internal, ..Library::read(alias, Path::new(json), Path::new(rmeta))? })
+    };
     record(Path::new(package), release, &libraries.iter().map(read).collect::<Result<Vec<_>>>()?)
 }
 

@@ -45,13 +45,18 @@ impl Fixture {
     }
 
     fn record(&self, release: &str, source: &str) {
-        self.build("library.rs", source);
-        let flags = ["library.rs", "-Zunstable-options", "--output-format=json", "--document-hidden-items"];
+        record(&self.0.path().join("tests/api"), release, &[self.document("library", source)]).unwrap();
+    }
+
+    /// Builds and documents the crate `name`, whose items a program imports from `library`.
+    fn document(&self, name: &str, source: &str) -> Library {
+        let file = format!("{name}.rs");
+        self.build(&file, source);
+        let flags = [&file, "-Zunstable-options", "--output-format=json", "--document-hidden-items"];
         assert_eq!(self.run(Command::new("rustdoc").env("RUSTC_BOOTSTRAP", "1").args(flags)), "");
         let root = self.0.path();
-        let library =
-            Library::read("library", &root.join("doc/library.json"), &root.join("liblibrary.rmeta"));
-        record(&root.join("tests/api"), release, &[library.unwrap()]).unwrap();
+        let (json, rmeta) = (root.join(format!("doc/{name}.json")), root.join(format!("lib{name}.rmeta")));
+        Library::read("library", &json, &rmeta).unwrap()
     }
 
     /// The errors of the recorded program if the library has this source.
@@ -144,4 +149,28 @@ fn later_release_adds_its_new_items_and_removes_nothing() {
     let added = "\n// Released in second.\nconst _: () = { fn f() { library::delete() } };\n";
     assert_eq!(fixture.read("src/generated/library.rs"), first + added);
     assert_eq!(fixture.read("Cargo.toml"), "[dependencies]\nlibrary.workspace = true\n");
+}
+
+#[test]
+fn internal_library_is_recorded_only_as_far_as_it_is_exported_again() {
+    let lower = "pub struct Unexported; pub fn unexported() {} \
+                 pub mod shown { #[derive(Clone)] pub struct Seed; impl Seed { pub fn next(&self) {} } } \
+                 impl From<Unexported> for shown::Seed { fn from(_: Unexported) -> Self { Self } }";
+    let upper = format!("{LIBRARY}\nextern crate lower; pub use lower::shown;");
+    let fixture = Fixture::new();
+    let unchecked = fixture.read("src/generated/unchecked.txt");
+    let libraries = [
+        Library { is_internal: true, ..fixture.document("lower", lower) },
+        fixture.document("library", &upper),
+    ];
+    record(&fixture.0.path().join("tests/api"), "second", &libraries).unwrap();
+    assert_eq!(fixture.read("src/generated/unchecked.txt"), unchecked);
+
+    let errors = |lower: &str| {
+        fixture.build("lower.rs", lower);
+        fixture.errors(&upper)
+    };
+    assert_eq!(errors(&lower.replace("Unexported", "Renamed").replace("unexported", "renamed")), "");
+    assert!(errors(&replace(lower, "fn next", "fn renamed")).contains("E0599"));
+    assert!(errors(&replace(lower, "#[derive(Clone)]", "")).contains("E0277"));
 }

@@ -32,6 +32,9 @@ pub(super) fn checks(printer: Printer) -> Vec<Check> {
             continue;
         }
         let bound = block.trait_.as_ref().map(|path| Printer { elided: Some(ELIDED), ..printer }.path(path));
+        if printer.library.is_internal && bound.iter().chain([&ty]).any(|text| has_unnameable(text)) {
+            continue;
+        }
         let mut scope = scope(printer, block);
         if bound.iter().chain([&ty]).any(|text| text.contains(ELIDED)) {
             scope.lifetimes.push(ELIDED.to_string());
@@ -52,6 +55,11 @@ pub(super) fn checks(printer: Printer) -> Vec<Check> {
         checks.push(Check::new(&subject, implements(&scope, &ty, &join(bounds, " + "))));
     }
     checks
+}
+
+/// Whether a printed type or trait contains an item without a public path.
+fn has_unnameable(text: &str) -> bool {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '\'').any(|word| word == UNNAMEABLE)
 }
 
 /// The path of the implementing type if this library defines it, and otherwise the library.
