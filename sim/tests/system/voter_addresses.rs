@@ -126,6 +126,7 @@ fn voter_is_added_only_at_an_address_where_it_responds() {
             let host = fixture.nodes[node].ip().to_string();
             let listeners = vec![Listener { name: "CONTROLLER".to_owned(), host, port }];
             let request = AddRaftVoterRequest {
+                cluster_id: None,
                 timeout_ms: 10_000,
                 voter_id: 2,
                 voter_directory_id,
