@@ -71,7 +71,7 @@ fn reset_beyond_the_log_end_has_no_lag_and_outlasts_a_leader_change() {
         fixture.call(9092, 0, &AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics }).await;
         let id = wait_assigned(&fixture, 0).await;
         assert_eq!(fetch(&fixture, id, 0).await, [0; 0]);
-        assert_eq!(describe(&fixture).await, (2, -1));
+        assert_eq!(describe(&fixture).await, (2, -2));
         fixture.node.power_loss();
 
         let _running = fixture.start(SETTINGS).await.unwrap().unwrap();

@@ -4,7 +4,7 @@
 //! * The client needs Describe on the group and on each topic. Without a list of topics, the response has the
 //!   partitions with state that the client may describe.
 //! * A partition without state, or of an unknown topic, has the start offset -1 and no error.
-//! * The lag is -1 if the start offset is beyond the end of the log.
+//! * As in Kafka, the lag is negative if the start offset is beyond the end of the log. Clients show none.
 
 use super::routing::{self, Failure};
 use crate::context::Context;
@@ -91,9 +91,8 @@ async fn describe(
     let ends = context.remote_offsets.lookup(started).await;
     let describe = |key: Option<PartitionKey>| {
         let state = key.and_then(|key| states.get(&key)).cloned().unwrap_or(Ok(StoredState::NONE))?;
-        let end = key.and_then(|key| ends.get(&key));
-        let end = end.filter(|end| state.complete_count >= 0 && state.start_offset <= end.0);
-        let lag = end.map_or(-1, |end| (end.0 - state.start_offset - i64::from(state.complete_count)).max(0));
+        let end = key.and_then(|key| ends.get(&key)).filter(|_| state.complete_count >= 0);
+        let lag = end.map_or(-1, |end| end.0 - state.start_offset - i64::from(state.complete_count));
         Ok((state, lag))
     };
     let results = topics.into_iter().map(
