@@ -25,3 +25,6 @@ mod server;
 mod sim;
 mod sync;
 mod tls;
+
+// Released in 7257aa88.
+mod inspection;

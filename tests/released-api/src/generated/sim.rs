@@ -723,3 +723,30 @@ const _: () = { fn f() -> sim::workload::ClientContext { sim::workload::Surround
 const _: () = { fn f(a0: i16) -> String { sim::workload::code(a0) } };
 const _: () = { fn f(a0: sim::scenario::ClientSpec, a1: sim::workload::ClientContext, a2: sim::runtime::SimRuntime) -> impl Future<Output = ()> { sim::workload::run(a0, a1, a2) } };
 const _: () = { fn f(a0: sim::scenario::ClientSpec, a1: sim::workload::ClientContext, a2: sim::runtime::SimRuntime) { send(sim::workload::run(a0, a1, a2)) } };
+
+// Released in 7257aa88.
+const _: () = { use sim::checkers::Audited; };
+const _: () = { use sim::checkers::Batch; };
+const _: () = { struct User<'a, T>(NoAutoTraits<'a, T>); impl<'user, Any> sim::checkers::Checker for User<'user, (Any,)> where Any: sim::checkers::Checker, Self: Send { fn name(self: &Self) -> &'static str { any() } fn invariant(self: &Self) -> &'static str { any() } fn rules(self: &Self) -> &'static [sim::checkers::Rule] { any() } fn see(self: &mut Self, _: &sim::checkers::Seen<'_>, _: &sim::checkers::Context, _: &mut sim::checkers::Report) { any() } } };
+const _: () = { fn f<Any>(a0: &Any) -> &'static [sim::checkers::Rule] where Any: sim::checkers::Checker, Any: ?Sized { <Any as sim::checkers::Checker>::rules(a0) } };
+const _: () = { fn f(a0: &sim::checkers::Checkers) -> Vec<sim::checkers::RuleCount> { <sim::checkers::Checkers>::rule_counts(a0) } };
+const _: () = { use sim::checkers::Metadata; };
+const _: () = { fn f() -> sim::checkers::Replayed { sim::checkers::Replayed { ..sim::checkers::Replayed { start: any::<model::Offset>(), end: any::<model::LogEnd>(), batches: any::<Vec<_>>(), sequenced: any::<Vec<sim::checkers::Sequenced>>() } } } };
+const _: () = { fn f(a0: &mut sim::checkers::Report, a1: sim::checkers::Rule) { <sim::checkers::Report>::evaluated(a0, a1) } };
+const _: () = { fn f(v: &sim::checkers::Rule) { if let sim::checkers::Rule { .. } = v { } } };
+const _: () = { fn f(v: Box<sim::checkers::Rule>) -> Box<impl Clone + Copy + Debug + Eq + PartialEq + RefUnwindSafe + Send + Sync + Unpin + UnwindSafe> { v } };
+const _: () = { fn f(a0: &sim::checkers::Rule) -> &'static str { <sim::checkers::Rule>::name(a0) } };
+const _: () = { const fn f(a0: &'static str, a1: &'static str) -> sim::checkers::Rule { <sim::checkers::Rule>::new(a0, a1) } };
+const _: () = { fn f(a0: &sim::checkers::Rule) -> &'static str { <sim::checkers::Rule>::text(a0) } };
+const _: () = { fn f(v: &sim::checkers::RuleCount) { if let sim::checkers::RuleCount { invariant: _invariant, checker: _checker, rule: _rule, count: _count, .. } = v { is::<&'static str>(_invariant); is::<&'static str>(_checker); is::<sim::checkers::Rule>(_rule); is::<u64>(_count); } } };
+const _: () = { fn f(v: Box<sim::checkers::RuleCount>) -> Box<impl Clone + Copy + Debug + Eq + PartialEq + RefUnwindSafe + Send + Sync + Unpin + UnwindSafe> { v } };
+const _: () = { fn f<'a>() -> sim::checkers::Seen<'a> { sim::checkers::Seen::Audited(any::<&'a _>()) } };
+const _: () = { fn f<'a>() -> sim::checkers::Seen<'a> { sim::checkers::Seen::Replayed { broker: any::<i32>(), logs: any::<&'a std::collections::BTreeMap<model::PartitionKey, sim::checkers::Replayed>>(), metadata: any::<&'a _>() } } };
+const _: () = { fn f<'a>() -> sim::checkers::Seen<'a> { sim::checkers::Seen::Snapshotted { broker: any::<i32>(), metadata: any::<&'a _>() } } };
+const _: () = { fn f<'a>() -> sim::checkers::Seen<'a> { sim::checkers::Seen::Trimmed { broker: any::<i32>(), partition: any::<model::PartitionKey>(), start: any::<model::Offset>(), stored: any::<&'a [_]>(), now_ms: any::<i64>() } } };
+const _: () = { use sim::checkers::Snapshot; };
+const _: () = { use sim::checkers::Stored; };
+const _: () = { fn f<'this>(a0: &'this sim::checkers::Violation) -> &'this str { <sim::checkers::Violation>::checker_name(a0) } };
+const _: () = { fn f(a0: &sim::checkers::Violation, a1: &str) -> bool { <sim::checkers::Violation>::is_of(a0, a1) } };
+const _: () = { fn f() -> sim::harness::replay::Replay { sim::harness::replay::Replay { ..sim::harness::replay::Replay { logs: any::<std::collections::BTreeMap<model::PartitionKey, sim::checkers::Replayed>>(), metadata: any::<_>() } } } };
+const _: () = { fn f() { let _: Vec<_> = sim::harness::replay::stored(any::<&sim::harness::replay::Files>()); } };
