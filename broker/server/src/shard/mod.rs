@@ -170,8 +170,7 @@ impl<R: Runtime> Shard<R> {
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
         let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
-        let every = Duration::from_millis(settings.retention_check_ms);
-        let retention = RetentionChecker::new(rt.now(), every, checkpoints.retention_clock());
+        let retention = RetentionChecker::new(rt.now(), settings, checkpoints.retention_clock());
         let group_commit = GroupCommit::new(&rt, others.stall.clone());
         Shard {
             rt,

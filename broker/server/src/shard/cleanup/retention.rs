@@ -15,6 +15,7 @@
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
 use log::{AppendError, ReadError, Retention, RetentionResult};
+use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
 use runtime::{Disk, Event, OfflineReason, Runtime};
@@ -78,10 +79,12 @@ pub(crate) struct CheckedLog {
 }
 
 impl<R: Runtime> RetentionChecker<R> {
-    pub(crate) fn new(now: Instant, interval: Duration, clock: RetentionClock) -> RetentionChecker<R> {
+    pub(crate) fn new(now: Instant, settings: &BrokerSettings, clock: RetentionClock) -> RetentionChecker<R> {
+        let first_after = Duration::from_millis(settings.first_retention_check_ms());
+        let interval = Duration::from_millis(settings.retention_check_ms);
         let (remaining, expired) = (VecDeque::new(), VecDeque::new());
         RetentionChecker {
-            schedule: Schedule::new(now, interval.min(STARTUP_INTERVAL_MAX), interval),
+            schedule: Schedule::new(now, first_after, interval),
             remaining,
             task: None,
             expired,
