@@ -427,3 +427,23 @@ fn large_batches_are_sent_from_their_files() {
         }
     });
 }
+
+#[test]
+fn first_retention_check_comes_after_the_initial_task_delay() {
+    let configs = |addr| {
+        let listeners = ("listeners", format!("PLAINTEXT://{addr}"));
+        vec![listeners, ("log.retention.ms", "1000".into()), ("log.initial.task.delay.ms", "50000".into())]
+    };
+    run_with(1, configs, |fixture| async move {
+        let mut connection = fixture.connect().await;
+        assert_eq!(fixture.create(&mut connection, "t", 1).await, ErrorCode::None);
+        assert_eq!(fixture.produce(&mut connection, "t").await, ErrorCode::None);
+        let topic = Topic { name: "t".into(), id: TopicId(Uuid::ZERO) };
+        let earliest = single::list_offsets(&topic, PartitionIndex(0), -2);
+        for (seconds, log_start) in [(45, 0), (15, 1)] {
+            fixture.world.sleep(Duration::from_secs(seconds)).await;
+            let response = connection.call(6, &earliest, fixture.soon()).await.unwrap();
+            assert_eq!(single::listed(&response).unwrap().offset, log_start);
+        }
+    });
+}
