@@ -4,7 +4,7 @@ use crate::retention::{Fixture, PARTITION, PRODUCE, run, topic};
 use ::client::single;
 use ::runtime::Runtime;
 use model::time::Duration;
-use model::{ProducerId, Timestamp};
+use model::{PartitionIndex, ProducerId, Timestamp};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 
@@ -45,6 +45,34 @@ fn new_leader_responds_to_sequence_gaps_at_once() {
         });
     }
     assert!(finished.try_recv().is_ok(), "the controller was the leader in every seed");
+}
+
+#[test]
+fn batch_behind_one_for_an_unknown_topic_is_not_appended_first() {
+    run(32, &[], |fixture| async move {
+        let late = single::Topic { name: "late".into(), ..topic() };
+        let mut connection = fixture.connect(0).await;
+        let mut produce = async |partition, sequence| {
+            let mut batch = BatchBuilder::produced().producer(ProducerId(7), 0, sequence);
+            batch.push(Timestamp(fixture.client.wall_ms()), None, Some(b"value"));
+            let request = single::produce(&late, PartitionIndex(partition), -1, 30_000, batch.build());
+            let response = connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
+            ErrorCode::from_code(single::produced(&response).unwrap().error_code)
+        };
+        for partition in 0..3 {
+            assert_eq!(produce(partition, 0).await, ErrorCode::UnknownTopicOrPartition);
+        }
+        fixture.create("late", 3, &[]).await;
+        for partition in 0..3 {
+            assert_eq!(produce(partition, 1).await, ErrorCode::NotLeaderOrFollower);
+        }
+        // The broker leads one of the partitions.
+        let mut accepted = 0;
+        for (partition, sequence) in [(0, 0), (0, 1), (1, 0), (1, 1), (2, 0), (2, 1)] {
+            accepted += usize::from(produce(partition, sequence).await == ErrorCode::None);
+        }
+        assert_eq!(accepted, 2);
+    });
 }
 
 #[test]

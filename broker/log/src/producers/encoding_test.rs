@@ -43,7 +43,6 @@ fn golden() -> Producers {
         coordinator_epoch: 9,
         timestamp: Timestamp(77),
         transaction: Some(Offset(4_999_999_990)),
-        ..Producer::default()
     };
     let marked =
         Producer { epoch: i16::MAX, coordinator_epoch: 2, timestamp: Timestamp(88), ..Producer::default() };

@@ -11,7 +11,7 @@
 //!   the last five batches gets the original offset and timestamp, once it meets `acks`. Other violations get
 //!   OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_PRODUCER_EPOCH. An unknown producer may start at any sequence
 //!   (KIP-360). A batch that overtakes one with a retriable error must be retried with it; see the shard's
-//!   sequence gate.
+//!   sequence gate, and `unknown_topics`.
 //! * After a pause of this process, acks=1 waits for the followers or for current metadata; see the shard's
 //!   `pauses`.
 //! * The first batch of a transaction in a partition waits until the transaction coordinator has verified the
@@ -33,6 +33,7 @@ mod response;
 mod schema_scan;
 mod schemas;
 mod transactional;
+mod unknown_topics;
 mod validation;
 
 use crate::context::Context;
@@ -54,12 +55,14 @@ use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use response::{acknowledged, respond};
 use runtime::Acks;
 use std::sync::Arc;
+use unknown_topics::UnknownTopics;
 use validation::{RulesCache, Validator};
 
 /// The state that one connection keeps between its produce requests.
 #[derive(Default)]
 pub struct ProduceState {
     rules: RulesCache,
+    unknown_topics: UnknownTopics,
     /// The connection's recent acks=0 writes.
     pub(crate) own_writes: OwnWrites,
 }
@@ -105,9 +108,11 @@ async fn apply(
     let appending = meter.as_mut().map(|meter| &mut meter.appending);
     let mut appends = Appends::new(context, acks, request_ctx.arrived + timeout, appending);
     let mut validator = Validator::new(context, &image, &mut state.rules, memory, request_ctx.frame_len);
+    state.unknown_topics.expire(request_ctx.arrived);
     let mut topic_responses = Vec::with_capacity(request.topic_data.len());
     for (at, topic) in request.topic_data.into_iter().enumerate() {
-        topic_responses.push(appends.add_topic(at, topic, &admission, &mut validator).await);
+        topic_responses
+            .push(appends.add_topic(at, topic, &admission, &mut validator, &mut state.unknown_topics).await);
     }
     appends.flush().await;
 

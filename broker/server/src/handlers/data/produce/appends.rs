@@ -2,6 +2,7 @@
 
 use super::admission::Admission;
 use super::schema_scan::SchemaFault;
+use super::unknown_topics::{RequestedPartition, UnknownTopics};
 use super::validation::Validator;
 use crate::context::Context;
 use crate::handlers::common::find_topic;
@@ -60,6 +61,7 @@ impl<'a> Appends<'a> {
         topic: TopicProduceData,
         admission: &Admission<'_>,
         validator: &mut Validator<'_>,
+        unknown_topics: &mut UnknownTopics,
     ) -> TopicProduceResponse {
         let known = find_topic(admission.image, &topic.name, topic.topic_id).map(Arc::as_ref);
         for data in topic.partition_data {
@@ -67,7 +69,12 @@ impl<'a> Appends<'a> {
             let partition =
                 known.filter(|topic| topic.partitions.contains_key(&index)).map(|topic| topic.key(index));
             let batch = data.records.unwrap_or_default();
-            let error = match admission.admit(at, known, partition, &batch, validator) {
+            let requested = RequestedPartition { name: &topic.name, id: topic.topic_id, index: data.index };
+            let admitted = admission.admit(at, known, partition, &batch, validator).and_then(|admitted| {
+                unknown_topics.check(requested, &batch)?;
+                Ok(admitted)
+            });
+            let error = match admitted {
                 Ok((topic, partition)) => {
                     let mut part = admission.part(self.slots.len(), partition, batch);
                     let held = match part.transaction {
@@ -81,7 +88,10 @@ impl<'a> Appends<'a> {
                     // The shard's result replaces this error, unless the shard has stopped.
                     ErrorCode::KafkaStorageError.into()
                 }
-                Err(error) => error,
+                Err(error) => {
+                    unknown_topics.rejected(requested, &batch, error.code, self.context.now());
+                    error
+                }
             };
             let (result, schema_faults) = (Err(error), validator.take_schema_faults());
             self.slots.push(ProduceSlot { topic: at, index: data.index, partition, result, schema_faults });
