@@ -169,6 +169,6 @@ impl Group {
             context.timers.clear(&mut pending.timer, &self.id, &id);
         }
         (self.generation, self.protocol_type) = (0, String::new());
-        self.subscriptions = None;
+        self.set_subscriptions(None);
     }
 }

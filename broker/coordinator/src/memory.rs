@@ -118,7 +118,8 @@ impl Group {
             return 0;
         }
         let strings = 2 * (self.id.len() + self.creator.id.len()) + self.protocol_type.len();
-        GROUP_BYTES + strings + members + self.persisted.generation_bytes()
+        // The subscriptions share the bytes of their members, and outlive those that leave.
+        GROUP_BYTES + strings + (members + self.persisted.generation_bytes()).max(self.subscription_bytes)
     }
 }
 

@@ -134,3 +134,16 @@ fn expired_members_and_groups_release_all_their_bytes() {
     fixture.advance(600);
     assert_eq!(fixture.groups.metadata_bytes(), 0);
 }
+
+#[test]
+fn subscription_of_a_member_that_has_left_counts_until_the_next_generation() {
+    let mut fixture = Fixture::new();
+    let leader = fixture.leader("g", 900_000);
+    // The rebalance waits for this client.
+    assert!(!fixture.is_rejected(Join { id_first: true, ..join("g", "app", 10) }));
+    fixture
+        .send(GroupRequest::Leave(crate::Leave { group: "g".into(), members: vec![(leader.member, None)] }));
+    assert!(fixture.groups.metadata_bytes() > 900_000);
+    fixture.advance(30);
+    assert!(fixture.groups.metadata_bytes() < 10_000);
+}

@@ -93,6 +93,8 @@ pub(crate) struct Group {
     /// The members' metadata at the start of this generation, on which its assignments are based. `None`
     /// before the first generation.
     pub(crate) subscriptions: Option<Vec<Bytes>>,
+    /// Their total length.
+    pub(crate) subscription_bytes: usize,
     /// Issued member IDs that have not been used to join yet.
     pub(crate) pending: BTreeMap<String, PendingMember>,
     /// Members that have not sent SyncGroup in this generation.
@@ -120,6 +122,7 @@ impl Group {
             leader: None,
             members: Members::default(),
             subscriptions: None,
+            subscription_bytes: 0,
             pending: BTreeMap::new(),
             unsynced: BTreeSet::new(),
             deadline: GroupTimer::default(),
@@ -133,7 +136,7 @@ impl Group {
         let Some(value) = self.persisted.generation().cloned() else { return };
         self.protocol_type = value.protocol_type;
         self.generation = value.generation;
-        self.subscriptions = Some(value.members.iter().map(|it| it.subscription.clone()).collect());
+        self.set_subscriptions(Some(value.members.iter().map(|it| it.subscription.clone()).collect()));
         let protocol = value.protocol.unwrap_or_default();
         for member in value.members {
             let known = member.group_instance_id.as_ref().and_then(|id| self.members.by_instance(id));
@@ -280,7 +283,12 @@ impl Group {
     fn record_subscriptions(&mut self) {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let metadata = self.members.iter().filter_map(|(_, member)| member.parameters.metadata(protocol));
-        self.subscriptions = Some(metadata.cloned().collect());
+        self.set_subscriptions(Some(metadata.cloned().collect()));
+    }
+
+    pub(crate) fn set_subscriptions(&mut self, subscriptions: Option<Vec<Bytes>>) {
+        self.subscription_bytes = subscriptions.iter().flatten().map(Bytes::len).sum();
+        self.subscriptions = subscriptions;
     }
 
     fn become_empty(&mut self, context: &mut StepContext) {

@@ -14,6 +14,10 @@ const DEPTH_MAX: u32 = 100;
 /// Maximum count of a repetition, as in RE2.
 const REPEAT_MAX: u32 = 1000;
 
+/// Maximum length of the translated text, as a multiple of the limit. regex-lite parses all of it before it
+/// applies its own limit.
+const EXPANSION_MAX: usize = 2;
+
 /// What an expression is matched against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
@@ -39,7 +43,7 @@ pub(crate) fn compile(regex: &str, subject: Subject, bytes_max: usize) -> Result
         names: BTreeSet::new(),
         has_operand: false,
     };
-    let translated = format!("^(?:{})$", parser.translate()?);
+    let translated = format!("^(?:{})$", parser.translate(bytes_max.saturating_mul(EXPANSION_MAX))?);
     let built = RegexBuilder::new(&translated).size_limit(bytes_max).nest_limit(DEPTH_MAX).build();
     built.map_err(|error| error.to_string())
 }
@@ -69,7 +73,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn translate(mut self) -> Parsed<String> {
+    fn translate(mut self, bytes_max: usize) -> Parsed<String> {
         let mut follows_repetition = false;
         while !self.rest.is_empty() {
             let repetition = self.repetition()?;
@@ -79,6 +83,9 @@ impl Parser<'_> {
                 Some((min, Some(max))) => self.output += &format!("{{{min},{max}}}"),
                 Some((min, None)) => self.output += &format!("{{{min},}}"),
                 None => self.item()?,
+            }
+            if self.output.len() > bytes_max {
+                return Err("it is too large");
             }
             follows_repetition = repetition.is_some();
         }

@@ -47,3 +47,9 @@ fn unicode_class_is_rejected_unless_the_subject_is_a_topic_name() {
     assert!(compile(r"\pL", Subject::Text, 1 << 20).is_err());
     assert!(compile(r"[ä-ü]\W.", Subject::Text, 1 << 20).unwrap().is_match("öß€"));
 }
+
+#[test]
+fn translation_stops_at_the_size_limit() {
+    let result = compile(&r"\W".repeat(1 << 19), Subject::Text, 1 << 20);
+    assert_eq!(result.unwrap_err(), "it is too large");
+}
