@@ -115,7 +115,7 @@ fn only_replica_does_not_start_until_the_operator_accepts_the_loss() {
 #[test]
 fn corrupt_replica_is_kept_until_another_replica_has_opened_its_log() {
     for seed in 0..3 {
-        retention::run(seed, &[("min.insync.replicas", "2")], |fixture| async move {
+        retention::run(seed, &[("min.insync.replicas", "2")], move |fixture| async move {
             fixture.in_sync(3).await;
             fixture.produce(RECORDS, 1).await;
             fixture.nodes.iter().for_each(NodeHandle::power_loss);

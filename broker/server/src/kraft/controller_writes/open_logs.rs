@@ -97,6 +97,11 @@ fn confirmed(mut queries: Vec<OpenLogQuery>, response: &ListOffsetsResponse) -> 
             let (partition, code) = (result.partition_index, ErrorCode::from_code(result.error_code));
             if code == ErrorCode::None && result.offset >= 0 {
                 open.insert((topic.name.as_str(), partition));
+            } else if code == ErrorCode::TopicAuthorizationFailed {
+                warn!(
+                    topic = topic.name,
+                    partition, "cannot repair a corrupt replica: the controller lacks Describe on the topic"
+                );
             } else {
                 debug!(topic = topic.name, partition, %code, "another replica's log is not known to be open");
             }
