@@ -3,7 +3,7 @@
 use super::follower;
 use super::slots::FetchSlot;
 use crate::context::Context;
-use crate::handlers::common::RequestContext;
+use crate::handlers::common::{RequestContext, metadata_view};
 use crate::shard::fetch::messages::{PartitionRead, Records, ServingReplicas};
 use controller::ClusterImage;
 use model::time::Duration;
@@ -37,17 +37,24 @@ pub(super) fn eligible_replicas(
 /// Returns the preferred read replica for each slot, and drops the records of the slots that have one.
 pub(super) fn preferred_read_replicas(
     context: &Context,
+    request_ctx: &RequestContext,
     rack: &str,
     found: &mut [Result<PartitionRead, ErrorCode>],
 ) -> Vec<Option<BrokerId>> {
     let image = context.image();
     let one = |found: &mut Result<PartitionRead, ErrorCode>| {
         let found = found.as_mut().ok()?;
+        retain_reachable(&image, request_ctx.listener_name(context), &mut found.followers);
         let nearest = nearest(&image, context.settings.node_id, rack, &found.followers)?;
         (found.records, found.is_isolated) = (Records::None, false);
         Some(nearest)
     };
     found.iter_mut().map(one).collect()
+}
+
+/// Removes the followers that lack the consumer's listener, because it cannot connect to them.
+fn retain_reachable(image: &ClusterImage, listener: &str, followers: &mut Vec<(BrokerId, Offset)>) {
+    followers.retain(|(id, _)| metadata_view::is_reachable(image, *id, listener));
 }
 
 /// Makes the leader the preferred read replica wherever this follower cannot serve a consumer with a rack:

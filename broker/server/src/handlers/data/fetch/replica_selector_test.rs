@@ -63,3 +63,10 @@ fn follower_is_stale_if_out_of_isr_or_leader_is_lost() {
         assert_eq!(is_stale, expected, "{me} of partition {index}, without {lost:?}");
     }
 }
+
+#[test]
+fn follower_without_the_consumers_listener_is_not_eligible() {
+    let mut followers = vec![(BrokerId(1), Offset(1)), (BrokerId(2), Offset(1))];
+    retain_reachable(&usual(), "OTHER", &mut followers);
+    assert_eq!(followers, [(BrokerId(2), Offset(1))]);
+}

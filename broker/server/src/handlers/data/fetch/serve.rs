@@ -138,7 +138,8 @@ impl PendingFetch<'_> {
                 self.sizing.query_and_lease(context, slots, &counted, watchers).await;
             // A fetch does not wait for more than its response may carry.
             let bytes_min = usize::try_from(request.min_bytes).unwrap_or(0).min(allowance.bytes_max);
-            let read_replicas = preferred_read_replicas(context, &request.rack_id, &mut found);
+            let read_replicas =
+                preferred_read_replicas(context, self.request_ctx, &request.rack_id, &mut found);
             let is_redirected = read_replicas.iter().any(Option::is_some);
             if !may_wait
                 || is_redirected
@@ -208,7 +209,8 @@ impl PendingFetch<'_> {
     async fn query(&self) -> Reads {
         let (mut found, allowance) =
             self.sizing.query_and_lease(self.context, &self.slots, &[], Vec::new()).await;
-        let read_replicas = preferred_read_replicas(self.context, &self.request.rack_id, &mut found);
+        let read_replicas =
+            preferred_read_replicas(self.context, self.request_ctx, &self.request.rack_id, &mut found);
         Reads { found, allowance, read_replicas }
     }
 
