@@ -25,6 +25,9 @@ pub const KNOWN: &[Known] = &[
             && is_denied(&d.exchange.kafka)
             && is_denied(&d.exchange.tidemark)
     }),
+    response("initializing-heartbeat", |d| {
+        d.api("ShareGroupHeartbeat") && d.field() == "HeartbeatIntervalMs" && *d.tidemark == 500
+    }),
     response("share-version-2", |d| {
         d.key_in("SupportedFeatures") == Some("share.version")
             && d.field() == "MaxVersion"
