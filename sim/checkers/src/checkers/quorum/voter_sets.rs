@@ -3,7 +3,7 @@
 //! * Each voter set in a log differs from the previous one by at most one voter.
 //! * A leader appends a new set only when the previous set and a record of its own epoch are committed.
 //! * A leader was elected by a majority of the latest set in its log.
-//! * A snapshot has the set that was committed at its end.
+//! * A snapshot has the set that was committed at its end, or the initial set if the log has none there.
 //! * An acknowledged change is committed, and the idle cluster describes the latest committed set.
 //!
 //! `committed` checks that each commit has a majority of the voter set.
@@ -48,6 +48,8 @@ pub(crate) struct VoterSets {
     nodes: BTreeMap<i32, Node>,
     /// The replicas that have voted for each candidate of each epoch.
     votes: BTreeMap<(LeaderEpoch, i32), BTreeSet<Replica>>,
+    /// The set with which the nodes were formatted. The first leader appends it after some other records.
+    initial: Option<Voters>,
     /// The committed sets by offset, each with the time of its commit.
     committed: BTreeMap<Offset, (Voters, u64)>,
     high_watermark: Offset,
@@ -127,14 +129,24 @@ impl VoterSets {
         }
     }
 
+    /// The set that is in effect after the committed records below `end`.
+    fn set_below(&self, end: Offset) -> Option<&Voters> {
+        self.committed.range(..end).next_back().map(|(_, (voters, _))| voters).or(self.initial.as_ref())
+    }
+
     fn files(&mut self, broker: i32, files: &VoterFiles, report: &mut Report) {
         // A process may have died between persisting a vote and reporting it.
         if let Some((vote, directory)) = files.vote.zip(files.directory) {
             self.votes.entry(vote).or_default().insert((broker, directory));
         }
+        if let Some((Offset::ZERO, voters)) = &files.snapshot
+            && !voters.is_empty()
+        {
+            self.initial.get_or_insert_with(|| voters.clone());
+        }
         report.evaluated_if(files.snapshot.as_ref().is_some_and(|(end, _)| *end > Offset::ZERO), SNAPSHOT);
         if let Some((end, voters)) = files.snapshot.as_ref().filter(|(end, _)| *end > Offset::ZERO)
-            && self.committed.range(..end).next_back().is_none_or(|(_, (committed, _))| committed != voters)
+            && self.set_below(*end) != Some(voters)
         {
             report.violation(format!(
                 "broker {broker}: snapshot {end} has the voters {}, which were not committed there",

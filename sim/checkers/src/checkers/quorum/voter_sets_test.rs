@@ -121,6 +121,14 @@ fn snapshot_has_the_committed_voters() {
 }
 
 #[test]
+fn snapshot_before_the_first_voters_record_has_the_initial_voters() {
+    for (voters, violations) in [(&[1, 2, 3][..], &[][..]), (&[1, 2], &BROKEN)] {
+        let snapshot = Some((Offset(1), set(voters)));
+        Quorum::elected_by(&[1, 2]).files_with(2, |files| files.snapshot = snapshot).violates(violations);
+    }
+}
+
+#[test]
 fn responses_reflect_the_committed_voters() {
     let pending = || Quorum::running().appends(&[1, 2]);
     for observed in
