@@ -241,9 +241,10 @@ const BROKER: &[(&str, &str)] = &[
     ("log.initial.task.delay.ms", "The time from startup to the first check for segments to delete, in milliseconds. If unset, it is \
      at most log.retention.check.interval.ms."),
     ("log.retention.check.interval.ms", "How often logs are checked for segments to delete, in milliseconds."),
-    ("max.connection.creation.rate", "The maximum number of new connections accepted per second. Further connections wait."),
+    ("max.connection.creation.rate", "The maximum number of new connections accepted per second. Further connections wait. \
+     With the prefix listener.name.NAME., it is a further limit for one listener."),
     ("max.connections", "The maximum number of open connections. Further connections wait. Raising it above its value at \
-     startup requires a restart."),
+     startup requires a restart. With the prefix listener.name.NAME., it is a further limit for one listener."),
     ("max.connections.per.ip", "The maximum number of open connections from one address."),
     ("max.connections.per.ip.overrides", "Per-host overrides of max.connections.per.ip: host:count, separated by commas."),
     (
@@ -364,6 +365,7 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.http.max.request.bytes", "The maximum size of the body of an HTTP request, in bytes."),
     ("tidemark.http.memory.bytes", "Memory for the bodies of HTTP requests. Responses that clients have not read yet have a separate \
      budget of the same size."),
+    ("tidemark.http.metrics.acl.enable", "Whether /metrics needs Describe on the cluster on PLAINTEXT listeners too."),
     ("tidemark.jaas.file", "A JAAS file with a KafkaServer section, for listeners without sasl.jaas.config. Defaults to \
      java.security.auth.login.config in KAFKA_OPTS."),
     (

@@ -32,6 +32,13 @@ impl BrokerSettings {
     pub fn http(&self) -> HttpSettings {
         HttpSettings::read(&StaticConfigs(&self.given)).expect("validated in from_map")
     }
+
+    /// `tidemark.http.metrics.acl.enable`: whether the authorizer applies to `/metrics` on PLAINTEXT
+    /// listeners too.
+    #[doc(hidden)]
+    pub fn metrics_need_acl(&self) -> bool {
+        StaticConfigs(&self.given).value("tidemark.http.metrics.acl.enable").bool()
+    }
 }
 
 impl HttpSettings {

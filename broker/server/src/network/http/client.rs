@@ -88,8 +88,8 @@ impl<R: Runtime> http::Client for HttpClient<R> {
 
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>> {
         Box::pin(async move {
-            // A PLAINTEXT listener serves the page to every client, even with an authorizer.
-            if self.logins.is_some() {
+            // By default a PLAINTEXT listener serves the page to every client, even with an authorizer.
+            if self.logins.is_some() || self.context.settings.metrics_need_acl() {
                 let access = self.context.authorizer.access(
                     &principal_of(identity),
                     self.address,
