@@ -49,6 +49,8 @@ mod value;
 pub use broker::{BrokerSettings, Roles};
 pub use cleaner::CleanerSettings;
 pub use connections::ConnectionLimits;
+#[doc(hidden)]
+pub use connections::ListenerLimits;
 pub use documentation::documentation;
 pub use dynamic::{check_dynamic, check_own};
 pub use entry::{Change, Check, Effect, Entry, Kind, Lookup, Scope, Synonym, Unit, lookup, table};

@@ -1,9 +1,13 @@
 //! Connection limits, which can change at run time (KIP-308, KIP-402, KIP-612).
 
 use super::layers::Layers;
+use super::security_names::LISTENER_PREFIX;
 use super::value::{ConfigError, trim};
 
 const OVERRIDES: &str = "max.connections.per.ip.overrides";
+
+/// The limits that one listener can have too, with its prefix.
+pub(super) const LISTENER_LIMITS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
 
 /// The limits on clients' connections.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +42,28 @@ impl ConnectionLimits {
             return Err(ConfigError::Conflict(message));
         }
         Ok(())
+    }
+}
+
+/// The limits of one listener. They apply in addition to the broker's [`ConnectionLimits`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ListenerLimits {
+    /// `listener.name.{listener}.max.connections`, if it is set.
+    pub max: Option<usize>,
+    /// `listener.name.{listener}.max.connection.creation.rate`, if it is set.
+    pub per_second: Option<u32>,
+}
+
+impl ListenerLimits {
+    /// Resolves the limits of the listener with this name from a broker's config layers.
+    pub fn of(layers: &Layers<'_>, listener: &str) -> ListenerLimits {
+        let prefix = format!("{LISTENER_PREFIX}{}.", listener.to_ascii_lowercase());
+        let [max, per_second] = LISTENER_LIMITS.map(|config| {
+            let count = layers.prefixed_value(&prefix, config)?.number() as u32;
+            (count < i32::MAX as u32).then_some(count)
+        });
+        ListenerLimits { max: max.map(|max| max as usize), per_second }
     }
 }
 

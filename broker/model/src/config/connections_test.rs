@@ -1,6 +1,7 @@
-//! Tests parsing of `max.connections.per.ip.overrides`.
+//! Tests the connection limits.
 
 use super::*;
+use crate::config::{BrokerSettings, Overrides, check_dynamic};
 
 #[test]
 fn overrides_accept_host_names_and_addresses() {
@@ -11,4 +12,26 @@ fn overrides_accept_host_names_and_addresses() {
     for wrong in ["app", "app:", ":5", "app:many"] {
         assert!(overrides(wrong).is_err(), "{wrong}");
     }
+}
+
+#[test]
+fn a_listener_has_only_the_limits_with_its_prefix() {
+    let (settings, notices) = BrokerSettings::from_pairs([
+        ("max.connections", "100"),
+        ("listener.name.plaintext.max.connections", "3"),
+        ("listener.name.plaintext.max.connection.creation.rate", "7"),
+    ])
+    .unwrap();
+    assert_eq!(notices, []);
+    let none = Overrides::new();
+    let layers = Layers::fixed(&settings.given, &none);
+    assert_eq!(
+        ListenerLimits::of(&layers, "PLAINTEXT"),
+        ListenerLimits { max: Some(3), per_second: Some(7) }
+    );
+    assert_eq!(ListenerLimits::of(&layers, "OTHER"), ListenerLimits { max: None, per_second: None });
+
+    let cluster = Overrides::from([("listener.name.plaintext.max.connections".into(), "5".into())]);
+    assert_eq!(check_dynamic(&cluster, true), Ok(()));
+    assert_eq!(ListenerLimits::of(&Layers { cluster: &cluster, ..layers }, "PLAINTEXT").max, Some(5));
 }

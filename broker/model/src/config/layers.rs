@@ -151,6 +151,12 @@ impl<'a> Layers<'a> {
         values.next()
     }
 
+    /// The first valid value of a broker config that is set with `prefix`.
+    pub(super) fn prefixed_value(&self, prefix: &str, config: &str) -> Option<Value> {
+        let (entry, name) = (entry::row(Scope::Broker, config), format!("{prefix}{config}"));
+        self.broker_layers().into_iter().find_map(|(layer, _)| entry.parse(layer.get(&*name)?).ok())
+    }
+
     /// Every setting that applies to a config, in order of precedence. Below the topic or group layer, the
     /// entries use the names of the broker configs that supply the default. As in Kafka, these start at the
     /// primary name: variants in hours or minutes are listed only after it, never on their own.

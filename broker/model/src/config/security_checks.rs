@@ -3,6 +3,7 @@
 //! A node that uses no security feature ignores an invalid value, as c6f19e4 did.
 
 use super::broker::BrokerSettings;
+use super::connections::LISTENER_LIMITS;
 use super::listener_security::{AUDIENCE, ISSUER, JWKS_URL, ListenerSecurity};
 use super::security::{self, CONTROLLER_MECHANISM, INTER_BROKER_MECHANISM, SecuritySettings};
 use super::security_names::{LISTENER_PREFIX, listener_entry};
@@ -56,6 +57,7 @@ impl<'a> Features<'a> {
         match config {
             "super.users" | "allow.everyone.if.no.acl.found" => self.security.authorizer.is_some(),
             "authorizer.class.name" | "security.inter.broker.protocol" => true,
+            _ if LISTENER_LIMITS.contains(&config) => protocols.next().is_some(),
             _ if config.starts_with("ssl.") => protocols.any(|protocol| protocol.uses_tls()),
             _ if config.starts_with("sasl.") || config == "connections.max.reauth.ms" => {
                 protocols.any(|protocol| protocol.uses_sasl())

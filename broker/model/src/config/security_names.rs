@@ -1,6 +1,7 @@
 //! The names of security settings: which belong to one listener, which hold secrets, and which name Java
 //! classes.
 
+use super::connections::LISTENER_LIMITS;
 use super::entry::{Entry, Kind, Lookup, Scope, lookup};
 use super::value::{ConfigError, trim};
 
@@ -81,8 +82,8 @@ fn endings(name: &str) -> impl Iterator<Item = &str> {
 pub fn listener_entry(name: &str) -> Option<&'static Entry> {
     let is_per_listener = |config: &&str| {
         let is_for_nodes = config.starts_with("sasl.mechanism.");
-        ["ssl.", "sasl.", "connections.max.reauth.ms"].iter().any(|start| config.starts_with(start))
-            && !is_for_nodes
+        let starts = ["ssl.", "sasl.", "connections.max.reauth.ms"];
+        LISTENER_LIMITS.contains(config) || (starts.iter().any(|it| config.starts_with(it)) && !is_for_nodes)
     };
     endings(name).filter(is_per_listener).find_map(table_entry)
 }
