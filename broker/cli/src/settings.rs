@@ -9,6 +9,7 @@ mod environment;
 mod file;
 mod notices;
 mod providers;
+mod system_properties;
 
 pub use self::client::ClientProperties;
 use crate::arguments::Arguments;
@@ -73,6 +74,9 @@ fn load(
     // Kafka's scripts read KAFKA_OPTS outside of containers too.
     if let Some(path) = environment.jaas_file() {
         given.entry(JAAS_FILE.to_owned()).or_insert(path);
+    }
+    for (name, value) in environment.system_settings() {
+        given.entry(name).or_insert(value);
     }
     let invalid = |errors: Vec<String>| Exit::Usage(errors.join("; "));
     let references = providers::resolve(&mut given, environment, is_read).map_err(invalid)?;

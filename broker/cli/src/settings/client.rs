@@ -34,6 +34,8 @@ const READ: &[&str] = &[
     "schema.registry.",
     "security.protocol",
     "ssl.",
+    "tidemark.default.truststore.",
+    "tidemark.proxy.",
 ];
 
 /// The properties of the Java client and of librdkafka that have no dot in their names.
@@ -97,7 +99,8 @@ impl ClientProperties {
     }
 
     fn new(pairs: Vec<(String, String)>, environment: &Environment) -> Result<ClientProperties, String> {
-        let mut values: BTreeMap<String, String> = pairs.into_iter().collect_by_insert();
+        let mut values: BTreeMap<String, String> =
+            environment.system_settings().into_iter().chain(pairs).collect_by_insert();
         providers::resolve(&mut values, environment, is_read).map_err(|errors| errors.join("; "))?;
         let properties =
             ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new() };

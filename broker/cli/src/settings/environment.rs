@@ -1,7 +1,7 @@
 //! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map
 //! them.
 
-use super::file;
+use super::{file, system_properties};
 use model::CollectByInsert;
 use model::config::{Kind, broker_entry, properties};
 use std::collections::BTreeMap;
@@ -90,6 +90,11 @@ impl Environment {
         (!path.is_empty()).then(|| path.to_owned())
     }
 
+    /// The settings for the truststore and the proxies that `KAFKA_OPTS` names.
+    pub fn system_settings(&self) -> Vec<(String, String)> {
+        system_properties::settings(&self.jvm_options().collect::<Vec<_>>())
+    }
+
     fn jvm_options(&self) -> impl Iterator<Item = &str> {
         self.get(KAFKA_OPTS).ok().flatten().unwrap_or_default().split_whitespace()
     }
@@ -160,10 +165,13 @@ impl Environment {
         }
         let is_for_jvm = |name: &&str| *name != "KAFKA_VERSION" && self.0.contains_key(*name);
         let mut for_jvm: Vec<&str> = NOT_SETTINGS.iter().copied().filter(is_for_jvm).collect();
-        if self.jaas_file().is_some() {
+        if self.jaas_file().is_some() || !self.system_settings().is_empty() {
             for_jvm.retain(|name| *name != KAFKA_OPTS);
-            if self.jvm_options().any(|option| !option.starts_with(JAAS_OPTION)) {
-                for_jvm.push("KAFKA_OPTS (except for its JAAS file)");
+            if self
+                .jvm_options()
+                .any(|option| !option.starts_with(JAAS_OPTION) && !system_properties::is_read(option))
+            {
+                for_jvm.push("KAFKA_OPTS (except for its JAAS file, truststore and proxies)");
             }
         }
         if !for_jvm.is_empty() {

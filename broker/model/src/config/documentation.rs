@@ -311,12 +311,16 @@ const BROKER: &[(&str, &str)] = &[
     ("sasl.kerberos.ticket.renew.window.factor", "The share of a Kerberos ticket's lifetime after which it is renewed."),
     ("sasl.mechanism.controller.protocol", "The SASL mechanism with which this node logs in to controllers."),
     ("sasl.mechanism.inter.broker.protocol", "The SASL mechanism with which this broker logs in to other brokers."),
+    ("sasl.oauthbearer.allow.unverified.audience", "Whether tokens for any audience are accepted if no audience is expected."),
+    ("sasl.oauthbearer.allow.unverified.issuer", "Whether tokens that name any issuer are accepted if no issuer is expected."),
     ("sasl.oauthbearer.client.credentials.client.id", "The client id with which this node requests its own OAuth token."),
     ("sasl.oauthbearer.client.credentials.client.secret", "The client secret with which this node requests its own OAuth token."),
     ("sasl.oauthbearer.clock.skew.seconds", "The tolerated difference between the clocks of the token issuer and this node, in \
      seconds."),
-    ("sasl.oauthbearer.expected.audience", "The audiences of which a token must name one. OAUTHBEARER requires it."),
-    ("sasl.oauthbearer.expected.issuer", "The issuer that a token must name. OAUTHBEARER requires it."),
+    ("sasl.oauthbearer.expected.audience", "The audiences of which a token must name one. OAUTHBEARER requires it, unless \
+     sasl.oauthbearer.allow.unverified.audience is true."),
+    ("sasl.oauthbearer.expected.issuer", "The issuer that a token must name. OAUTHBEARER requires it, unless \
+     sasl.oauthbearer.allow.unverified.issuer is true."),
     ("sasl.oauthbearer.jwks.endpoint.refresh.ms", "How often the issuer's keys are read again, in milliseconds."),
     ("sasl.oauthbearer.jwks.endpoint.url", "The file:, http: or https: URL of the issuer's keys. OAUTHBEARER requires it."),
     ("sasl.oauthbearer.scope", "The scope with which this node requests its own OAuth token."),
@@ -357,6 +361,9 @@ const BROKER: &[(&str, &str)] = &[
     ("ssl.truststore.type", "The format of the truststore: JKS, PKCS12 or PEM. Tidemark detects it from the contents."),
     ("super.users", "The principals that no ACL restricts, separated by semicolons."),
     ("tidemark.cluster.id", "The cluster id with which a new log directory is formatted. A random id is generated if unset."),
+    ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
+     system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),
+    ("tidemark.default.truststore.password", "The password of tidemark.default.truststore.location."),
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
     ("tidemark.http.allowed.hosts", "More names by which HTTP clients may address this node: host names, *.domain or *."),
     ("tidemark.http.console.enable", "Whether broker listeners serve the web console."),
@@ -373,6 +380,10 @@ const BROKER: &[(&str, &str)] = &[
         "The maximum size of the write-ahead journal, which makes small appends to many partitions durable \
          with one fsync. With 0, the broker fsyncs each partition's segment instead.",
     ),
+    ("tidemark.proxy.excluded.hosts", "The OAuth hosts that are reached without a proxy, separated by a vertical bar. A name may \
+     start or end with *. Defaults to http.nonProxyHosts in KAFKA_OPTS and the loopback names."),
+    ("tidemark.proxy.http", "The HOST:PORT of the proxy for http: OAuth URLs. Defaults to http.proxyHost in KAFKA_OPTS."),
+    ("tidemark.proxy.https", "The HOST:PORT of the proxy for https: OAuth URLs. Defaults to https.proxyHost in KAFKA_OPTS."),
     (
         "tidemark.recovery.point.bytes",
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \

@@ -9,12 +9,18 @@ use super::security_names::{LISTENER_PREFIX, listener_entry};
 use super::value::{Value, trim};
 use crate::security::{SaslMechanism, Secret, SecurityProtocol};
 
-/// The only setting for which an empty value differs from none: it turns host name verification off.
-const ENDPOINT_IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
+/// The settings for which an empty value differs from none. It turns host name verification off, and
+/// excludes no host from the proxy.
+const MAY_BE_EMPTY: [&str; 2] = ["ssl.endpoint.identification.algorithm", "tidemark.proxy.excluded.hosts"];
+
+/// Prefixes of the settings that replace Java's system properties. They apply to all listeners.
+pub(super) const FOR_ALL_LISTENERS: [&str; 2] = ["tidemark.default.truststore.", "tidemark.proxy."];
 
 pub(super) const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
-pub(super) const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
-pub(super) const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
+const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
+const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
+pub(super) const ANY_ISSUER: &str = "sasl.oauthbearer.allow.unverified.issuer";
+pub(super) const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
 
 /// How a listener verifies OAUTHBEARER tokens (KIP-768).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,9 +29,10 @@ pub struct OAuthBearerSettings {
     pub jwks_url: String,
     /// `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub jwks_refresh_ms: u64,
-    /// `sasl.oauthbearer.expected.issuer`.
+    /// `sasl.oauthbearer.expected.issuer`. Empty if `sasl.oauthbearer.allow.unverified.issuer` applies.
     pub issuer: String,
-    /// `sasl.oauthbearer.expected.audience`: a token must name one of these.
+    /// `sasl.oauthbearer.expected.audience`: a token must name one of these. Empty if
+    /// `sasl.oauthbearer.allow.unverified.audience` applies.
     pub audiences: Vec<String>,
     /// `sasl.oauthbearer.sub.claim.name`: the claim that gives the principal's name.
     pub subject_claim: String,
@@ -73,8 +80,14 @@ impl ListenerSecurity {
     /// Defaults do not apply. The text may be a secret.
     ///
     /// As in Kafka, `ssl.client.auth` applies to a SASL_SSL listener only with the listener's prefix
-    /// (KIP-684), and `ssl.endpoint.identification.algorithm` may be empty.
+    /// (KIP-684), and `ssl.endpoint.identification.algorithm` may be empty. A listener without a truststore
+    /// has the default truststore.
     pub fn get(&self, config: &str) -> Option<&str> {
+        if let Some(part @ ("location" | "password")) = config.strip_prefix("ssl.truststore.")
+            && self.uses_default_truststore()
+        {
+            return self.first(&["tidemark.default.truststore."], part);
+        }
         let needs_prefix = config == "ssl.client.auth" && self.protocol == SecurityProtocol::SaslSsl;
         self.first(&[self.prefix.as_str(), ""][..if needs_prefix { 1 } else { 2 }], config)
     }
@@ -121,24 +134,44 @@ impl ListenerSecurity {
         self.value(None, config).is_some_and(Value::bool)
     }
 
-    /// The OAUTHBEARER settings. `None` if the JWKS URL, the issuer or the audience is unset, which the
-    /// settings reject for a listener that enables the mechanism.
+    /// The OAUTHBEARER settings. `None` if a required one is unset, which the settings reject for a listener
+    /// that enables the mechanism.
     pub fn oauthbearer(&self) -> Option<OAuthBearerSettings> {
         let value = |config| self.value(Some(SaslMechanism::OAuthBearer), config);
+        self.missing_for_oauthbearer().is_empty().then_some(())?;
         Some(OAuthBearerSettings {
             jwks_url: value(JWKS_URL)?.text(),
             jwks_refresh_ms: value("sasl.oauthbearer.jwks.endpoint.refresh.ms")?.number() as u64,
-            issuer: value(ISSUER)?.text(),
-            audiences: Some(value(AUDIENCE)?.list()).filter(|audiences| !audiences.is_empty())?,
+            issuer: value(ISSUER).map(Value::text).unwrap_or_default(),
+            audiences: value(AUDIENCE)?.list(),
             subject_claim: value("sasl.oauthbearer.sub.claim.name")?.text(),
             clock_skew_seconds: value("sasl.oauthbearer.clock.skew.seconds")?.number() as u32,
         })
     }
 
+    /// The settings that OAUTHBEARER requires and that are unset.
+    pub(super) fn missing_for_oauthbearer(&self) -> Vec<&'static str> {
+        let value = |config| self.value(Some(SaslMechanism::OAuthBearer), config);
+        let allows = |config| value(config).is_some_and(Value::bool);
+        let has_audience = value(AUDIENCE).is_some_and(|audiences| !audiences.list().is_empty());
+        let required = [
+            (JWKS_URL, value(JWKS_URL).is_some()),
+            (ISSUER, value(ISSUER).is_some() || allows(ANY_ISSUER)),
+            (AUDIENCE, has_audience || allows(ANY_AUDIENCE)),
+        ];
+        required.into_iter().filter(|(_, is_met)| !is_met).map(|(config, _)| config).collect()
+    }
+
+    fn uses_default_truststore(&self) -> bool {
+        let is_set = |config| self.first(&[&self.prefix, ""], config).is_some();
+        let own = ["ssl.truststore.location", "ssl.truststore.certificates"];
+        is_set("tidemark.default.truststore.location") && !own.into_iter().any(is_set)
+    }
+
     fn first(&self, prefixes: &[&str], config: &str) -> Option<&str> {
         let given = self.given.expose();
         let text = prefixes.iter().find_map(|prefix| given.get(format!("{prefix}{config}").as_str()))?;
-        Some(trim(text)).filter(|text| !text.is_empty() || config == ENDPOINT_IDENTIFICATION)
+        Some(trim(text)).filter(|text| !text.is_empty() || MAY_BE_EMPTY.contains(&config))
     }
 
     /// The parsed value or the default of a config in the table.

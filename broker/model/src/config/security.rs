@@ -3,7 +3,7 @@
 
 use super::broker::BrokerSettings;
 use super::layers::Overrides;
-use super::listener_security::ListenerSecurity;
+use super::listener_security::{FOR_ALL_LISTENERS, ListenerSecurity};
 use super::security_names::is_security_setting;
 use super::static_configs::StaticConfigs;
 use super::value::{Value, trim};
@@ -79,7 +79,9 @@ impl BrokerSettings {
             SaslMechanism::from_name(&given.value(name).text()).filter(|_| uses_sasl)
         };
         let users = text("super.users").unwrap_or_default();
-        let own = self.given.iter().filter(|(name, _)| is_security_setting(name));
+        let own = self.given.iter().filter(|(name, _)| {
+            is_security_setting(name) || FOR_ALL_LISTENERS.iter().any(|prefix| name.starts_with(prefix))
+        });
         SecuritySettings {
             authorizer: text("authorizer.class.name").map(|_| AuthorizerSettings {
                 super_users: super_users(&users).filter_map(KafkaPrincipal::parse).collect(),

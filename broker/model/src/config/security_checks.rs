@@ -4,7 +4,7 @@
 
 use super::broker::BrokerSettings;
 use super::connections::LISTENER_LIMITS;
-use super::listener_security::{AUDIENCE, ISSUER, JWKS_URL, ListenerSecurity};
+use super::listener_security::{ANY_AUDIENCE, ANY_ISSUER, JWKS_URL, ListenerSecurity};
 use super::security::{self, CONTROLLER_MECHANISM, INTER_BROKER_MECHANISM, SecuritySettings};
 use super::security_names::{LISTENER_PREFIX, listener_entry};
 use super::static_configs::StaticConfigs;
@@ -128,12 +128,11 @@ fn check_mechanisms(listener: &ListenerSecurity, messages: &mut Vec<String>) {
         return;
     }
     let get = |config: &str| listener.get_for(SaslMechanism::OAuthBearer, config);
-    let missing: Vec<&str> =
-        [JWKS_URL, ISSUER, AUDIENCE].into_iter().filter(|it| get(it).is_none()).collect();
+    let missing = listener.missing_for_oauthbearer();
     if !missing.is_empty() {
         messages.push(format!(
-            "Listener {name} enables OAUTHBEARER without {}: Tidemark always checks a token's signature, \
-             issuer and audience",
+            "Listener {name} enables OAUTHBEARER without {}: Tidemark always checks a token's signature. It \
+             checks the issuer and the audience unless {ANY_ISSUER} or {ANY_AUDIENCE} is true",
             missing.join(", ")
         ));
     }

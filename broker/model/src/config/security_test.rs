@@ -151,3 +151,39 @@ fn passwords_are_in_no_debug_output_or_listing() {
     let password = listed.0.iter().find(|entry| entry.name == "ssl.keystore.password").unwrap();
     assert_eq!((password.sensitive, &password.value), (true, &None));
 }
+
+#[test]
+fn issuer_and_audience_may_be_unset_only_with_their_own_opt_out() {
+    let oauth = |lines: &[&str]| {
+        let enabled = "sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:/keys\n";
+        let prefix = "listener.name.client.oauthbearer.sasl.oauthbearer";
+        let lines: Vec<String> = lines.iter().map(|line| format!("{prefix}.{line}\n")).collect();
+        let (settings, notices) = parse(&format!("{SECURED}{enabled}{}", lines.concat())).ok()?;
+        assert_eq!(notices, []);
+        let oauth = settings.security().listener("CLIENT").oauthbearer().unwrap();
+        Some(format!("{}/{}", oauth.issuer, oauth.audiences.concat()))
+    };
+    let (issuer, any_issuer) = ("expected.issuer=i", "allow.unverified.issuer=true");
+    let (audience, any_audience) = ("expected.audience=a", "allow.unverified.audience=true");
+    assert_eq!(oauth(&[issuer, any_audience]).as_deref(), Some("i/"));
+    assert_eq!(oauth(&[any_issuer, audience]).as_deref(), Some("/a"));
+    assert_eq!(oauth(&[issuer, any_issuer, audience, any_audience]).as_deref(), Some("i/a"));
+    assert_eq!(oauth(&[issuer, any_issuer]), None);
+    assert_eq!(oauth(&[audience, any_audience]), None);
+    assert_eq!(oauth(&[issuer, "allow.unverified.audience=false"]), None);
+}
+
+#[test]
+fn default_truststore_applies_to_listeners_without_their_own() {
+    let settings = secured(
+        "tidemark.default.truststore.location=/default\ntidemark.default.truststore.password=changeit\n\
+         listener.name.client.ssl.truststore.location=/own",
+    );
+    let store = |name: &str| {
+        let listener = settings.security().listener(name);
+        ["location", "password"]
+            .map(|part| listener.get(&format!("ssl.truststore.{part}")).map(str::to_owned))
+    };
+    assert_eq!(store("INTERNAL"), [Some("/default".to_owned()), Some("changeit".to_owned())]);
+    assert_eq!(store("CLIENT"), [Some("/own".to_owned()), None]);
+}
