@@ -364,6 +364,7 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
      system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),
     ("tidemark.default.truststore.password", "The password of tidemark.default.truststore.location."),
+    ("tidemark.fetch.session.memory.bytes", "Memory for consumers' fetch sessions. Followers have a separate budget of the same size."),
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
     ("tidemark.http.allowed.hosts", "More names by which HTTP clients may address this node: host names, *.domain or *."),
     ("tidemark.http.console.enable", "Whether broker listeners serve the web console."),
@@ -384,6 +385,7 @@ const BROKER: &[(&str, &str)] = &[
      start or end with *. Defaults to http.nonProxyHosts in KAFKA_OPTS and the loopback names."),
     ("tidemark.proxy.http", "The HOST:PORT of the proxy for http: OAuth URLs. Defaults to http.proxyHost in KAFKA_OPTS."),
     ("tidemark.proxy.https", "The HOST:PORT of the proxy for https: OAuth URLs. Defaults to https.proxyHost in KAFKA_OPTS."),
+    ("tidemark.pending.memory.bytes", "Memory for requests that wait for their responses. Followers have a separate budget of the same size."),
     (
         "tidemark.recovery.point.bytes",
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \

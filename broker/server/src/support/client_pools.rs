@@ -6,7 +6,7 @@
 //! stalled when the client does not do its part, and a pool under pressure then has the connection closed.
 
 use model::Instant;
-use model::config::BrokerSettings;
+use model::config::{BrokerSettings, Layers, Overrides};
 use model::time::Duration;
 use sync::{Pool, Ticket, Usage};
 
@@ -17,12 +17,6 @@ pub const UNPOOLED_BYTES: usize = 64 * 1024;
 /// The longest request that clients send with their default settings: 1 MiB of batches and the fields around
 /// them.
 pub const ORDINARY_BYTES_MAX: usize = (1 << 20) + UNPOOLED_BYTES;
-
-/// Capacity of [`FetchPools::pending`].
-const PENDING_BYTES_MAX: usize = 64 << 20;
-
-/// Capacity of the pool for consumers' fetch sessions, and of the one for followers'.
-const SESSION_BYTES_MAX: usize = 128 << 20;
 
 /// How much later a waiter queues for each [`Class`] below the best. Better classes cannot overtake it for
 /// longer.
@@ -61,11 +55,14 @@ pub struct FetchPools {
 impl Pools {
     /// Sized by the settings. `request_bytes` is `queued.max.request.bytes` or its default.
     pub fn new(settings: &BrokerSettings, request_bytes: usize) -> Pools {
+        let none = Overrides::new();
+        let layers = Layers::fixed(&settings.given, &none);
+        let size = |name| layers.broker_value(name).expect("the config has a default").number() as usize;
         let fetch_pools = |pending, responses, sessions| FetchPools {
             // A long wait is normal here, so the connection that holds the most is closed first.
-            pending: Pool::evicting_largest(pending, PENDING_BYTES_MAX),
+            pending: Pool::evicting_largest(pending, size("tidemark.pending.memory.bytes")),
             responses: Pool::new(responses, settings.response_memory_bytes as usize),
-            sessions: Pool::new(sessions, SESSION_BYTES_MAX),
+            sessions: Pool::new(sessions, size("tidemark.fetch.session.memory.bytes")),
         };
         Pools {
             arriving: Pool::new("arriving_requests", request_bytes),

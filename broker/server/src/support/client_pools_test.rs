@@ -9,6 +9,15 @@ fn pool(used: usize, waiting: usize) -> Usage {
 }
 
 #[test]
+fn settings_size_the_pools_for_pending_requests_and_fetch_sessions() {
+    let pairs = [("tidemark.pending.memory.bytes", "1000"), ("tidemark.fetch.session.memory.bytes", "2000")];
+    let pools = Pools::new(&BrokerSettings::from_pairs(pairs).unwrap().0, MIB);
+    for pools in [pools.clients, pools.followers] {
+        assert_eq!((pools.pending.usage().capacity, pools.sessions.usage().capacity), (1000, 2000));
+    }
+}
+
+#[test]
 fn a_lightly_used_pool_does_not_limit_a_slow_reader() {
     let slow = ReadHistory::default().after(8 * MIB, true);
     assert_eq!(slow.response_bytes_max(&pool(64 * MIB, 0)), 32 * MIB);
