@@ -381,11 +381,11 @@ const BROKER: &[(&str, &str)] = &[
         "The maximum size of the write-ahead journal, which makes small appends to many partitions durable \
          with one fsync. With 0, the broker fsyncs each partition's segment instead.",
     ),
+    ("tidemark.pending.memory.bytes", "Memory for requests that wait for their responses. Followers have a separate budget of the same size."),
     ("tidemark.proxy.excluded.hosts", "The OAuth hosts that are reached without a proxy, separated by a vertical bar. A name may \
      start or end with *. Defaults to http.nonProxyHosts in KAFKA_OPTS and the loopback names."),
     ("tidemark.proxy.http", "The HOST:PORT of the proxy for http: OAuth URLs. Defaults to http.proxyHost in KAFKA_OPTS."),
     ("tidemark.proxy.https", "The HOST:PORT of the proxy for https: OAuth URLs. Defaults to https.proxyHost in KAFKA_OPTS."),
-    ("tidemark.pending.memory.bytes", "Memory for requests that wait for their responses. Followers have a separate budget of the same size."),
     (
         "tidemark.recovery.point.bytes",
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \
