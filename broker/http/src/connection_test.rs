@@ -121,7 +121,7 @@ async fn monitoring_needs_no_routes_and_accepts_any_host() {
 async fn disabled_api_leaves_only_monitoring() {
     let fixture = Fixture::with_config(MockNode::default(), Config { serves_api: false, ..config() });
     let text = last_response(&fixture, "GET /openapi.json HTTP/1.1\r\nAuthorization: alice\r\n\r\n").await;
-    expect(&text, 404, "there are /metrics, /health and /ready\n");
+    expect(&text, 404, "there are /metrics, /health, /ready and /caught-up\n");
 }
 
 #[tokio::test(start_paused = true)]

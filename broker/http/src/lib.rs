@@ -6,7 +6,7 @@
 //! A request passes these steps:
 //!
 //! 1. `connection` reads it, and `transport` limits the time and memory that a slow client can take.
-//! 2. `monitoring` responds to `/health`, `/ready` and `/metrics`.
+//! 2. `monitoring` responds to the probes and `/metrics`.
 //! 3. For any other path, `origin` checks `Host` and `Origin`, and the node logs the [`Client`] in.
 //! 4. A route of `registry` or `rest` handles the request with a `Session` of the client's principal.
 //!
@@ -41,6 +41,8 @@ pub use connection::is_request;
 pub use error::ApiError;
 pub use frontend::{Frontend, Gateway};
 pub use monitoring::Readiness;
+#[doc(hidden)]
+pub use monitoring::is_probe;
 pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};

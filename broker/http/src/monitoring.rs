@@ -1,10 +1,11 @@
-//! The pages for monitoring: `/metrics`, `/health` and `/ready`.
+//! The pages for monitoring: `/metrics`, and the probes `/health`, `/ready` and `/caught-up`.
 //!
 //! They support GET, HEAD and OPTIONS, accept any `Host`, and close the connection after the response.
 //!
 //! `/health` reports that the process is alive, as soon as it has opened its metadata log. `/ready` reports
 //! whether the node can serve requests and, if not, why. Do not restart a node because it is not ready: it
-//! might never become ready.
+//! might never become ready. `/caught-up` also requires that the node has fetched what it missed while it was
+//! down, so that the next node may be stopped.
 //!
 //! On a secured listener, `/metrics` needs the listener's login. It names topics and groups, so an authorizer
 //! also requires Describe on the cluster.
@@ -30,16 +31,18 @@ enum Page {
     Metrics,
     Health,
     Ready,
+    CaughtUp,
 }
 
-const PAGES: [(Page, &str, &str); 3] = [
+const PAGES: [(Page, &str, &str); 4] = [
+    (Page::CaughtUp, "/caught-up", "Whether the node is ready and has caught up since its start"),
     (Page::Health, "/health", "Whether the process is alive"),
     (Page::Metrics, "/metrics", "Metrics in Prometheus' text format"),
     (Page::Ready, "/ready", "Whether the node can serve requests, and if not, why"),
 ];
 
 /// The pages, for the OpenAPI document.
-pub(crate) fn operations() -> [Operation; 3] {
+pub(crate) fn operations() -> [Operation; 4] {
     PAGES.map(|(_, path, summary)| Operation {
         response_types: &["text/plain"],
         ..Operation::new(Method::GET, path, "Node", summary)
@@ -49,6 +52,18 @@ pub(crate) fn operations() -> [Operation; 3] {
 /// Whether this module responds to a request, even if the node has other routes.
 pub(crate) fn is_responsible(method: &[u8], path: &[u8]) -> bool {
     route(method, path).err().is_none_or(|text| text.status != StatusCode::NOT_FOUND)
+}
+
+/// Whether the first bytes of a connection begin a probe, or `None` if that depends on the next byte. For such a
+/// request, the node sends a short response and closes the connection.
+pub fn is_probe(start: &[u8]) -> Option<bool> {
+    let paths = PAGES.iter().filter(|(page, ..)| *page != Page::Metrics).map(|(_, path, _)| path);
+    let forms = [("GET", ' '), ("GET", '?'), ("HEAD", ' '), ("HEAD", '?')];
+    let mut probes = paths.flat_map(|path| forms.map(|(method, end)| format!("{method} {path}{end}")));
+    match probes.find(|probe| probe.bytes().zip(start).all(|(expected, byte)| expected == *byte)) {
+        Some(probe) => (start.len() >= probe.len()).then_some(true),
+        None => Some(false),
+    }
 }
 
 /// A response in plain text.
@@ -96,12 +111,21 @@ pub(crate) async fn respond(
     match route(method, path) {
         Ok(Page::Metrics) => metrics(client, authorization).await,
         Ok(Page::Health) => Text::new(StatusCode::OK, "alive\n"),
-        Ok(Page::Ready) => match node.readiness().not_ready_reason() {
-            None => Text::new(StatusCode::OK, "ready\n"),
-            Some(why) => Text::new(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
-        },
+        Ok(Page::Ready) => not_ready(node).unwrap_or(Text::new(StatusCode::OK, "ready\n")),
+        Ok(Page::CaughtUp) => {
+            let behind = node.catching_up().await.map(|what| unavailable(&format!("catching up: {what}")));
+            not_ready(node).or(behind).unwrap_or(Text::new(StatusCode::OK, "caught up\n"))
+        }
         Err(response) => response,
     }
+}
+
+fn not_ready(node: &dyn Node) -> Option<Text> {
+    node.readiness().not_ready_reason().map(unavailable)
+}
+
+fn unavailable(why: &str) -> Text {
+    Text::new(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n"))
 }
 
 async fn metrics(client: &dyn Client, authorization: Option<&[u8]>) -> Text {
@@ -128,7 +152,9 @@ fn route(method: &[u8], path: &[u8]) -> Result<Page, Text> {
         (b"GET" | b"HEAD", _, Some(page)) => Ok(page),
         (b"OPTIONS", _, Some(_)) | (b"OPTIONS", b"*", _) => allowing(StatusCode::OK, ""),
         (_, _, Some(_)) => allowing(StatusCode::METHOD_NOT_ALLOWED, "use GET or HEAD\n"),
-        (_, _, None) => Err(Text::new(StatusCode::NOT_FOUND, "there are /metrics, /health and /ready\n")),
+        (_, _, None) => {
+            Err(Text::new(StatusCode::NOT_FOUND, "there are /metrics, /health, /ready and /caught-up\n"))
+        }
     }
 }
 

@@ -50,3 +50,14 @@ fn get_and_head_name_a_page_and_other_methods_get_a_status() {
         assert_eq!(is_responsible(method.as_bytes(), path.as_bytes()), status != 404);
     }
 }
+
+#[test]
+fn probe_is_known_at_the_end_of_its_path() {
+    for probe in ["GET /health ", "HEAD /ready?", "GET /caught-up "] {
+        assert!((0..probe.len()).all(|end| is_probe(&probe.as_bytes()[..end]).is_none()), "{probe}");
+        assert_eq!(is_probe(probe.as_bytes()), Some(true), "{probe}");
+    }
+    for other in ["GET /m", "GET /health/", "GET /readyz", "POST", "\0\0\0\x10"] {
+        assert_eq!(is_probe(other.as_bytes()), Some(false), "{other}");
+    }
+}

@@ -70,6 +70,12 @@ pub trait Node: Send + Sync + 'static {
     /// The conditions for `/ready`.
     fn readiness(&self) -> Readiness;
 
+    /// What the node has yet to fetch since its start, for `/caught-up`. The text names no topic.
+    #[doc(hidden)]
+    fn catching_up(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(std::future::ready(None))
+    }
+
     /// Records the time from a request's head until its response began.
     fn observe_response(&self, elapsed: Duration);
 

@@ -12,7 +12,7 @@ async fn document_lists_exactly_the_routes() {
     let document = fixture.request("GET", "/openapi.json", &[], "").await.json();
     let paths = document["paths"].as_object().unwrap();
     let routed = fixture.service.routes().await.operations.iter().map(|operation| operation.path);
-    let expected: BTreeSet<&str> = routed.chain(["/health", "/metrics", "/ready"]).collect();
+    let expected: BTreeSet<&str> = routed.chain(["/caught-up", "/health", "/metrics", "/ready"]).collect();
     assert_eq!(paths.keys().map(String::as_str).collect::<BTreeSet<_>>(), expected);
     for (path, methods) in paths {
         let described: BTreeSet<String> = methods.as_object().unwrap().keys().cloned().collect();

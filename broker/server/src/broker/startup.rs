@@ -20,12 +20,16 @@ use crate::support::fd_budget::FdBudget;
 use crate::support::node_security::NodeSecurity;
 use model::BrokerEpoch;
 use model::config::BrokerSettings;
+use model::time::Duration;
 use runtime::{Event, Runtime};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{SetOnce, mpsc};
 use tracing::{info, warn};
+
+/// Interval between checks of whether a starting broker lacks a controller.
+const CONTROLLER_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 impl<R: Runtime> Broker<R> {
     /// Starts a broker. It serves clients when this returns.
@@ -36,6 +40,18 @@ impl<R: Runtime> Broker<R> {
         rt: R,
         settings: BrokerSettings,
         descriptors_max: u64,
+    ) -> Result<Broker<R>, StartError> {
+        Broker::start_reporting(rt, settings, descriptors_max, || ()).await
+    }
+
+    /// Like [`Broker::start`]. It calls `lacks_controller` if the start has to wait for other nodes, because
+    /// there has been no active controller for longer than an election takes.
+    #[doc(hidden)]
+    pub async fn start_reporting(
+        rt: R,
+        settings: BrokerSettings,
+        descriptors_max: u64,
+        lacks_controller: fn(),
     ) -> Result<Broker<R>, StartError> {
         let Checked { listeners, logins, login_tasks, security, inspection } = check(&rt, &settings).await?;
 
@@ -60,12 +76,18 @@ impl<R: Runtime> Broker<R> {
 
         let Listeners { clients, http_only, controllers } = listeners;
         let (_, addr) = clients.iter().chain(&controllers).next().expect("every node has a listener");
+        let over_limit =
+            descriptors.over_limit_per_listener(clients.len() + http_only.len() + controllers.len());
         let permits = ConnectionPermits::new(descriptors.connections_max);
         let mut broker = startup.broker(*addr, tasks, permits.clone());
         if let Some((_, addr)) = controllers.first() {
             info!(%addr, "listening for controllers and brokers");
             let permits = ConnectionPermits::new(descriptors.controllers_max);
-            broker.start_acceptors(with_ports(controllers, ListenerType::Controller).collect(), permits);
+            broker.start_acceptors(
+                with_ports(controllers, ListenerType::Controller).collect(),
+                permits,
+                over_limit,
+            );
         }
         if !clients.is_empty() {
             let bound: Vec<SocketAddr> = clients.iter().map(|(_, addr)| *addr).collect();
@@ -74,8 +96,8 @@ impl<R: Runtime> Broker<R> {
             // Health requests are served from here on; clients are served once the broker has joined the
             // cluster.
             let ports = with_ports(clients, ListenerType::Broker).chain(http_only);
-            broker.start_acceptors(ports.collect(), permits);
-            broker.join(lifecycle).await?;
+            broker.start_acceptors(ports.collect(), permits, over_limit);
+            broker.join(lifecycle, lacks_controller).await?;
             broker.context.open();
             crate::inspection::sampler::start(&broker.rt, &broker.context);
         }
@@ -84,14 +106,23 @@ impl<R: Runtime> Broker<R> {
     }
 
     /// Registers with the controller and waits to be unfenced.
-    async fn join(&mut self, mut lifecycle: Lifecycle<R>) -> Result<(), StartError> {
+    async fn join(&mut self, mut lifecycle: Lifecycle<R>, lacks_controller: fn()) -> Result<(), StartError> {
         let has_other_nodes = self.context.may_have_other_controllers();
+        let (rt, metadata) = (&self.rt, &self.context.metadata);
+        let report = async {
+            while !metadata.lacks_controller(rt.now()) {
+                rt.sleep_until(rt.now() + CONTROLLER_CHECK_INTERVAL).await;
+            }
+            lacks_controller();
+            std::future::pending().await
+        };
         tokio::select! { biased;
             why = self.dir_failure.wait() => {
                 self.wait_marked_unclean().await;
                 return Err(StartError::Metadata(format!("the data directory has failed: {why:?}")));
             }
             joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
+            () = report => {}
         }
         self.epoch = lifecycle.epoch();
         let (leaving, leave) = mpsc::channel(1);
@@ -106,9 +137,14 @@ impl<R: Runtime> Broker<R> {
     }
 
     /// Starts accepting connections on the listeners, which share `permits`.
-    fn start_acceptors(&mut self, listeners: Vec<(R::Listener, Port)>, permits: ConnectionPermits) {
+    fn start_acceptors(
+        &mut self,
+        listeners: Vec<(R::Listener, Port)>,
+        permits: ConnectionPermits,
+        over_limit: usize,
+    ) {
         let Broker { rt, context, http, force_close, acceptors, .. } = self;
-        acceptors.push(Acceptors::open(rt, listeners, permits, context, http, force_close));
+        acceptors.push(Acceptors::open(rt, listeners, permits, over_limit, context, http, force_close));
     }
 }
 

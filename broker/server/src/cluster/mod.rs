@@ -2,6 +2,7 @@
 //! to the active controller.
 
 pub(crate) mod broker_lifecycle;
+pub(crate) mod catch_up;
 pub(crate) mod controller_channel;
 pub(crate) mod controller_registration;
 pub(crate) mod forwarding;

@@ -11,8 +11,10 @@
 //! requests from clients wait until then. Memory that the client can hold is leased from `client_pools`, and
 //! `progress.rs` reports when the client stalls. On a secured listener, `login` runs first.
 
+use super::acceptor::Shared;
+use super::admission::Slot;
 use super::frame_reader::{FrameError, FrameReader};
-use super::http::{HttpConnection, HttpServer, duplex};
+use super::http::{HttpConnection, duplex};
 use super::login::pending::PendingLogin;
 use super::login::{self, LoginClient, Protocol, Session};
 use super::progress::Peer;
@@ -20,7 +22,9 @@ use super::request_loop::{CloseReason, RequestLoop};
 use super::response_queue::{Ended, Responder};
 use crate::context::Context;
 use crate::handlers::{ConnectionState, ListenerType};
+use crate::security::listener::SecuredListener;
 use http::Duplex;
+use model::config::BrokerSettings;
 use model::time::Duration;
 use runtime::{Event, Runtime, Stream, Task};
 use std::net::SocketAddr;
@@ -60,47 +64,94 @@ pub struct Port {
     pub is_http_only: bool,
 }
 
+impl Port {
+    /// The name of its listener.
+    pub(super) fn listener_name(self, settings: &BrokerSettings) -> &str {
+        match self.listener_type {
+            ListenerType::Broker => &settings.listeners[self.listener].name,
+            ListenerType::Controller => &settings.controller_listeners[self.listener].name,
+        }
+    }
+
+    /// The security of its listener, unless that is PLAINTEXT.
+    pub(super) fn secured_listener(self, context: &Context) -> Option<Arc<SecuredListener>> {
+        match self.listener_type {
+            ListenerType::Broker => context.logins.broker_listeners[self.listener].clone(),
+            ListenerType::Controller => context.logins.controller_listener.clone(),
+        }
+    }
+}
+
+/// The stream of an admitted connection.
+pub(super) enum Accepted<S: Stream> {
+    /// Nothing has been read.
+    New(S),
+    /// The connection has waited at a limit. Any TLS handshake is complete, and these bytes have been read.
+    Started(MaybeTls<S>, Vec<u8>),
+}
+
 /// `connections.max.idle.ms`.
 pub(super) fn idle_max(context: &Context) -> Duration {
     context.settings.connections_idle_ms_max.map_or(FOREVER, Duration::from_millis)
 }
 
-/// Serves one connection until it ends. `login` is set if its listener is secured.
-pub async fn serve<R: Runtime>(
-    rt: R,
-    stream: R::Stream,
+/// Serves one connection until it ends or the node closes it. `login` is set if its listener is secured.
+pub(super) async fn run<R: Runtime>(
+    shared: Shared<R>,
+    accepted: Accepted<R::Stream>,
     peer: SocketAddr,
-    context: Arc<Context>,
-    http: Arc<HttpServer>,
-    port: Port,
+    slot: Slot,
+    login: Option<Box<(LoginClient, PendingLogin)>>,
+) {
+    tokio::select! { biased;
+        () = serve(&shared, accepted, peer, login) => {}
+        // Pending responses continue in their own task, which ends with the process.
+        () = shared.force_close.wait() => {}
+    }
+    shared.rt.observe(Event::Disconnected);
+    drop(slot);
+}
+
+async fn serve<R: Runtime>(
+    &Shared { ref rt, port, ref context, ref http, .. }: &Shared<R>,
+    accepted: Accepted<R::Stream>,
+    peer: SocketAddr,
     login: Option<Box<(LoginClient, PendingLogin)>>,
 ) {
     rt.observe(Event::Connected);
     let (address, Port { listener_type, listener, is_http_only }) = (peer.ip().to_canonical(), port);
     let mut connection = ConnectionState::new(rt.draw(), address, listener_type, listener);
     let protocol = match login {
-        None if is_http_only => Some(Protocol::Http(HttpConnection::new(duplex(stream), Vec::new()))),
-        None => Some(Protocol::Kafka(MaybeTls::Plain(stream), None)),
+        None => {
+            let (stream, ahead) = match accepted {
+                Accepted::New(stream) => (MaybeTls::Plain(stream), Vec::new()),
+                Accepted::Started(stream, ahead) => (stream, ahead),
+            };
+            Some(match is_http_only {
+                true => Protocol::Http(HttpConnection::new(duplex(stream), ahead)),
+                false => Protocol::Kafka(stream, ahead, None),
+            })
+        }
         // Boxed, so that the login's state does not enlarge every connection's task.
-        Some(login) => Box::pin(login::log_in(&rt, stream, &context, port, &mut connection, *login)).await,
+        Some(login) => Box::pin(login::log_in(rt, accepted, context, port, &mut connection, *login)).await,
     };
     let handed_over = match protocol {
-        Some(Protocol::Kafka(stream, session)) => {
-            serve_requests(&rt, stream, peer, &context, listener_type, session, connection).await
+        Some(Protocol::Kafka(stream, ahead, session)) => {
+            serve_requests(rt, (stream, ahead), peer, context, listener_type, session, connection).await
         }
         Some(Protocol::Http(handed_over)) => Some(handed_over),
         None => None,
     };
     if let Some(handed_over) = handed_over {
-        Box::pin(http.serve(&rt, handed_over, address, port)).await;
+        Box::pin(http.serve(rt, handed_over, address, port)).await;
     }
-    rt.observe(Event::Disconnected);
 }
 
-/// Serves Kafka requests until the connection ends. Returns the connection if it continues with HTTP.
+/// Serves Kafka requests until the connection ends. `ahead` has been read from the stream already. Returns the
+/// connection if it continues with HTTP.
 pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     rt: &R,
-    stream: S,
+    (stream, ahead): (S, Vec<u8>),
     peer: SocketAddr,
     context: &Arc<Context>,
     listener_type: ListenerType,
@@ -113,6 +164,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     let (queue, responses) = mpsc::channel(IN_FLIGHT_MAX);
     let mut reader =
         FrameReader::new(reader, context.settings.request_bytes_max as usize, context.frames.clone());
+    reader.prepend(&ahead);
     let idle_max = idle_max(context);
     let client = Peer { addr: peer, holder: Holder::default() };
     let history = connection.fetches.history();

@@ -1,4 +1,4 @@
-//! Limits on the rate of new connections, for one address and for the broker (KIP-612).
+//! Limits on the rate of new connections, for one address, for one listener and for the broker (KIP-612).
 
 use crate::context::Context;
 use crate::quotas::QuotaType;
@@ -6,7 +6,7 @@ use crate::quotas::buckets::BucketKey;
 use model::time::Duration;
 use std::net::IpAddr;
 
-/// Maximum time for which a listener pauses accepting, as in Kafka. An operator who set the rate to 0 can
+/// Maximum time for which a rate delays the next connection, as in Kafka. An operator who set the rate to 0 can
 /// still connect and change it.
 const ACCEPT_WAIT_MAX: Duration = Duration::from_secs(1);
 
@@ -27,9 +27,11 @@ pub async fn connect(context: &Context, from: IpAddr) -> Duration {
     throttle_time
 }
 
-/// Charges one new connection to the broker-wide rate of `per_second`. Returns how long the listener must
-/// pause.
-pub async fn accept(context: &Context, per_second: u32) -> Duration {
-    let key = BucketKey { quota_type: QuotaType::ConnectionCreation, user: None, client: None };
+/// Charges one new connection to the rate of a listener, or else to the broker-wide one. Returns how long the
+/// connection must wait.
+pub async fn accept(context: &Context, listener: Option<&str>, per_second: u32) -> Duration {
+    // No connection quota belongs to a user, so that part of the key holds the listener.
+    let key =
+        BucketKey { quota_type: QuotaType::ConnectionCreation, user: listener.map(Into::into), client: None };
     context.quotas.charge(key, per_second.into(), 1, context.now()).await.min(ACCEPT_WAIT_MAX)
 }

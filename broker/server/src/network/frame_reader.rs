@@ -59,6 +59,11 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
         FrameReader { stream, ahead: BytesMut::new(), frame_max, memory, frame: Vec::new() }
     }
 
+    /// Adds the bytes that were read from the stream before this reader got it.
+    pub fn prepend(&mut self, ahead: &[u8]) {
+        self.ahead = ahead.into();
+    }
+
     /// The length of the next frame, once its prefix has arrived.
     pub async fn length(&mut self) -> Result<usize, FrameError> {
         if self.ahead.is_empty() {

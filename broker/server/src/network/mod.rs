@@ -1,6 +1,7 @@
 //! Listeners, connection limits, logins, framing, and the task that serves one connection.
 
 pub(crate) mod acceptor;
+mod admission;
 pub(crate) mod connection;
 pub(crate) mod connection_quota;
 pub(crate) mod connections_per_ip;
@@ -8,6 +9,7 @@ pub(crate) mod frame_reader;
 pub(crate) mod http;
 pub(crate) mod listeners;
 pub(crate) mod login;
+mod over_limit;
 pub(crate) mod progress;
 mod request_loop;
 pub(crate) mod response_queue;

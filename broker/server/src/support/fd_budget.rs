@@ -13,6 +13,9 @@ const RESERVE: u64 = 256;
 /// Minimum number of connections allowed on the controller listener.
 const CONTROLLERS_MIN: u32 = 64;
 
+/// Maximum connections that wait at a connection limit, on all listeners together.
+const OVER_LIMIT_MAX: u64 = 4096;
+
 /// Below this limit, descriptors run out before the machine's other resources do.
 const LOW_LIMIT_THRESHOLD: u64 = 16_384;
 
@@ -25,6 +28,8 @@ pub struct FdBudget {
     pub connections_max: u32,
     /// Maximum connections from other nodes to the controller listener.
     pub controllers_max: u32,
+    /// Maximum connections that are not admitted: probes, and clients that wait at a connection limit.
+    over_limit_max: u64,
     /// Maximum active segment files that are open at a time.
     pub segment_files_max: u64,
 }
@@ -38,9 +43,16 @@ impl FdBudget {
         let half = u32::try_from(shared / 2).unwrap_or(u32::MAX).max(1);
         let connections_max = connections_wanted.min(half);
         let controllers_max = if has_quorum { (half / 4).max(CONTROLLERS_MIN) } else { 0 };
+        let over_limit_max = (limit / 64).min(OVER_LIMIT_MAX);
         let segment_files_max =
-            shared.saturating_sub(u64::from(connections_max) + u64::from(controllers_max));
-        FdBudget { limit, connections_max, controllers_max, segment_files_max }
+            shared.saturating_sub(u64::from(connections_max) + u64::from(controllers_max) + over_limit_max);
+        FdBudget { limit, connections_max, controllers_max, over_limit_max, segment_files_max }
+    }
+
+    /// The number of connections that each of `listeners` may have beyond the connection limits. A probe needs
+    /// a place beside a waiting client, so with a very low limit the reserve pays for two.
+    pub fn over_limit_per_listener(&self, listeners: usize) -> usize {
+        (self.over_limit_max as usize / listeners).max(2)
     }
 
     /// The number of segment files that each of `shards` may keep open.

@@ -8,7 +8,10 @@ fn connections_and_segments_never_use_the_reserve() {
         for requested in [1, 100, i32::MAX as u32] {
             let shared = FdBudget::new(limit, requested, limit >= 1024);
             let FdBudget { connections_max, controllers_max, segment_files_max, .. } = shared;
-            let taken = u64::from(connections_max) + u64::from(controllers_max) + segment_files_max;
+            let taken = u64::from(connections_max)
+                + u64::from(controllers_max)
+                + segment_files_max
+                + shared.over_limit_max;
             assert!(taken + RESERVE.min(limit / 2) <= limit, "{taken} of {limit}");
             assert!(connections_max >= 1 && connections_max <= requested);
         }
@@ -18,11 +21,11 @@ fn connections_and_segments_never_use_the_reserve() {
 #[test]
 fn segments_get_descriptors_that_connections_do_not_need() {
     let shared = |requested| FdBudget::new(1024, requested, false);
-    assert_eq!((shared(u32::MAX).connections_max, shared(u32::MAX).segment_files_max), (384, 384));
-    assert_eq!((shared(100).connections_max, shared(100).segment_files_max), (100, 668));
+    assert_eq!((shared(u32::MAX).connections_max, shared(u32::MAX).segment_files_max), (384, 368));
+    assert_eq!((shared(100).connections_max, shared(100).segment_files_max), (100, 652));
     assert_eq!(
         FdBudget::new(1024, 100, true).segment_files_max,
-        572,
+        556,
         "the controller listener has its own share"
     );
     assert_eq!(
@@ -37,7 +40,7 @@ fn low_limit_produces_startup_warning() {
     let warning = |limit, requested| FdBudget::new(limit, requested, false).warning(requested);
     let no_limit = i32::MAX as u32;
     let message = warning(1024, no_limit).expect("a warning about the low limit");
-    assert!(message.contains("384 connections and 384 open segment files"), "{message}");
+    assert!(message.contains("384 connections and 368 open segment files"), "{message}");
     assert!(
         warning(65_536, 60_000)
             .expect("a warning about max.connections")

@@ -2,6 +2,7 @@
 
 use super::registry::HttpRegistry;
 use super::sessions::Sessions;
+use crate::cluster::catch_up::CatchUp;
 use crate::context::Context;
 use crate::inspection::Inspector;
 use crate::support::node_security::NodeSecurity;
@@ -12,6 +13,7 @@ use model::{BrokerId, Instant};
 use runtime::{CompletedRequest, Event, Runtime};
 use std::io;
 use std::sync::Arc;
+use sync::Locked;
 use tokio::sync::Semaphore;
 
 /// The API key that represents HTTP in events and metrics.
@@ -24,6 +26,7 @@ pub(super) struct HttpNode<R: Runtime> {
     registry: HttpRegistry,
     inspector: Inspector<R>,
     running: Arc<Semaphore>,
+    catch_up: Locked<CatchUp>,
 }
 
 impl<R: Runtime> HttpNode<R> {
@@ -42,6 +45,7 @@ impl<R: Runtime> HttpNode<R> {
             context,
             sessions: Arc::new(sessions),
             running,
+            catch_up: Locked::new(CatchUp::default()),
         }
     }
 }
@@ -89,6 +93,25 @@ impl<R: Runtime> http::Node for HttpNode<R> {
             is_open: context.is_open(),
             is_active: context.image().broker(context.settings.node_id).is_some_and(|it| it.is_active()),
         }
+    }
+
+    fn catching_up(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async move {
+            let (context, Readiness { is_broker, is_open, is_active, .. }) =
+                (&self.context, self.readiness());
+            // A broker is unfenced only after it has caught up with the metadata log.
+            if !is_broker {
+                let current_at =
+                    context.metadata.read(|seen| seen.quorum.current_at(seen.now)).await.flatten();
+                return current_at.is_none().then(|| "the metadata log is behind the quorum's".to_owned());
+            }
+            if !(is_open && is_active) {
+                self.catch_up.with(CatchUp::reset);
+                return Some("the broker is not active".to_owned());
+            }
+            let remaining = self.catch_up.with(|it| it.remaining(&context.image(), context.settings.node_id));
+            (remaining > 0).then(|| format!("{remaining} of this broker's replicas have not joined the ISR"))
+        })
     }
 
     fn observe_response(&self, elapsed: Duration) {

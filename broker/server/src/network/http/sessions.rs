@@ -119,7 +119,8 @@ impl<R: Runtime> Sessions<R> {
         connection.set_principal(principal_of(identity));
         let ((client, server), peer) = (pipe::<R::Stream>(), SocketAddr::new(identity.address, 0));
         let serving = async move {
-            serve_requests(&rt, server, peer, &context, ListenerType::Broker, None, connection).await;
+            serve_requests(&rt, (server, Vec::new()), peer, &context, ListenerType::Broker, None, connection)
+                .await;
         };
         (client, Box::pin(serving))
     }

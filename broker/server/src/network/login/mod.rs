@@ -13,7 +13,7 @@ mod users;
 
 pub(super) use authenticator::Reply;
 
-use super::connection::Port;
+use super::connection::{Accepted, Port};
 use super::http::{HttpConnection, duplex};
 use crate::context::Context;
 use crate::handlers::{self, ConnectionState, ListenerType, Outcome};
@@ -117,6 +117,13 @@ impl From<io::Error> for Ended {
 }
 
 impl Ended {
+    fn log(self, context: &Context, client: &LoginClient) {
+        match self {
+            Ended::Failed(mechanism, cause) => client.log_failure(context, mechanism, None, &cause),
+            end => debug!(address = %client.address, %end, "connection closed before a login"),
+        }
+    }
+
     fn of_tls(error: &HandshakeError) -> Ended {
         match error.is_disconnect() {
             true => Ended::Disconnected(error.to_string()),
@@ -127,15 +134,17 @@ impl Ended {
 
 /// How a connection continues.
 pub(super) enum Protocol<S: Stream> {
-    /// With Kafka requests. On a secured listener, its client has logged in.
-    Kafka(MaybeTls<S>, Option<Box<Session>>),
+    /// With Kafka requests, of which these bytes have been read. On a secured listener, its client has logged
+    /// in.
+    Kafka(MaybeTls<S>, Vec<u8>, Option<Box<Session>>),
     /// With HTTP requests, each of which logs in.
     Http(Box<HttpConnection>),
 }
 
 /// The result of the steps before a connection serves requests.
 enum Start {
-    LoggedIn(Principal),
+    /// These bytes of the client's next request have been read.
+    LoggedIn(Principal, Vec<u8>),
     /// The client speaks HTTP, and these bytes of its request have been read.
     Http(Vec<u8>),
 }
@@ -143,7 +152,7 @@ enum Start {
 /// Authenticates a new connection and sets its principal. Returns `None` if the connection has ended.
 pub(super) async fn log_in<R: Runtime>(
     rt: &R,
-    stream: R::Stream,
+    accepted: Accepted<R::Stream>,
     context: &Arc<Context>,
     Port { listener_type, is_http_only, .. }: Port,
     connection: &mut ConnectionState,
@@ -153,20 +162,25 @@ pub(super) async fn log_in<R: Runtime>(
     let mut session = Box::new(Session { client, sasl });
     let deadline = rt.now() + LOGIN_TIMEOUT + context.logins.failure_delay;
     let steps = async {
-        let mut stream = handshake(rt, stream, context, &mut session.client).await?;
+        let (mut stream, ahead) = match accepted {
+            Accepted::New(stream) => (handshake(rt, stream, context, &mut session.client).await?, Vec::new()),
+            Accepted::Started(stream, ahead) => (stream, ahead),
+        };
         let start = match session.sasl.is_some() {
-            _ if is_http_only => Start::Http(Vec::new()),
-            true => exchange(rt, &mut stream, context, listener_type, connection, &mut session).await?,
-            false => Start::LoggedIn(session.client.certificate_principal.clone()),
+            _ if is_http_only => Start::Http(ahead),
+            true => {
+                exchange(rt, &mut stream, &ahead, context, listener_type, connection, &mut session).await?
+            }
+            false => Start::LoggedIn(session.client.certificate_principal.clone(), ahead),
         };
         Ok::<_, Ended>((stream, start))
     };
     let ended = tokio::select! { biased;
         () = context.closing() => Ended::Disconnected("the broker is shutting down".to_owned()),
         result = steps => match result {
-            Ok((stream, Start::LoggedIn(principal))) => {
+            Ok((stream, Start::LoggedIn(principal, ahead))) => {
                 connection.set_principal(principal);
-                return Some(Protocol::Kafka(stream, Some(session)));
+                return Some(Protocol::Kafka(stream, ahead, Some(session)));
             }
             Ok((stream, Start::Http(ahead))) => {
                 let mut handed_over = HttpConnection::new(duplex(stream), ahead);
@@ -181,11 +195,18 @@ pub(super) async fn log_in<R: Runtime>(
             false => Ended::Failed("none", format!("the client did not log in within {LOGIN_TIMEOUT:?}")),
         },
     };
-    match ended {
-        Ended::Failed(mechanism, cause) => session.client.log_failure(context, mechanism, None, &cause),
-        end => debug!(address = %session.client.address, %end, "connection closed before a login"),
-    }
+    ended.log(context, &session.client);
     None
+}
+
+/// Runs only the TLS handshake, for a connection that is not admitted yet. Returns `None` if it has ended.
+pub(super) async fn start_tls<R: Runtime>(
+    rt: &R,
+    stream: R::Stream,
+    context: &Context,
+    client: &mut LoginClient,
+) -> Option<MaybeTls<R::Stream>> {
+    handshake(rt, stream, context, client).await.map_err(|ended| ended.log(context, client)).ok()
 }
 
 /// Runs the TLS handshake if the listener has TLS, and maps the client's certificate to its principal.
@@ -213,10 +234,12 @@ async fn handshake<R: Runtime>(
     Ok(stream)
 }
 
-/// Reads requests until the SASL login is complete, or the client turns out to speak HTTP.
+/// Reads requests until the SASL login is complete, or the client turns out to speak HTTP. `ahead` has
+/// been read already, and is longer than a length prefix only for HTTP.
 async fn exchange<R: Runtime>(
     rt: &R,
     stream: &mut MaybeTls<R::Stream>,
+    mut ahead: &[u8],
     context: &Arc<Context>,
     listener_type: ListenerType,
     connection: &mut ConnectionState,
@@ -225,10 +248,10 @@ async fn exchange<R: Runtime>(
     let failed = |cause: &dyn Display| Ended::Failed("SASL", cause.to_string());
     loop {
         let mut prefix = [0; 4];
-        stream.read_exact(&mut prefix).await?;
+        AsyncReadExt::chain(&mut ahead, &mut *stream).read_exact(&mut prefix).await?;
         let (claimed, max) = (i32::from_be_bytes(prefix), session.client.listener.login_bytes_max);
         if ::http::is_request(prefix) {
-            return Ok(Start::Http(prefix.to_vec()));
+            return Ok(Start::Http([&prefix, ahead].concat()));
         }
         let Some(length) = usize::try_from(claimed).ok().filter(|length| *length <= max) else {
             return Err(match tls::is_tls_record(&prefix) {
@@ -260,7 +283,7 @@ async fn exchange<R: Runtime>(
             Reply::Send(response) => send(stream, response).await?,
             Reply::LoggedIn(response, principal) => {
                 send(stream, response).await?;
-                return Ok(Start::LoggedIn(principal));
+                return Ok(Start::LoggedIn(principal, Vec::new()));
             }
             Reply::Close(response) => {
                 send(stream, response).await?;

@@ -8,6 +8,7 @@
 use crate::security::login_limits::AddressQueue;
 use model::Instant;
 use model::time::Duration;
+use runtime::Runtime;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -19,6 +20,9 @@ const PENDING_MAX: usize = 1024;
 
 /// The time for which a connection cannot be evicted, unless its address has more than its share.
 const EVICT_AFTER: Duration = Duration::from_millis(500);
+
+/// Interval between the attempts of a connection that waits for a place.
+const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
 /// One connection's place among the pending logins, released on drop.
 pub(crate) struct PendingLogin {
@@ -56,6 +60,22 @@ struct Entry {
 pub(crate) struct PendingLogins(Vec<Entry>);
 
 impl PendingLogins {
+    /// Like [`PendingLogins::admit`], but it waits until the connection has a place or is rejected.
+    pub(crate) async fn wait_for_place(
+        &mut self,
+        rt: &impl Runtime,
+        ip: IpAddr,
+        slots: usize,
+    ) -> Option<PendingLogin> {
+        loop {
+            match self.admit(ip, rt.now(), slots) {
+                Admission::Admitted(pending) => return Some(pending),
+                Admission::Rejected => return None,
+                Admission::Wait => rt.sleep_until(rt.now() + RETRY_INTERVAL).await,
+            }
+        }
+    }
+
     /// Decides on a new connection. Pending logins get at most half of `slots`, the listener's share of the
     /// connections.
     pub(crate) fn admit(&mut self, ip: IpAddr, now: Instant, slots: usize) -> Admission {
