@@ -6,10 +6,13 @@
 // This crate is outside the simulated core, so it may use real files, threads and clocks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod systemd;
+
 use cli::{Exit, Node, READY, Signals};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, Stopped};
+use systemd::State;
 use tracing::{info, warn};
 
 /// Runs the node until it stops.
@@ -25,22 +28,27 @@ pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
 async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
     let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
+    // The nodes of `tidemark local` inherit its socket, but are not the service.
+    let notify: fn(State) = if supervised { |_| () } else { systemd::notify };
+    let lacks_controller: fn() = if supervised { || () } else { || systemd::notify(State::Waiting) };
+    let starting = Broker::start_reporting(rt, settings, descriptors_max(), lacks_controller);
     let broker = tokio::select! { biased;
         () = signals.next() => {
             warn!("stopped before startup finished: the next start runs log recovery");
             return Ok(());
         }
-        started = Broker::start(rt, settings, descriptors_max()) => started.map_err(|error| Exit::start(&error, &data_dir))?,
+        started = starting => started.map_err(|error| Exit::start(&error, &data_dir))?,
     };
     let absolute_dir = std::path::absolute(&data_dir).unwrap_or(data_dir);
     info!("listening on {}, storing in {}", broker.addr(), absolute_dir.display());
     if supervised {
         println!("{}", READY);
     }
+    notify(State::Serving);
     let stopped = tokio::select! { biased;
         stopped = broker.stopped() => stopped,
         () = signals.next() => tokio::select! { biased;
-            stopped = broker.stop() => stopped,
+            stopped = async { notify(State::Stopping); broker.stop().await } => stopped,
             () = signals.next() => return Err(Exit::ShutdownInterrupted),
         },
     };
