@@ -15,6 +15,7 @@ use crate::commands::consume::Consume;
 use crate::commands::local::control::Action;
 use crate::commands::manual::{Completions, Man};
 use crate::commands::perf::Perf;
+use crate::commands::probe::Probe;
 use crate::commands::produce::Produce;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -121,6 +122,10 @@ pub enum Command {
     /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
     /// and 8 if no broker responds.
     Status(Status),
+    /// Ask one node whether it is alive, ready or caught up, whatever the state of the other nodes.
+    ///
+    /// Exits with 0 if it is, 1 if it is not, and 8 if the node does not respond.
+    Probe(Probe),
     /// Measure the throughput and the latency of a cluster.
     Perf(Perf),
     /// Print a random ID for a new cluster.

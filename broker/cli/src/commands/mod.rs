@@ -7,5 +7,6 @@ pub(crate) mod format;
 pub(crate) mod local;
 pub(crate) mod manual;
 pub(crate) mod perf;
+pub(crate) mod probe;
 pub(crate) mod produce;
 mod progress;
