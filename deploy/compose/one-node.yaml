@@ -15,7 +15,8 @@ services:
     volumes: ["data:/var/lib/kafka/data"]
     stop_grace_period: 90s
     healthcheck:
-      test: ["CMD", "tidemark", "status", "-b", "localhost:19092"]
+      test: ["CMD", "tidemark", "probe", "ready", "-b", "localhost:19092"]
       interval: 5s
+      start_period: 5m
 volumes:
   data:

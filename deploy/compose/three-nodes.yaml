@@ -6,8 +6,9 @@ x-node: &node
   image: tidemark
   stop_grace_period: 90s
   healthcheck:
-    test: ["CMD", "tidemark", "status", "-b", "localhost:19092"]
+    test: ["CMD", "tidemark", "probe", "ready", "-b", "localhost:19092"]
     interval: 5s
+    start_period: 5m
 
 x-settings: &settings
   CLUSTER_ID: q1Sh-9_ISia_zwGINzRvyQ

@@ -24,7 +24,9 @@ class Compose(unittest.TestCase):
                 node.mount(self.network.volume(volume), target)
             node.start(self.command)
         for node, service in zip(nodes, services):
-            node.wait_for(*service["healthcheck"]["test"][1:])
+            self.health_check = service["healthcheck"]["test"][1:]
+            node.wait_for(*self.health_check)
+        nodes[0].wait_for("tidemark", "status", *BOOTSTRAP)
         return nodes
 
     def test_the_image_needs_no_settings(self):
@@ -67,6 +69,8 @@ class Compose(unittest.TestCase):
         nodes[0].kill()
         nodes[1].produce("low", *BOOTSTRAP)
         self.assertEqual(nodes[2].consume(*BOOTSTRAP), ["high", "low"])
+        for node in nodes[1:]:
+            self.assertEqual(node.run(*self.health_check), "ready\n")
         expected = {"TidemarkNodeDown", "TidemarkFencedBrokers", "TidemarkUnderReplicatedPartitions"}
         eventually(lambda: self.assertEqual({alert["metric"]["alertname"] for alert in self.query("ALERTS")}, expected))
 

@@ -16,6 +16,7 @@ class Packages(unittest.TestCase):
         service = unit["Service"]
         self.machine.user = f"{service['User']}:{service['Group']}"
         self.machine.directory = service["WorkingDirectory"]
+        self.assertEqual(service["Type"], "notify")
         self.machine.start(service["ExecStart"].split())
         self.machine.user, self.machine.directory = "0", "/"
         self.machine.wait_for("tidemark", "status")
