@@ -26,6 +26,7 @@ mod leaderless;
 mod limits;
 mod metrics;
 mod one_broker;
+mod probes;
 mod quorum_admin;
 mod quotas;
 mod reading;

@@ -59,7 +59,9 @@ fn serial_separate_controller_and_broker_serve_clients() {
     let read = run(&mut kcat(&address, &read).expect("checked earlier"), b"").expect("kcat");
     assert_eq!(read.text(), "far\n");
     for port in [controllers, clients] {
-        assert!(http_get(port, "/ready").starts_with("HTTP/1.1 200"), "port {port}");
+        for path in ["/ready", "/caught-up"] {
+            assert!(http_get(port, path).starts_with("HTTP/1.1 200"), "{path} on port {port}");
+        }
     }
     if let Some(mut describe) = kafka_tools() {
         // Admin clients may connect to controllers directly (KIP-919).

@@ -202,6 +202,28 @@ fn http_needs_the_login_of_its_listener() {
     cluster.assert_no_secret_logged();
 }
 
+#[test]
+fn secured_listener_at_its_limit_serves_probes_and_then_waiting_clients() {
+    let Some(cluster) = SecuredCluster::start(1) else { return };
+    let limits = "listener.name.ssl.max.connections=1,listener.name.sasl_plaintext.max.connections=1";
+    broker_configs(&cluster, &["--alter", "--add-config", limits]).expect("setting the limits");
+    let certificate = ["SSL", "ssl.keystore.location=alice.p12", "ssl.keystore.password=store-secret"];
+    let password =
+        ["SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=alice-secret"];
+    for settings in [&certificate[..], &password] {
+        let held = std::net::TcpStream::connect(cluster.address(1, settings[0])).expect("connecting");
+        let options = ["--cert", "alice.crt", "--key", "alice.key", "--max-time", "8"];
+        assert_eq!(curl(&cluster, settings[0], "/health", &options).0, "200");
+        let release = std::thread::spawn(move || {
+            std::thread::sleep(std::time::Duration::from_millis(500));
+            drop(held);
+        });
+        let Some(listed) = run_kcat(&cluster, settings[0], settings, &["-L", "-m", "30"]) else { return };
+        assert!(!listed.expect("listing").stderr.contains("Disconnected"), "the client waited");
+        release.join().expect("the thread does not panic");
+    }
+}
+
 /// Node 1 takes all requests. Each node leads one partition, and checks the ACLs of its own.
 #[test]
 fn serial_rest_runs_as_its_client_on_every_node() {
