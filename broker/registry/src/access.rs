@@ -38,6 +38,12 @@ pub(crate) fn require(authorize: Authorize, resource: Resource, action: Action) 
     }))
 }
 
+/// As [`require`], for a subject that the request has not named. The error does not name it either.
+pub(crate) fn require_in_scope(authorize: Authorize, subject: &str, action: Action) -> Result<(), Error> {
+    let denied = || Error::Forbidden(format!("User is denied operation {action:?} on an affected subject"));
+    authorize(Resource::Subject(subject), action).then_some(()).ok_or_else(denied)
+}
+
 pub(crate) fn may_read(authorize: Authorize, subject: &str) -> bool {
     authorize(Resource::Subject(subject), Action::Read)
 }

@@ -13,10 +13,7 @@ use crate::{Error, Registry, Response, SchemaInfo, SchemaInput, Step, SubjectVer
 /// An authorized request, with its subjects resolved.
 pub(crate) enum Task {
     /// Replaces the text in `info`, which shows the version `at`, with its Protobuf descriptor.
-    Serialize {
-        at: SubjectVersion,
-        info: Box<SchemaInfo>,
-    },
+    Serialize { at: SubjectVersion, info: Box<SchemaInfo> },
     /// Searches `subject`, and then the subjects of its name in other contexts.
     Lookup {
         subject: String,
@@ -31,6 +28,8 @@ pub(crate) enum Task {
         input: SchemaInput,
         normalize: bool,
         view: View,
+        /// The error unless the subject already has the schema.
+        denial: Option<Error>,
     },
     Compatibility {
         subject: String,
@@ -177,8 +176,14 @@ impl Registry {
                     None => Err(Error::SubjectNotFound(subject.clone())),
                 }
             }
-            Task::Register { subject, input, normalize, view } => {
-                match self.check_registration(subject, input, *normalize)? {
+            Task::Register { subject, input, normalize, view, denial } => {
+                let checked = self.check_registration(subject, input, *normalize);
+                if let Some(denial) = denial
+                    && !matches!(checked, Ok(Registration::Exists(_)))
+                {
+                    return Err(denial.clone());
+                }
+                match checked? {
                     Registration::Exists(found) => self.show(found, as_registered(found), view),
                     Registration::New(version, candidate) => Ok(Verdict::Adds(Box::new(NewVersion {
                         at: SubjectVersion { subject: subject.clone(), version },

@@ -166,6 +166,11 @@ impl ConfigUpdate {
         ConfigUpdate(Map::from_iter([("compatibility".to_owned(), level.to_string().into())]))
     }
 
+    /// The alias that the update sets.
+    pub(crate) fn alias(&self) -> Option<&str> {
+        self.0.get("alias")?.as_str().filter(|alias| !alias.is_empty())
+    }
+
     /// Applies the update to the fields of a stored config, which keeps those that this registry does not
     /// know, and returns the new config.
     pub(crate) fn apply(&self, fields: &mut Map<String, Value>) -> Result<Config, Error> {

@@ -43,6 +43,12 @@ impl Fixture {
         self.complete(step)
     }
 
+    /// Sends a request as a client with these rights, and returns the response or the error code.
+    pub fn send_as(&mut self, authorize: Authorize, request: Request) -> Result<Response, u32> {
+        let step = self.registry.handle(request, authorize, NOW);
+        self.complete(step).map_err(|error| error.code())
+    }
+
     /// Appends and replays a record of another registry. The value `null` is a tombstone.
     pub fn adopt(&mut self, key: &str, value: &str) -> Result<(), Skipped> {
         let (key, value) =

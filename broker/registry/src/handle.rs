@@ -129,25 +129,27 @@ impl Registry {
             }
             Request::Lookup { subject, schema, normalize, deleted, view } => {
                 let subject = open(&subject, Action::Read)?;
-                require_references(&subject, &schema, authorize)?;
+                self.require_references(&subject, &schema, authorize)?;
                 let others = self.lookup_fallbacks(&subject, &schema, authorize);
                 Task::Lookup { subject, others, input: *schema, normalize, deleted, view }.into()
             }
             Request::Register { subject, schema, normalize, view } => {
                 let subject = open(&subject, Action::Write)?;
                 self.admit_registration(&subject, &schema, authorize)?;
-                Task::Register { subject, input: *schema, normalize, view }.into()
+                let denial = self.require_compared_references(&subject, None, authorize).err();
+                Task::Register { subject, input: *schema, normalize, view, denial }.into()
             }
             Request::Compatibility { subject, version, schema, normalize, verbose } => {
                 let subject = open(&subject, Action::Read)?;
-                require_references(&subject, &schema, authorize)?;
+                self.require_references(&subject, &schema, authorize)?;
+                self.require_compared_references(&subject, version, authorize)?;
                 Task::Compatibility { subject, version, input: *schema, normalize, verbose }.into()
             }
             Request::DeleteVersion { subject, version, permanent } => {
-                self.delete_version(&open(&subject, Action::Delete)?, version, permanent)?
+                self.delete_version(&deletable_subject(&subject, authorize)?, version, permanent)?
             }
             Request::DeleteSubject { subject, permanent } => {
-                self.delete_subject(&open(&subject, Action::Delete)?, permanent)?
+                self.delete_subject(&deletable_subject(&subject, authorize)?, permanent)?
             }
             Request::GetConfig { subject, default_to_global } => {
                 let scope = scope(subject, Action::Read)?;
@@ -156,7 +158,9 @@ impl Registry {
                 Response::Config(Box::new(config.ok_or(Error::ConfigNotFound(scope))?)).into()
             }
             Request::SetConfig { subject, update } => {
-                self.set_config(&scope(subject, Action::Configure)?, &update)?
+                let scope = scope(subject, Action::Configure)?;
+                update.alias().map_or(Ok(()), |alias| self.admit_alias(&scope, alias, authorize))?;
+                self.set_config(&scope, &update)?
             }
             Request::DeleteConfig { subject } => self.delete_config(&scope(subject, Action::Configure)?)?,
             Request::GetMode { subject, default_to_global } => {
@@ -169,7 +173,7 @@ impl Registry {
                 self.set_mode(&scope(subject, Action::Configure)?, mode, force, authorize)?
             }
             Request::DeleteMode { subject, recursive } => {
-                self.delete_mode(&scope(subject, Action::Configure)?, recursive)?
+                self.delete_mode(&scope(subject, Action::Configure)?, recursive, authorize)?
             }
             Request::Contexts { prefix, page } => {
                 Response::Names(page.of(self.list_contexts(&prefix, authorize)).collect()).into()
@@ -181,15 +185,32 @@ impl Registry {
         })
     }
 
-    /// The subject, or the target of its alias, if the client may perform `action` on it.
-    fn authorized_subject(
+    /// The subject, or the target of its alias, if the client may perform `action` on both.
+    pub(crate) fn authorized_subject(
         &self,
         subject: &str,
         action: Action,
         authorize: Authorize,
     ) -> Result<String, Error> {
-        let subject = self.follow_alias(subject);
-        require(authorize, Resource::Subject(&subject), action).map(|()| subject)
+        let (named, target) = (normalize(subject), self.follow_alias(subject));
+        require(authorize, Resource::Subject(&named), action)?;
+        if target != named {
+            require(authorize, Resource::Subject(&target), action)?;
+        }
+        Ok(target)
+    }
+
+    /// An alias redirects the reads and registrations of other clients, which may have more rights. So the
+    /// client that sets it must be allowed to do the same with the target, and to configure it.
+    fn admit_alias(&self, scope: &str, alias: &str, authorize: Authorize) -> Result<(), Error> {
+        let target = subject::relative_to(scope, alias);
+        let target = self.authorized_scope(Some(target), Action::Configure, authorize)?;
+        require(authorize, Resource::Subject(&target), Action::Read)?;
+        require(authorize, Resource::Subject(&target), Action::Write)?;
+        if self.is_in_new_context(&target) {
+            require(authorize, Resource::Registry, Action::Write)?;
+        }
+        Ok(())
     }
 
     /// The subject or context of a config or mode, if the client may perform `action` on it.
@@ -214,7 +235,7 @@ impl Registry {
         (self.in_other_contexts(subject).into_iter())
             .filter(|other| may_read(authorize, other))
             .take(MAX_SEARCHED_CONTEXTS)
-            .filter(|other| require_references(other, schema, authorize).is_ok())
+            .filter(|other| self.require_references(other, schema, authorize).is_ok())
             .collect()
     }
 
@@ -225,28 +246,22 @@ impl Registry {
         schema: &SchemaInput,
         authorize: Authorize,
     ) -> Result<(), Error> {
+        // The response may quote an earlier version.
+        require(authorize, Resource::Subject(subject), Action::Read)?;
         if schema.imported_id().is_some() || self.is_in_new_context(subject) {
             require(authorize, Resource::Registry, Action::Write)?;
         }
-        require_references(subject, schema, authorize)?;
+        self.require_references(subject, schema, authorize)?;
         schema.rule_set.iter().try_for_each(|rules| rules.validate())?;
         subject::validate(subject)
     }
 }
 
-/// A client may reference only what it may read, because a check reveals the referenced schema.
-fn require_references(subject: &str, input: &SchemaInput, authorize: Authorize) -> Result<(), Error> {
-    let limit = schema::limits::MAX_DEPENDENCIES;
-    if input.references.len() > limit {
-        return Err(Error::InvalidSchema(format!("Invalid schema, details: it has over {limit} references")));
-    }
-    input.references.iter().try_for_each(|reference| {
-        require(
-            authorize,
-            Resource::Subject(&subject::relative_to(subject, &reference.subject)),
-            Action::Read,
-        )
-    })
+/// The subject, if the client may delete it. A delete never follows an alias: the client may not know of the
+/// alias, and one that another registry has stored was set without any right on its target.
+fn deletable_subject(subject: &str, authorize: Authorize) -> Result<String, Error> {
+    let subject = normalize(subject);
+    require(authorize, Resource::Subject(&subject), Action::Delete).map(|()| subject)
 }
 
 #[cfg(test)]

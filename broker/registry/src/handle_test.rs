@@ -6,8 +6,11 @@ use serde_json::json;
 
 /// Sends a request as a client that has every right on the subject `mine`, and no other.
 fn restricted(f: &mut Fixture, request: Request) -> Result<Response, u32> {
-    let step = f.registry.handle(request, &|resource, _| resource == Resource::Subject("mine"), NOW);
-    f.complete(step).map_err(|error| error.code())
+    f.send_as(&|resource, _| resource == Resource::Subject("mine"), request)
+}
+
+fn set_config(subject: &str, body: serde_json::Value) -> Request {
+    Request::SetConfig { subject: Some(subject.into()), update: serde_json::from_value(body).unwrap() }
 }
 
 fn fixture() -> Fixture {
@@ -68,6 +71,95 @@ fn other_subjects_cannot_be_reached_indirectly() {
     assert_eq!(restricted(&mut f, lookup), Err(40403));
     f.configure("mine", json!({"alias": "hidden"}));
     assert_eq!(restricted(&mut f, register("mine", record("A"))), Err(40301));
+}
+
+#[test]
+fn alias_needs_the_rights_to_read_register_and_configure_its_target() {
+    let mut f = fixture();
+    for alias in ["hidden", ":.:hidden", ":.c:mine", ":.c:", ":.:"] {
+        assert_eq!(restricted(&mut f, set_config("mine", json!({"alias": alias}))), Err(40301), "{alias}");
+    }
+    for lacking in [Action::Read, Action::Write, Action::Configure] {
+        let rights =
+            |resource: Resource, action| (resource, action) != (Resource::Subject("hidden"), lacking);
+        assert_eq!(f.send_as(&rights, set_config("mine", json!({"alias": "hidden"}))), Err(40301));
+    }
+    let on_subjects = |resource: Resource, _| resource != Resource::Registry;
+    assert_eq!(f.send_as(&on_subjects, set_config("mine", json!({"alias": ":.new:mine"}))), Err(40301));
+    assert!(f.send_as(&on_subjects, set_config("mine", json!({"alias": "hidden"}))).is_ok());
+    for update in [json!({"compatibility": "NONE"}), json!({"alias": ""}), json!({"alias": null})] {
+        assert!(restricted(&mut f, set_config("mine", update)).is_ok());
+    }
+}
+
+#[test]
+fn delete_does_not_follow_an_alias() {
+    let mut f = fixture();
+    f.configure("mine", json!({"alias": "hidden"}));
+    f.configure("empty", json!({"alias": "hidden"}));
+    assert_eq!((f.delete("empty", false), f.delete_version("empty", 1, false)), (Err(40401), Err(40401)));
+    assert_eq!(f.delete_version("mine", 2, false), Err(40402));
+    f.delete_permanently("mine");
+    assert_eq!((f.versions("mine"), f.versions("hidden")), (vec![], vec![1, 2]));
+}
+
+#[test]
+fn denied_alias_does_not_reveal_its_target() {
+    let mut f = fixture();
+    f.register("other", record("B")).unwrap();
+    f.register("second", record("B")).unwrap();
+    f.configure("hidden", json!({"alias": "second"}));
+    let rights = |resource: Resource, _| resource != Resource::Subject("hidden");
+    let selector = Selector::Version { subject: "hidden".into(), version: Version::Latest };
+    for request in [Request::Resolve(selector), register("hidden", record("B"))] {
+        assert_eq!(f.send_as(&rights, request), Err(40301));
+    }
+    let Ok(Response::Schema(found)) = f.send_as(&rights, by_id(3, Some("hidden"))) else { panic!() };
+    assert_eq!(found.subject.as_deref(), Some("other"));
+}
+
+#[test]
+fn alias_of_an_alias_is_not_followed() {
+    let mut f = fixture();
+    f.configure("first", json!({"alias": "mine"}));
+    f.configure("mine", json!({"alias": "hidden"}));
+    assert_eq!(f.latest("first").unwrap().subject.as_deref(), Some("mine"));
+}
+
+#[test]
+fn registration_needs_the_right_to_read_its_subject() {
+    let rights = |_: Resource, action| action != Action::Read;
+    assert_eq!(fixture().send_as(&rights, register("mine", json!({}))), Err(40301));
+}
+
+#[test]
+fn mode_change_of_a_context_needs_rights_on_the_subjects_that_it_changes() {
+    let mut f = fixture();
+    f.delete(":.c:mine", false).unwrap();
+    f.set_mode(":.c:mine", Mode::ReadOnly, false).unwrap();
+    let context = || Some(":.c:".to_owned());
+    for request in [
+        Request::DeleteMode { subject: context(), recursive: true },
+        Request::SetMode { subject: context(), mode: Some(Mode::Import), force: false },
+    ] {
+        let step = f.registry.handle(request, &|resource, _| resource == Resource::Registry, NOW);
+        let error = f.complete(step).unwrap_err();
+        assert!(error.code() == 40301 && !error.to_string().contains("mine"), "{error}");
+    }
+}
+
+#[test]
+fn subject_with_another_schema_under_the_same_id_does_not_count_for_it() {
+    let mut f = Fixture::default();
+    for (subject, fields) in [("hidden", "A"), ("mine", "B")] {
+        let key = json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1});
+        let value = with(record(fields), json!({"subject": subject, "version": 1, "id": 1}));
+        let _ = f.adopt(&key.to_string(), &value.to_string());
+    }
+    let resolved = f.send(Request::Resolve(Selector::Id { id: 1, subject: None }));
+    assert!(matches!(resolved, Ok(Response::Resolved(it)) if it.subjects == ["hidden"]));
+    let subjects = Request::SubjectsOfId { id: 1, subject: None, deleted: true, page: Page::default() };
+    assert_eq!(f.send(subjects), Ok(Response::Names(vec!["hidden".to_owned()])));
 }
 
 #[test]

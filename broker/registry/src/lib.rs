@@ -28,6 +28,7 @@ pub mod limits;
 mod lists;
 mod lookup;
 mod record;
+mod reference_rights;
 mod references;
 mod register;
 mod replay;

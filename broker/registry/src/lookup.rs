@@ -1,16 +1,17 @@
 //! Finds one schema: by id, by GUID, by version or by metadata.
 
-use crate::access::{may_read, require};
+use crate::access::may_read;
 use crate::check::Task;
 use crate::content::Content;
 use crate::handle::Decision;
 use crate::record::AVRO;
-use crate::state::Found;
+use crate::state::{Entry, Found};
 use crate::subject::{self, DEFAULT_CONTEXT, context_of};
 use crate::{
-    Action, Authorize, ContextId, Error, Guid, Registry, Resolved, Resource, Response, SchemaInfo, Selector,
+    Action, Authorize, ContextId, Error, Guid, Registry, Resolved, Response, SchemaInfo, Selector,
     SubjectVersion, Version, View,
 };
+use std::collections::BTreeSet;
 
 impl View {
     /// Whether the response has the schema as a Protobuf descriptor. Confluent's registry ignores a format
@@ -51,6 +52,12 @@ impl Registry {
         }
     }
 
+    /// As [`Registry::follow_alias`], but only an alias that the client may read counts.
+    fn follow_readable_alias(&self, subject: &str, authorize: Authorize) -> String {
+        let (named, target) = (subject::normalize(subject), self.follow_alias(subject));
+        if target == named || may_read(authorize, &named) { target } else { named }
+    }
+
     /// The subjects that a read tries after one of the default context: those of its name in the others.
     pub(crate) fn in_other_contexts(&self, subject: &str) -> Vec<String> {
         if context_of(subject) != DEFAULT_CONTEXT {
@@ -63,7 +70,7 @@ impl Registry {
 
     /// A version with the id that the client may read. It is in `subject` if that has the id.
     fn by_id(&self, id: i32, subject: Option<&str>, authorize: Authorize) -> Result<Found<'_>, Error> {
-        let subject = self.follow_alias(subject.unwrap_or_default());
+        let subject = self.follow_readable_alias(subject.unwrap_or_default(), authorize);
         let in_subject = |subject: &str| {
             let found = self.newest_first(subject, true).find(|found| found.entry.id == id);
             found.filter(|found| may_read(authorize, found.subject))
@@ -88,7 +95,7 @@ impl Registry {
     ) -> Result<Decision, Error> {
         let found = self.by_id(id, subject, authorize)?;
         let mut info = found.info();
-        match subject.map(|subject| self.follow_alias(subject)) {
+        match subject.map(|subject| self.follow_readable_alias(subject, authorize)) {
             None => (info.subject, info.version) = (None, None),
             // Confluent's registry tries the other subjects only in the default context.
             Some(named)
@@ -139,14 +146,20 @@ impl Registry {
             Error::SchemaNotFound(_) => Error::SchemaNotFound(None),
             other => other,
         })?;
-        Ok(self.holders(found, deleted, authorize))
+        Ok(self.holders(found, &|entry| (deleted || !entry.deleted) && has_schema(entry, found), authorize))
     }
 
-    fn holders(&self, of: Found, deleted: bool, authorize: Authorize) -> Vec<SubjectVersion> {
+    /// In each subject that the client may read, the highest version with the id of `of` that `counts`.
+    fn holders(
+        &self,
+        of: Found,
+        counts: &dyn Fn(&Entry) -> bool,
+        authorize: Authorize,
+    ) -> Vec<SubjectVersion> {
         let mut versions: Vec<SubjectVersion> = Vec::new();
         for Found { subject, version, entry } in self.with_id(context_of(of.subject), of.entry.id) {
             match versions.last_mut() {
-                _ if entry.deleted && !deleted => {}
+                _ if !counts(entry) => {}
                 Some(last) if last.subject == subject => last.version = version,
                 _ if may_read(authorize, subject) => {
                     versions.push(SubjectVersion { subject: subject.to_owned(), version })
@@ -198,20 +211,35 @@ impl Registry {
         found.ok_or(Error::SchemaNotFound(None))
     }
 
-    pub(crate) fn resolve(&self, selector: Selector, authorize: Authorize) -> Result<Resolved, Error> {
-        let found = match &selector {
-            Selector::Id { id, subject } => self.by_id(*id, subject.as_deref(), authorize)?,
-            Selector::Guid(guid) => self.by_guid(guid, authorize)?,
+    fn select(&self, selector: &Selector, authorize: Authorize) -> Result<Found<'_>, Error> {
+        match selector {
+            Selector::Id { id, subject } => self.by_id(*id, subject.as_deref(), authorize),
+            Selector::Guid(guid) => self.by_guid(guid, authorize),
             Selector::Version { subject, version } => {
-                let subject = self.follow_alias(subject);
-                require(authorize, Resource::Subject(&subject), Action::Read)?;
-                self.by_version(&subject, *version, false, authorize)?
+                let subject = self.authorized_subject(subject, Action::Read, authorize)?;
+                self.by_version(&subject, *version, false, authorize)
             }
-        };
+        }
+    }
+
+    /// The subjects of the dependencies in the response to [`Request::Resolve`](crate::Request::Resolve). A
+    /// cache may serve that response only to a client that may read them all.
+    #[doc(hidden)]
+    pub fn referenced_subjects(&self, selector: &Selector, authorize: Authorize) -> Vec<String> {
+        let found = self.select(selector, authorize);
+        let used = found.and_then(|found| self.dependencies(found.subject, &found.entry.content.references));
+        let subjects = used.unwrap_or_default().versions.into_iter().map(|(_, found)| found.subject);
+        BTreeSet::from_iter(subjects).into_iter().map(str::to_owned).collect()
+    }
+
+    pub(crate) fn resolve(&self, selector: Selector, authorize: Authorize) -> Result<Resolved, Error> {
+        let found = self.select(&selector, authorize)?;
         let content = &found.entry.content;
+        self.require_readable([(found.subject, &content.references[..])], authorize)?;
         let dependencies = self.dependencies(found.subject, &content.references)?;
-        let subjects =
-            |deleted| self.holders(found, deleted, authorize).into_iter().map(|at| at.subject).collect();
+        let subjects = |counts: &dyn Fn(&Entry) -> bool| {
+            self.holders(found, counts, authorize).into_iter().map(|at| at.subject).collect()
+        };
         Ok(Resolved {
             id: found.entry.id,
             guid: found.entry.guid.to_string(),
@@ -223,10 +251,16 @@ impl Registry {
                 .into_iter()
                 .map(|(name, text)| (name.into(), text.into()))
                 .collect(),
-            subjects: subjects(true),
-            live_subjects: subjects(false),
+            subjects: subjects(&|entry| has_schema(entry, found)),
+            live_subjects: subjects(&|entry| !entry.deleted),
         })
     }
+}
+
+/// Whether a version with the id of `of` also has its schema. In the data of another registry it may not, and
+/// the right to read its subject must not count for `of`.
+fn has_schema(entry: &Entry, of: Found) -> bool {
+    entry.fingerprint == of.entry.fingerprint
 }
 
 /// The first version that the client may read. The error does not name a subject.

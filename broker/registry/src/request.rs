@@ -1,6 +1,7 @@
 //! The requests of the registry, one for each operation of Confluent's API.
 //!
-//! Subjects are as the client wrote them. The registry normalizes them and follows aliases.
+//! Subjects are as the client wrote them. The registry normalizes them, and follows aliases except in
+//! deletes, configs and modes.
 
 use crate::{ConfigUpdate, Error, Mode, SchemaInput};
 use serde::{Deserialize, Serialize};

@@ -2,14 +2,14 @@
 //!
 //! The default context has the empty name. Its settings are those of `/config` and `/mode`.
 
-use crate::access::require;
+use crate::access::require_in_scope;
 use crate::handle::Decision;
 use crate::limits::{MAX_CONFIG_BYTES, MAX_CONFIGS};
 use crate::record::{KeyType, subject_key, subject_record};
 use crate::register::limit;
 use crate::state::Found;
 use crate::subject::{self, GLOBAL, context_of};
-use crate::{Action, Authorize, Config, ConfigUpdate, Error, Mode, Record, Registry, Resource, Response};
+use crate::{Action, Authorize, Config, ConfigUpdate, Error, Mode, Record, Registry, Response};
 use serde_json::{Map, json};
 
 /// The scopes whose settings apply to `scope`, the nearest first.
@@ -132,7 +132,7 @@ impl Registry {
         }
         let versions: Vec<Found> = self.covered(scope).collect();
         for found in &versions {
-            require(authorize, Resource::Subject(found.subject), Action::Delete)?;
+            require_in_scope(authorize, found.subject, Action::Delete)?;
             if self.referrers(*found, true).next().is_some() {
                 return Err(Error::Referenced(found.subject.to_owned(), found.version));
             }
@@ -141,7 +141,12 @@ impl Registry {
     }
 
     /// With `recursive`, a context's subjects lose their modes too.
-    pub(crate) fn delete_mode(&self, scope: &str, recursive: bool) -> Result<Decision, Error> {
+    pub(crate) fn delete_mode(
+        &self,
+        scope: &str,
+        recursive: bool,
+        authorize: Authorize,
+    ) -> Result<Decision, Error> {
         let mode = self.mode(scope);
         if mode.is_none() && !recursive {
             return Err(Error::SubjectNotFound(scope.to_owned()));
@@ -149,7 +154,13 @@ impl Registry {
         let is_below =
             |name: &str| recursive && subject::is_context(scope) && context_of(name) == context_of(scope);
         let names = self.modes.keys().filter(|name| *name == scope || is_below(name));
-        let records = names.flat_map(|name| self.tombstones(subject_key(KeyType::Mode, name))).collect();
+        let mut records = Vec::new();
+        for name in names {
+            if name != scope {
+                require_in_scope(authorize, name, Action::Configure)?;
+            }
+            records.extend(self.tombstones(subject_key(KeyType::Mode, name)));
+        }
         Ok(Decision::Done(records, Response::Mode(mode)))
     }
 }
