@@ -18,6 +18,10 @@ pub const REQUEST_BYTES_MIN: usize = 8;
 /// Initial capacity of the buffer for the parts of a frame that are copied.
 const INITIAL_BUFFER_BYTES: usize = 256;
 
+/// The non-zero error codes of a response, each with its number of occurrences.
+#[doc(hidden)]
+pub type ErrorCounts = Vec<(i16, u32)>;
+
 /// A request message.
 pub trait Request: Message {
     /// The API of the request.
@@ -105,13 +109,24 @@ impl Frame {
         version: i16,
         response: &R,
     ) -> Result<Vec<Bytes>, EncodeError> {
+        Frame::response_with_errors(correlation_id, version, response).map(|(parts, _)| parts)
+    }
+
+    /// Like [`Frame::response`], and also returns the errors at all levels of the response.
+    #[doc(hidden)]
+    pub fn response_with_errors<R: Response>(
+        correlation_id: i32,
+        version: i16,
+        response: &R,
+    ) -> Result<(Vec<Bytes>, ErrorCounts), EncodeError> {
         let mut writer = Writer::frame(INITIAL_BUFFER_BYTES);
         writer.i32(correlation_id);
         if response_header_version(R::KEY, version) >= 1 {
             writer.uvarint(0);
         }
         response.encode(&mut writer, version)?;
-        writer.finish_frame()
+        let errors = writer.take_error_counts();
+        Ok((writer.finish_frame()?, errors))
     }
 
     /// Encodes a request with its length prefix, as segments for one vectored write. Records are not copied.

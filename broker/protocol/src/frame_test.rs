@@ -125,3 +125,26 @@ fn overlong_string_or_unknown_version_fails_to_encode() {
     let refused = Frame::response(1, 6, &ApiVersionsResponse::default());
     assert_eq!(refused, Err(EncodeError::UnsupportedVersion { message: "ApiVersionsResponse", version: 6 }));
 }
+
+#[test]
+fn errors_are_counted_at_all_levels_of_a_response() {
+    let errors = |top, of_partitions: &[i16]| {
+        let partition = |&error_code: &i16| PartitionData { error_code, ..Default::default() };
+        let topic = FetchableTopicResponse {
+            partitions: of_partitions.iter().map(partition).collect(),
+            ..Default::default()
+        };
+        let response = FetchResponse { error_code: top, responses: vec![topic], ..Default::default() };
+        Frame::response_with_errors(1, 12, &response).unwrap().1
+    };
+    assert_eq!(errors(0, &[0, 0]), []);
+    assert_eq!(errors(70, &[6, 0, -1, 6]), [(70, 1), (6, 2), (-1, 1)]);
+}
+
+#[test]
+fn other_int16_fields_are_not_counted_as_errors() {
+    use crate::messages::api_versions::ApiVersion;
+    let api_keys = vec![ApiVersion { api_key: 3, min_version: 1, max_version: 9 }];
+    let response = ApiVersionsResponse { api_keys, ..Default::default() };
+    assert_eq!(Frame::response_with_errors(1, 3, &response).unwrap().1, []);
+}

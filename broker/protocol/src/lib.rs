@@ -38,6 +38,8 @@ pub mod messages;
 
 pub use api_key::{ApiKey, Supported, supported, supported_by_controllers};
 pub use error_code::ErrorCode;
+#[doc(hidden)]
+pub use frame::ErrorCounts;
 pub use frame::{
     BodyError, Frame, FrameLengthError, REQUEST_BYTES_MAX_DEFAULT, REQUEST_BYTES_MIN, Request, Response,
 };

@@ -21,6 +21,8 @@ pub struct Writer {
     shared_len: usize,
     /// Whether the first four bytes are reserved for the frame's length.
     framed: bool,
+    /// The non-zero values of error code fields, each with its number of occurrences.
+    error_counts: Vec<(i16, u32)>,
 }
 
 /// Bytes of a frame's length prefix.
@@ -66,6 +68,20 @@ impl Writer {
         let length = i32::try_from(self.len()).map_err(|_| EncodeError::FrameTooLong)?;
         self.gathered[..PREFIX].copy_from_slice(&length.to_be_bytes());
         Ok(self.into_segments())
+    }
+
+    /// Takes the non-zero error codes of the messages written so far, each with its number of occurrences.
+    #[doc(hidden)]
+    pub fn take_error_counts(&mut self) -> Vec<(i16, u32)> {
+        std::mem::take(&mut self.error_counts)
+    }
+
+    #[cold]
+    pub(crate) fn count_error(&mut self, code: i16) {
+        match self.error_counts.iter_mut().find(|(known, _)| *known == code) {
+            Some((_, count)) => *count += 1,
+            None => self.error_counts.push((code, 1)),
+        }
     }
 
     fn into_segments(self) -> Vec<Bytes> {

@@ -88,16 +88,18 @@ pub trait List {
     fn push_default(&mut self) -> &mut dyn Value;
 }
 
-/// Implements [`Value`] for types that the reader and the writer each handle with one method.
+/// Implements [`Value`] for types that the reader and the writer each handle with one method. The optional
+/// function sees each value that is encoded.
 macro_rules! fixed_size_values {
-    ($($rust:ident $method:ident),* $(,)?) => { $(
+    ($($rust:ident $method:ident $($inspect:ident)?),* $(,)?) => { $(
         impl Value for $rust {
             fn decode_value(&mut self, reader: &mut Reader, _: FieldContext) -> Result<(), DecodeError> {
                 *self = reader.$method()?;
                 Ok(())
             }
 
-            fn encode_value(&self, writer: &mut Writer, _: FieldContext) -> Result<(), EncodeError> {
+            fn encode_value(&self, writer: &mut Writer, _context: FieldContext) -> Result<(), EncodeError> {
+                $( $inspect(*self, writer, _context); )?
                 writer.$method(*self);
                 Ok(())
             }
@@ -113,7 +115,16 @@ macro_rules! fixed_size_values {
     )* };
 }
 
-fixed_size_values!(i8 i8, i16 i16, u16 u16, i32 i32, u32 u32, i64 i64, f64 f64, bool bool, Uuid uuid);
+fixed_size_values!(
+    i8 i8, i16 i16 count_error, u16 u16, i32 i32, u32 u32, i64 i64, f64 f64, bool bool, Uuid uuid
+);
+
+/// Counts an error code for metrics. In Kafka's schemas, the name of every such field has this ending.
+fn count_error(value: i16, writer: &mut Writer, context: FieldContext) {
+    if value != 0 && context.field.name.ends_with("error_code") {
+        writer.count_error(value);
+    }
+}
 
 macro_rules! numbers {
     ($($rust:ident $ty:ident),* $(,)?) => { $(
