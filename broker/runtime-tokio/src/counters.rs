@@ -94,23 +94,48 @@ counters! {
     displacements,
 }
 
-/// The latency histogram of one API.
+/// A histogram of durations, with the buckets of [`LATENCY_BUCKETS`].
 #[derive(Debug, Default)]
-struct ApiCounts {
+pub(crate) struct Histogram {
     within: [Counter; LATENCY_BUCKETS.len() + 1],
     nanos: Counter,
+}
+
+impl Histogram {
+    fn record(&self, nanos: u64) {
+        self.within[LATENCY_BUCKETS.partition_point(|end| *end < nanos)].add(1);
+        self.nanos.add(nanos);
+    }
+
+    /// Runs `call` and records its duration.
+    pub(crate) fn time<T>(&self, call: impl FnOnce() -> T) -> T {
+        let began = std::time::Instant::now();
+        let result = call();
+        self.record(u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX));
+        result
+    }
+
+    /// The count of each bucket.
+    pub(crate) fn buckets(&self) -> [u64; LATENCY_BUCKETS.len() + 1] {
+        std::array::from_fn(|bucket| self.within[bucket].get())
+    }
+
+    /// The sum of the durations, in nanoseconds.
+    pub(crate) fn nanos(&self) -> u64 {
+        self.nanos.get()
+    }
 }
 
 /// All counters and latency histograms since the process started.
 #[derive(Debug)]
 pub(crate) struct Counts {
     counters: Counters,
-    apis: Box<[ApiCounts]>,
+    apis: Box<[Histogram]>,
 }
 
 impl Default for Counts {
     fn default() -> Counts {
-        Counts { counters: Counters::default(), apis: (0..APIS).map(|_| ApiCounts::default()).collect() }
+        Counts { counters: Counters::default(), apis: (0..APIS).map(|_| Histogram::default()).collect() }
     }
 }
 
@@ -123,8 +148,8 @@ impl Counts {
     pub(crate) fn latencies(&self) -> Vec<LatencyHistogram> {
         let all = self.apis.iter().enumerate().map(|(slot, api)| LatencyHistogram {
             api: i16::try_from(slot).ok().filter(|_| slot < APIS - 1),
-            within: std::array::from_fn(|bucket| api.within[bucket].get()),
-            nanos: api.nanos.get(),
+            within: api.buckets(),
+            nanos: api.nanos(),
         });
         all.filter(|api| api.within.iter().any(|count| *count > 0)).collect()
     }
@@ -160,9 +185,7 @@ impl Counts {
             Event::Served { from, to, .. } => all.served_records.add(span(from.0, to.0)),
             Event::Answered(request) => {
                 let slot = usize::try_from(request.api).unwrap_or(APIS - 1).min(APIS - 1);
-                let api = &self.apis[slot];
-                api.within[LATENCY_BUCKETS.partition_point(|end| *end < request.nanos)].add(1);
-                api.nanos.add(request.nanos);
+                self.apis[slot].record(request.nanos);
             }
             Event::IsrWritten { .. } => all.partition_changes.add(1),
             Event::BrokerFenced { .. } => all.fenced_brokers.add(1),

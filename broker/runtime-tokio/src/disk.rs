@@ -1,6 +1,7 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
 use crate::buffers::BufferPool;
+use crate::counters::Histogram;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::file_system;
@@ -36,6 +37,8 @@ pub struct TokioDisk {
     buffers: BufferPool,
     /// One permit for each thread that `sync_many` may use.
     sync_threads: Arc<Semaphore>,
+    /// The durations of the fsyncs of files and directories.
+    pub(crate) fsyncs: Arc<Histogram>,
 }
 
 /// The lock on a data directory: `flock` and a POSIX record lock on the same file.
@@ -65,6 +68,7 @@ impl TokioDisk {
             handle,
             buffers,
             sync_threads,
+            fsyncs: Arc::default(),
         })
     }
 
@@ -129,7 +133,7 @@ impl Disk for TokioDisk {
             Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
             None => self.blocking("open", path, move |root, path| open_file(root, path, flags)).await?,
         };
-        Ok(TokioFile::new(fd, path, self.handle.clone(), self.buffers.clone()))
+        Ok(TokioFile::new(fd, path, self.handle.clone(), self.buffers.clone(), self.fsyncs.clone()))
     }
 
     async fn lock(&self, path: &Path) -> Result<TokioLock, DiskError> {
@@ -173,9 +177,12 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        let synced = self.blocking("sync_dir", path, |root, path| {
+        let fsyncs = self.fsyncs.clone();
+        let synced = self.blocking("sync_dir", path, move |root, path| {
             let fd = open_dir(root, path)?;
-            Ok(uninterrupted(|| rustix::fs::fsync(&fd)).map_err(|errno| sync_error(path, errno)))
+            Ok(fsyncs
+                .time(|| uninterrupted(|| rustix::fs::fsync(&fd)))
+                .map_err(|errno| sync_error(path, errno)))
         });
         synced.await?
     }

@@ -2,6 +2,7 @@
 //! the blocking pool.
 
 use crate::buffers::{BufferPool, PooledBuffer};
+use crate::counters::Histogram;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::sync_state::SyncState;
 use crate::threads::{join_blocking, spawn_blocking};
@@ -60,6 +61,8 @@ struct OpenFile {
     path: PathBuf,
     handle: Handle,
     buffers: BufferPool,
+    /// The durations of the disk's fsyncs.
+    fsyncs: Arc<Histogram>,
 }
 
 impl Drop for OpenFile {
@@ -74,7 +77,13 @@ impl Drop for OpenFile {
 }
 
 impl TokioFile {
-    pub(crate) fn new(fd: OwnedFd, path: &Path, handle: Handle, buffers: BufferPool) -> TokioFile {
+    pub(crate) fn new(
+        fd: OwnedFd,
+        path: &Path,
+        handle: Handle,
+        buffers: BufferPool,
+        fsyncs: Arc<Histogram>,
+    ) -> TokioFile {
         TokioFile {
             open: Arc::new(OpenFile {
                 fd,
@@ -82,6 +91,7 @@ impl TokioFile {
                 path: path.to_path_buf(),
                 handle,
                 buffers,
+                fsyncs,
             }),
         }
     }
@@ -218,7 +228,8 @@ impl OpenFile {
 
     /// Syncs data and length. `fdatasync` also flushes the inode if the file has grown or shrunk.
     fn sync(&self) -> Result<(), DiskError> {
-        let synced = self.sync_state.run(|| uninterrupted(|| rustix::fs::fdatasync(&self.fd)));
+        let fdatasync = || uninterrupted(|| rustix::fs::fdatasync(&self.fd));
+        let synced = self.sync_state.run(|| self.fsyncs.time(fdatasync));
         synced.map_err(|errno| sync_error(&self.path, errno))
     }
 

@@ -48,7 +48,7 @@ pub use threads::{Threads, descriptors_max};
 
 use counters::Counts;
 use model::time::Instant;
-use runtime::{Aborted, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
+use runtime::{Aborted, DiskMetrics, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
@@ -190,6 +190,11 @@ impl Runtime for TokioRuntime {
 
     fn latencies(&self) -> Option<Vec<LatencyHistogram>> {
         Some(self.shared.counts.latencies())
+    }
+
+    fn disk_metrics(&self) -> Option<DiskMetrics> {
+        let (fsyncs, (read_bytes, write_bytes)) = (&self.disk.fsyncs, process_stats::device_bytes());
+        Some(DiskMetrics { fsyncs: fsyncs.buckets(), fsync_nanos: fsyncs.nanos(), read_bytes, write_bytes })
     }
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {

@@ -24,3 +24,20 @@ fn a_missing_data_directory_is_created() {
     Threads::default().run(&data, |_| async {}).unwrap();
     assert!(data.is_dir());
 }
+
+#[test]
+fn every_fsync_of_a_file_or_directory_is_timed() {
+    use runtime::{Disk, File, OpenMode};
+    let dir = directory();
+    let measure = |rt: TokioRuntime| async move {
+        let file = rt.disk().open(Path::new("file"), OpenMode::CreateNew).await.unwrap();
+        assert_eq!(rt.disk_metrics().unwrap().fsync_nanos, 0);
+        file.sync().await.unwrap();
+        rt.disk().sync_many(vec![file.clone(), file]).await.unwrap();
+        rt.disk().sync_dir(Path::new("")).await.unwrap();
+        rt.disk_metrics().unwrap()
+    };
+    let metrics = Threads::default().run(dir.path(), measure).unwrap();
+    assert_eq!(metrics.fsyncs.iter().sum::<u64>(), 4);
+    assert!(metrics.fsync_nanos > 0);
+}

@@ -20,6 +20,8 @@ pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode}
 pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
 pub use file_range::FileRange;
 pub use loggers::{LogLevel, Loggers};
+#[doc(hidden)]
+pub use metrics::DiskMetrics;
 pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
 pub use net::{Listener, Stream};
 #[doc(hidden)]
@@ -120,6 +122,12 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// The request latencies of [`Runtime::figures`] without the cost of the rest, or `None` if the runtime
     /// keeps none.
     fn latencies(&self) -> Option<Vec<LatencyHistogram>> {
+        None
+    }
+
+    /// The process's disk I/O, or `None` if the runtime does not measure it.
+    #[doc(hidden)]
+    fn disk_metrics(&self) -> Option<DiskMetrics> {
         None
     }
 

@@ -55,6 +55,20 @@ pub struct LatencyHistogram {
     pub nanos: u64,
 }
 
+/// The disk I/O of a process since it started.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DiskMetrics {
+    /// Number of fsyncs of files and directories in each bucket of [`LATENCY_BUCKETS`].
+    pub fsyncs: [u64; LATENCY_BUCKETS.len() + 1],
+    /// The sum of their durations, in nanoseconds.
+    pub fsync_nanos: u64,
+    /// Bytes read from storage devices, if the kernel counts them.
+    pub read_bytes: Option<u64>,
+    /// Bytes written for storage devices, if the kernel counts them.
+    pub write_bytes: Option<u64>,
+}
+
 /// The resource usage of a process.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Process {
