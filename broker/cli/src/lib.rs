@@ -7,12 +7,14 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arguments;
+mod cgroup;
 mod commands;
 mod encoding;
 mod exit;
 mod format_string;
 mod logging;
 mod output;
+mod pool_sizes;
 mod registry;
 mod separator;
 mod settings;
@@ -20,7 +22,7 @@ mod signals;
 mod times;
 
 use arguments::{Arguments, Command};
-use commands::{admin, consume, format, local, manual, perf, produce};
+use commands::{admin, consume, format, local, manual, perf, probe, produce};
 use logging::Logging;
 use model::config::BrokerSettings;
 use output::eprintln_escaped;
@@ -110,6 +112,7 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Consume(options)) => consume::run(arguments, options),
         Some(Command::Perf(options)) => perf::run(arguments, options),
         Some(Command::Status(options)) => admin::status::run(arguments, options),
+        Some(Command::Probe(options)) => probe::run(arguments, options),
         Some(Command::Topics(options)) => admin::topics::run(arguments, options),
         Some(Command::Groups(options)) => admin::groups::run(arguments, options),
         Some(Command::Configs(options)) => admin::configs::run(arguments, options),
@@ -134,7 +137,16 @@ fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<
     if !supervised {
         info!("{}", loaded.startup_message());
     }
-    let settings = loaded.settings;
+    let mut settings = loaded.settings;
+    if let Some(limit) = cgroup::memory_limit()
+        && let Some(percent) = pool_sizes::fit(&mut settings, limit)
+    {
+        info!(
+            "the cgroup's memory limit is {} MiB: memory pools without a setting have {percent}% of their \
+             default size",
+            limit >> 20
+        );
+    }
     local::reject_cluster_dir(&settings.log_dirs[0])?;
     Ok(Node { settings, supervised, loggers: Arc::new(logging) })
 }
