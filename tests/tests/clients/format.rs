@@ -55,6 +55,23 @@ fn format_replacement_leaves_no_quorum_state() {
 }
 
 #[test]
+fn voter_on_an_empty_directory_advises_a_replacement() {
+    let dir = directory();
+    let mut node = Command::new(binary());
+    for setting in [
+        &format!("log.dirs={}", dir.path().join("data").display()),
+        "node.id=1",
+        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:9093",
+        "controller.listener.names=CONTROLLER",
+        VOTERS,
+    ] {
+        node.args(["--set", setting]);
+    }
+    let (code, text) = run_and_capture(&mut node);
+    assert!(code == Some(4) && text.contains("tidemark format --replacement"), "{code:?}: {text}");
+}
+
+#[test]
 fn formatted_directory_is_not_formatted_again() {
     let dir = directory();
     assert_eq!(format(dir.path(), &["--cluster-id", "a-cluster"]).0, Some(0));

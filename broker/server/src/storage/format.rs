@@ -25,6 +25,14 @@ use sasl::scram::ScramUser;
 use std::path::Path;
 use tracing::info;
 
+/// The node cannot tell a new cluster from a lost disk, so the advice covers both.
+const UNFORMATTED: &str = "it is not formatted, and this node is one of several: if the node has lost its data, run \
+    `tidemark format --replacement --cluster-id ID`; only for a node that has never run, omit --replacement, or \
+    set tidemark.cluster.id to the same on all nodes";
+
+/// Follows any advice to use a new directory.
+const LOST_DATA: &str = ", and format it with --replacement if the node has run in its cluster before";
+
 /// Options for formatting a data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Formatting {
@@ -186,9 +194,7 @@ async fn check_unformatted<D: Disk>(disk: &D, settings: &BrokerSettings) -> Resu
     reject_foreign_data(disk, |_| false).await?;
     if has_other_nodes(settings) && settings.cluster_id.is_none() {
         // Otherwise each node would create its own cluster.
-        let why = "it is not formatted, and this node is one of several: run `tidemark format`, or set \
-                   tidemark.cluster.id to the same on all of them";
-        return Err(StartError::Identity(why.to_owned()));
+        return Err(StartError::Identity(UNFORMATTED.to_owned()));
     }
     Ok(())
 }
@@ -204,7 +210,7 @@ fn check(meta: &MetaProperties, settings: &BrokerSettings) -> Result<(), StartEr
         Some(cluster) => {
             let node = (meta.node != settings.node_id).then(|| format!("node {} of ", settings.node_id));
             let other = format!("{}cluster {cluster}", node.unwrap_or_default());
-            (other, "set log.dirs to another directory".to_owned())
+            (other, format!("set log.dirs to another directory{LOST_DATA}"))
         }
         None if meta.node != settings.node_id => (
             format!("node {}", settings.node_id),
@@ -241,7 +247,7 @@ async fn reject_foreign_data<D: Disk>(disk: &D, is_rewritten: fn(&str) -> bool) 
         }
         return Err(StartError::Identity(format!(
             "it contains {} but no meta.properties: restore that file, or set log.dirs to an empty \
-             directory",
+             directory{LOST_DATA}",
             dir.display()
         )));
     }

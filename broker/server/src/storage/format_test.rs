@@ -16,4 +16,5 @@ fn foreign_directory_is_rejected_with_a_remedy() {
     let elsewhere =
         checked(&[("node.id", "2"), ("tidemark.cluster.id", "there")]).expect_err("the cluster ID differs");
     assert!(elsewhere.contains("not to cluster there") && elsewhere.contains("log.dirs"), "{elsewhere}");
+    assert!(elsewhere.contains("--replacement"), "{elsewhere}");
 }
