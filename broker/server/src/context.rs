@@ -27,7 +27,7 @@ use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
-use runtime::{Disk, Event, Loggers, Runtime};
+use runtime::{Disk, DiskMetrics, Event, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -312,6 +312,11 @@ impl Context {
         self.runtime.disk_bytes().await
     }
 
+    /// The process's disk I/O, if the runtime measures it.
+    pub fn disk_metrics(&self) -> Option<DiskMetrics> {
+        self.runtime.disk_metrics()
+    }
+
     /// The process's loggers, if it has any.
     pub fn loggers(&self) -> Option<Arc<dyn Loggers>> {
         self.runtime.loggers()
@@ -362,6 +367,8 @@ pub trait DynRuntime: Send + Sync + 'static {
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// As [`Context::disk_bytes`].
     fn disk_bytes(&self) -> Pin<Box<dyn Future<Output = (u64, u64)> + Send + '_>>;
+    /// As [`Context::disk_metrics`].
+    fn disk_metrics(&self) -> Option<DiskMetrics>;
     /// The process's loggers, if it has any.
     fn loggers(&self) -> Option<Arc<dyn Loggers>>;
 }
@@ -391,6 +398,10 @@ impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
             let disk = self.0.disk();
             (disk.size().await.unwrap_or(u64::MAX), disk.free().await.unwrap_or(u64::MAX))
         })
+    }
+
+    fn disk_metrics(&self) -> Option<DiskMetrics> {
+        self.0.disk_metrics()
     }
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {

@@ -43,7 +43,7 @@ impl MetadataTasks {
         let StorageTasks { shards, checkpoints, dir_failure, .. } = storage;
         let members = quorum.replicas.clone();
         let local_replicas = LocalReplicas::start(rt, settings, shards, checkpoints, dir_failure);
-        let diagnostics = Diagnostics::new(rt.clone(), local_replicas.traffic.totals.clone());
+        let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);
         let (committed, images) =
             committed_image::channel(ClusterImage::new(meta.cluster.clone()), diagnostics.timeline.clone());
         let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);

@@ -336,6 +336,7 @@ impl<R: Runtime> LocalReplicas<R> {
                 leading.push(opened);
             }
         }
+        self.traffic.publish();
         self.wait_all(leading).await
     }
 

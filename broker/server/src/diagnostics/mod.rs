@@ -1,19 +1,24 @@
-//! What a node records for the console: its connections, a timeline of changes, and samples of its metrics.
+//! What a node records for the console and for metrics: its connections, its errors, a timeline of changes,
+//! and samples of its metrics.
 //!
 //! Everything is in memory and bounded. Recording starts no task, draws no random value and reports no event,
 //! so it does not change a simulated run. `inspection` reads the records.
 
 pub(crate) mod connections;
+pub(crate) mod counts;
 mod metadata_changes;
 pub(crate) mod ring;
 pub(crate) mod samples;
 pub(crate) mod timeline;
 
-use crate::support::topic_stats::ClientTraffic;
+use crate::support::topic_requests::RequestTable;
+use crate::support::topic_stats::{ClientTraffic, TopicStatsRegistry};
 use connections::ConnectionTable;
+use counts::{ListenerConnections, RequestErrors};
 use runtime::Runtime;
 use samples::Samples;
 use std::sync::Arc;
+use sync::Snapshot;
 use timeline::TimelineRecorder;
 
 /// Maximum bytes that are kept of a name that a client chooses.
@@ -27,15 +32,29 @@ pub struct Diagnostics {
     pub connections: Arc<ConnectionTable>,
     /// The broker's throughput since it started.
     pub traffic: Arc<ClientTraffic>,
+    /// The Produce and Fetch requests of each topic.
+    pub requests: Arc<Snapshot<RequestTable>>,
+    /// The errors in responses.
+    pub errors: RequestErrors,
+    /// The number of open connections of each listener.
+    pub listeners: ListenerConnections,
     /// The samples of the last hour.
     pub samples: Samples,
 }
 
 impl Diagnostics {
     /// Starts without records.
-    pub fn new(rt: impl Runtime, traffic: Arc<ClientTraffic>) -> Diagnostics {
+    pub fn new(rt: impl Runtime, topics: &TopicStatsRegistry) -> Diagnostics {
         let timeline = Arc::new(TimelineRecorder::new(move || rt.wall_ms()));
-        Diagnostics { timeline, connections: Arc::default(), traffic, samples: Samples::default() }
+        Diagnostics {
+            timeline,
+            connections: Arc::default(),
+            traffic: topics.totals.clone(),
+            requests: topics.requests.clone(),
+            errors: RequestErrors::default(),
+            listeners: ListenerConnections::default(),
+            samples: Samples::default(),
+        }
     }
 }
 

@@ -80,11 +80,12 @@ async fn open(
         Outcome::Delayed(response_result) => response_result.await,
         Outcome::NoResponse(_) => return Err(ErrorCode::UnknownServerError),
     };
-    let EncodedResponse { parts, not_controller, .. } =
+    let EncodedResponse { parts, errors, not_controller, .. } =
         response_result.map_err(|_| ErrorCode::UnknownServerError)?;
     if not_controller {
         return Err(ErrorCode::NotController);
     }
+    context.diagnostics.errors.count(api.key as i16, &errors);
     Ok(without_length(&parts))
 }
 

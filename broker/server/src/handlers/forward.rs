@@ -178,6 +178,7 @@ fn framed(response: Bytes) -> EncodedResponse {
         parts,
         files: Vec::new(),
         events: Vec::new(),
+        errors: Vec::new(),
         not_controller: false,
         lease: None,
         charge: None,

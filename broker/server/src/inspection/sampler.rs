@@ -5,12 +5,12 @@
 
 use crate::context::Context;
 use crate::diagnostics::samples::{Counts, INTERVAL_MS, Sample};
-use coordinator::{GroupRequest, GroupResponse};
+use crate::metrics::lag;
+use model::CollectByInsert;
 use model::time::Duration;
-use model::{CollectByInsert, Offset, PartitionKey};
 use protocol::ApiKey;
 use runtime::Runtime;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use sync::Snapshot;
 
@@ -80,41 +80,22 @@ async fn track_lag(context: &Context, lag: &Snapshot<Option<u64>>) {
 }
 
 /// The lag of the groups that this broker coordinates, and the pause that the measurement calls for. The lag
-/// is unknown while a coordinator is loading. Partitions without a responding leader are left out.
+/// is unknown while a coordinator is loading, and while the lag of a partition is unknown.
 async fn measure_lag(context: &Context) -> (Option<u64>, Duration) {
+    let lag::Groups { groups, is_complete } = lag::groups(context).await;
     let image = context.image();
-    let (mut committed, mut entries, mut is_complete) = (Vec::<(PartitionKey, Offset)>::new(), 0, true);
-    for pending in context.coordinators.broadcast(&GroupRequest::Survey).await {
-        let Ok(GroupResponse::Surveyed(groups)) = pending.response().await.map(|it| it.body) else {
-            is_complete = false;
-            continue;
-        };
-        entries += groups.len();
-        let offsets = groups.iter().flat_map(|group| &group.offsets).filter(|(_, _, offset)| offset.0 >= 0);
-        committed.extend(
-            offsets
-                .filter_map(|(topic, index, offset)| Some((image.topic_named(topic)?.key(*index), *offset))),
-        );
-    }
-    let logs = if committed.is_empty() { Vec::new() } else { context.shards.measure().await };
-    entries += committed.len() + logs.len();
-    // A follower outside the ISR may have an old high watermark.
-    let me = context.settings.node_id;
-    let is_in_sync = |key| image.partition(key).is_some_and(|partition| partition.isr.contains(&me));
-    let mut ends: BTreeMap<PartitionKey, Offset> = logs
-        .iter()
-        .filter(|log| is_in_sync(log.partition))
-        .map(|log| (log.partition, log.high_watermark))
-        .collect_by_insert();
-    let remote: BTreeSet<PartitionKey> =
-        committed.iter().map(|(key, _)| *key).filter(|key| !ends.contains_key(key)).collect_by_insert();
+    let positions = groups.iter().flat_map(|group| &group.positions);
+    let positions: Vec<_> = positions.filter(|position| position.key(&image).is_some()).collect();
+    let logs = if positions.is_empty() { Vec::new() } else { context.shards.measure().await };
+    let mut ends = lag::local_ends(&image, context.settings.node_id, logs.iter());
+    let remote = lag::remote_partitions(&image, &groups, &ends);
     let leaders: BTreeSet<_> =
         remote.iter().filter_map(|key| image.partition(*key)?.leader).collect_by_insert();
     let times = |pause: Duration, count: usize| pause * u32::try_from(count).unwrap_or(u32::MAX);
-    let pause = times(LAG_PAUSE_PER_ENTRY, entries)
+    let pause = times(LAG_PAUSE_PER_ENTRY, groups.len() + positions.len() + logs.len())
         + times(LAG_PAUSE_PER_REMOTE_PARTITION, remote.len())
         + times(LAG_PAUSE_PER_REMOTE_BROKER, leaders.len());
     ends.extend(context.remote_offsets.lookup(remote).await);
-    let lags = committed.iter().filter_map(|(key, offset)| u64::try_from(ends.get(key)?.0 - offset.0).ok());
-    (is_complete.then(|| lags.fold(0, u64::saturating_add)), pause)
+    let sum = positions.iter().try_fold(0u64, |sum, at| Some(sum.saturating_add(at.lag(&image, &ends)?)));
+    (sum.filter(|_| is_complete), pause)
 }

@@ -5,7 +5,7 @@ use crate::diagnostics::timeline::TimelineRecorder;
 use controller::ClusterImage;
 use model::{BrokerEpoch, Offset};
 use std::sync::Arc;
-use sync::Snapshot;
+use sync::{Counter, Snapshot};
 use tokio::sync::{mpsc, oneshot};
 
 /// Capacity of the inbox. A `Committed` message may be dropped while others are queued.
@@ -30,6 +30,8 @@ pub struct PublisherHandle {
     committed: Arc<Snapshot<ClusterImage>>,
     /// Takes the causes that an image does not show.
     pub(super) timeline: Arc<TimelineRecorder>,
+    /// The unclean elections that this node has written as the active controller.
+    pub(super) unclean_elections: Arc<Counter>,
 }
 
 impl PublisherHandle {
@@ -79,6 +81,11 @@ pub struct CommittedImages {
 pub fn channel(empty: ClusterImage, timeline: Arc<TimelineRecorder>) -> (PublisherHandle, CommittedImages) {
     let (sender, messages) = mpsc::channel(INBOX_MAX);
     let latest = Arc::new(Snapshot::new(empty));
-    let handle = PublisherHandle { messages: sender, committed: latest.clone(), timeline: timeline.clone() };
+    let handle = PublisherHandle {
+        messages: sender,
+        committed: latest.clone(),
+        timeline: timeline.clone(),
+        unclean_elections: Arc::default(),
+    };
     (handle, CommittedImages { messages, latest, timeline })
 }

@@ -191,6 +191,9 @@ impl<R: Runtime> KraftDriver<R> {
                 self.pending.events.extend(changes.map(|event| (end, event)));
                 self.controller = controller;
                 self.snapshot_policy.appended(bytes);
+                self.applied
+                    .unclean_elections
+                    .add(records.iter().filter(|it| is_unclean_election(it)).count() as u64);
             }
             Err(error @ DriverError::Append(AppendError::NoSpace(_))) => {
                 self.quorum.withdraw(placed);
@@ -317,6 +320,11 @@ impl WriteContext<'_> {
         let rejection = || ApiError { reason: Reason::PolicyViolation, message: limit_error_message(held) };
         over_budget.into_iter().map(|name| (name, rejection())).collect_by_insert()
     }
+}
+
+/// Whether the record elects a leader that must recover, because it may lack committed records.
+fn is_unclean_election(record: &MetadataRecord) -> bool {
+    matches!(record, MetadataRecord::PartitionChange(it) if it.leader >= 0 && it.leader_recovery_state == 1)
 }
 
 /// The ISR event for a partition change record, which `image` has already replayed.

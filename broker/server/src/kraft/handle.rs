@@ -131,6 +131,11 @@ impl Handle {
         *self.leadership.load()
     }
 
+    /// The number of unclean elections that this node has written as the active controller.
+    pub fn unclean_elections(&self) -> u64 {
+        self.applied.unclean_elections.get()
+    }
+
     /// The committed image for the authorizer and for logins.
     pub fn security_image(&self) -> &Arc<SecurityImage> {
         &self.security_image

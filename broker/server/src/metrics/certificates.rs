@@ -5,13 +5,11 @@ use crate::context::Context;
 
 const EXPIRY: &str = "tidemark_tls_certificate_expiry_timestamp_seconds";
 
-/// Writes nothing on a node without TLS listeners.
+/// Writes no sample on a node without TLS listeners.
 pub(super) fn write(text: &mut MetricsWriter, context: &Context) {
     let listeners = context.logins.secured().filter_map(|it| Some((&it.name, it.tls.as_ref()?)));
-    for (at, (name, tls)) in listeners.enumerate() {
-        if at == 0 {
-            text.family(EXPIRY, MetricType::Gauge, "When the listener's certificate expires, in Unix time.");
-        }
+    text.family(EXPIRY, MetricType::Gauge, "When the listener's certificate expires, in Unix time.");
+    for (name, tls) in listeners {
         text.sample(EXPIRY, &[("listener", name)], tls.acceptor.load().expires_ms() / 1000);
     }
 }

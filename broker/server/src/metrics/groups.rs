@@ -1,29 +1,21 @@
 //! Metrics for the groups that this broker coordinates: their number by type and state and, with
-//! kafka_exporter's names, their members, committed offsets and lag.
+//! kafka_exporter's names, their members, offsets and lag. A value that is unknown has no sample, and neither
+//! has a sum that would include it.
 
 use super::MetricsInputs;
-use super::prometheus::{MetricType, MetricsWriter};
+use super::lag::{Group, Position};
+use super::prometheus::{MetricType, MetricsWriter, bounded};
 use crate::context::Context;
-use crate::shard::messages::LogStats;
-use controller::ClusterImage;
-use coordinator::{GroupRequest, GroupResponse, GroupSummary, List};
-use model::{Offset, PartitionIndex, PartitionKey};
-use std::collections::{BTreeMap, BTreeSet};
+use coordinator::{GroupRequest, GroupResponse, List};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-/// Maximum committed offsets on the metrics page, so that a scrape does not time out. Further offsets are
-/// only counted.
+/// Maximum samples of each family with offsets or lags, so that a scrape does not time out. Further offsets
+/// are only counted.
 const OFFSETS_MAX: usize = 100_000;
 
-/// The partitions that have committed offsets and no log on this broker.
-pub(super) fn remote_partitions(
-    image: &ClusterImage,
-    logs: &BTreeMap<PartitionKey, LogStats>,
-    groups: &[GroupSummary],
-) -> BTreeSet<PartitionKey> {
-    let offsets = groups.iter().flat_map(|group| &group.offsets).take(OFFSETS_MAX);
-    let read = offsets.filter_map(|(topic, index, _)| Some(image.topic_named(topic)?.key(*index)));
-    read.filter(|partition| !logs.contains_key(partition)).collect()
-}
+/// A group with its ID as a label value.
+type Labelled<'a> = (Cow<'a, str>, &'a Group);
 
 /// Writes the number of groups of each type in each state.
 pub(super) async fn write_states(text: &mut MetricsWriter, context: &Context) {
@@ -41,52 +33,67 @@ pub(super) async fn write_states(text: &mut MetricsWriter, context: &Context) {
 }
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
+    let groups: Vec<Labelled<'_>> = inputs.groups.iter().map(|group| (bounded(&group.id), group)).collect();
     text.family("kafka_consumergroup_members", MetricType::Gauge, "Number of members in the group.");
-    for group in &inputs.groups {
-        text.sample("kafka_consumergroup_members", &[("consumergroup", &group.group)], group.members);
+    for (id, group) in &groups {
+        text.sample("kafka_consumergroup_members", &[("consumergroup", id)], group.members);
     }
-    let all = inputs.groups.iter().flat_map(|group| {
-        group
-            .offsets
-            .iter()
-            .map(|(topic, index, offset)| (group.group.as_str(), topic.as_str(), *index, *offset))
-    });
-    let reported: Vec<_> = all.clone().take(OFFSETS_MAX).collect();
-    let help = "Committed offset of the group for the partition.";
-    text.family("kafka_consumergroup_current_offset", MetricType::Gauge, help);
-    for (group, topic, index, offset) in &reported {
-        sample(text, "kafka_consumergroup_current_offset", (group, topic, *index), offset.0);
-    }
-    let help = "Records between the group's committed offset and the partition's high watermark.";
-    text.family("kafka_consumergroup_lag", MetricType::Gauge, help);
-    for (group, topic, index, offset) in &reported {
-        if let Some(end) = end(inputs, topic, *index) {
-            sample(
-                text,
-                "kafka_consumergroup_lag",
-                (group, topic, *index),
-                end.0.saturating_sub(offset.0).max(0),
-            );
+    let offset = |position: &Position| position.offset.map(i64::unsigned_abs);
+    let lag = |position: &Position| position.lag(&inputs.image, &inputs.ends);
+
+    let help = "Committed offset of the group for the partition, or the start offset of a share group.";
+    write_partitions(text, ("kafka_consumergroup_current_offset", help), &groups, &offset);
+    let help = "Sum of the group's offsets over the topic's partitions.";
+    write_sums(text, ("kafka_consumergroup_current_offset_sum", help), "consumergroup", &groups, &offset);
+    let help = "Records from the group's offset to the high watermark, except those that a share group has completed.";
+    write_partitions(text, ("kafka_consumergroup_lag", help), &groups, &lag);
+    let help = "Sum of the group's lag over the topic's partitions. Missing while the lag of one is unknown.";
+    write_sums(text, ("kafka_consumergroup_lag_sum", help), "consumergroup", &groups, &lag);
+
+    let offsets: usize = inputs.groups.iter().map(|group| group.positions.len()).sum();
+    let help = "Committed offsets omitted from this page because of its size limit.";
+    text.single(
+        "tidemark_consumergroup_offsets_untold",
+        MetricType::Gauge,
+        help,
+        offsets.saturating_sub(OFFSETS_MAX),
+    );
+
+    let share: Vec<Labelled<'_>> = groups.into_iter().filter(|(_, group)| group.is_share).collect();
+    let help = "Backlog of a share group: records of the topic whose delivery is not complete.";
+    write_sums(text, ("tidemark_share_group_lag", help), "group", &share, &lag);
+}
+
+fn write_partitions(
+    text: &mut MetricsWriter,
+    (name, help): (&str, &str),
+    groups: &[Labelled<'_>],
+    value: &dyn Fn(&Position) -> Option<u64>,
+) {
+    text.family(name, MetricType::Gauge, help);
+    let positions = groups.iter().flat_map(|(id, group)| group.positions.iter().map(move |at| (id, at)));
+    for (id, at) in positions.take(OFFSETS_MAX) {
+        if let Some(value) = value(at) {
+            let index = at.index.to_string();
+            text.sample(name, &[("consumergroup", id), ("topic", &at.topic), ("partition", &index)], value);
         }
     }
-    let omitted = all.count() - reported.len();
-    let help = "Committed offsets omitted from this page because of its size limit.";
-    text.single("tidemark_consumergroup_offsets_untold", MetricType::Gauge, help, omitted);
 }
 
-/// The partition's high watermark, if this broker knows it.
-fn end(inputs: &MetricsInputs<'_>, topic: &str, index: PartitionIndex) -> Option<Offset> {
-    let partition = inputs.image.topic_named(topic)?.key(index);
-    let here = inputs.logs.get(&partition).map(|log| log.high_watermark);
-    here.or_else(|| inputs.remote_high_watermarks.get(&partition).copied())
-}
-
-fn sample(
+fn write_sums(
     text: &mut MetricsWriter,
-    name: &str,
-    (group, topic, index): (&str, &str, PartitionIndex),
-    value: i64,
+    (name, help): (&str, &str),
+    group_label: &str,
+    groups: &[Labelled<'_>],
+    value: &dyn Fn(&Position) -> Option<u64>,
 ) {
-    let index = index.to_string();
-    text.sample(name, &[("consumergroup", group), ("topic", topic), ("partition", &index)], value);
+    text.family(name, MetricType::Gauge, help);
+    let topics = groups.iter().flat_map(|(id, group)| {
+        group.positions.chunk_by(|a, b| a.topic == b.topic).map(move |positions| (id, positions))
+    });
+    for (id, positions) in topics.take(OFFSETS_MAX) {
+        if let Some(sum) = positions.iter().try_fold(0u64, |sum, at| Some(sum.saturating_add(value(at)?))) {
+            text.sample(name, &[(group_label, id), ("topic", &positions[0].topic)], sum);
+        }
+    }
 }

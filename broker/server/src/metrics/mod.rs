@@ -2,16 +2,21 @@
 //!
 //! Partition and group metrics use kafka_exporter's names (`kafka_topic_partition_current_offset`,
 //! `kafka_consumergroup_lag`), so its dashboards work without it. One node reports each of them: the leader
-//! for a partition, and the coordinator for a group. The node's own metrics start with `tidemark_`, or with
-//! the standard `process_`.
+//! for a partition, and the coordinator for a group. Kafka's JMX metrics have the names that Strimzi's
+//! exporter rules give them (`kafka_server_replicamanager_leadercount`). The node's own metrics start with
+//! `tidemark_`, or with the standard `process_`.
 
 mod certificates;
+mod disk;
 mod groups;
 mod http;
+pub(crate) mod lag;
 mod memory;
+mod network;
 mod node;
 mod partitions;
 mod prometheus;
+mod quorum;
 mod registry;
 mod share;
 mod topics;
@@ -20,9 +25,8 @@ mod transactions;
 use crate::context::Context;
 use crate::shard::messages::LogStats;
 use controller::ClusterImage;
-use coordinator::{GroupRequest, GroupResponse, GroupSummary};
 use model::config::Overrides;
-use model::{BrokerId, Offset, PartitionKey};
+use model::{BrokerId, PartitionKey};
 use prometheus::MetricsWriter;
 use runtime::RuntimeMetrics;
 use std::collections::BTreeMap;
@@ -32,6 +36,8 @@ use std::sync::Arc;
 struct MetricsInputs<'a> {
     /// This node's ID.
     me: BrokerId,
+    /// False on a dedicated controller.
+    is_broker: bool,
     /// The active controller, if this node is in contact with one.
     controller: Option<BrokerId>,
     image: Arc<ClusterImage>,
@@ -40,9 +46,9 @@ struct MetricsInputs<'a> {
     /// The logs on this broker.
     logs: BTreeMap<PartitionKey, LogStats>,
     /// The groups that this broker coordinates.
-    groups: Vec<GroupSummary>,
-    /// The high watermarks of the remote partitions that those groups consume.
-    remote_high_watermarks: BTreeMap<PartitionKey, Offset>,
+    groups: Vec<lag::Group>,
+    /// The high watermarks of the partitions that those groups consume.
+    ends: lag::Ends,
     metrics_snapshot: &'a RuntimeMetrics,
 }
 
@@ -52,38 +58,32 @@ pub async fn page(
     metrics_snapshot: &RuntimeMetrics,
     http_stats: &::http::Stats,
 ) -> String {
-    let logs = context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
-    let mut groups = Vec::new();
-    for pending in context.coordinators.broadcast(&GroupRequest::Survey).await {
-        // Skip coordinators that have stopped or are still loading.
-        if let Ok(GroupResponse::Surveyed(surveyed)) = pending.response().await.map(|response| response.body)
-        {
-            groups.extend(surveyed);
-        }
-    }
+    let groups = lag::groups(context).await.groups;
+    let logs: BTreeMap<_, _> =
+        context.shards.measure().await.into_iter().map(|log| (log.partition, log)).collect();
     let (me, controller) = (context.settings.node_id, context.metadata.leadership().active());
     let image = context.image();
-    let remote_high_watermarks =
-        context.remote_offsets.lookup(groups::remote_partitions(&image, &logs, &groups)).await;
-    let given = &context.settings.given;
-    let mut memory = MetricsWriter::default();
-    memory::write(&mut memory, context, &http_stats.pools());
-    http::write(&mut memory, http_stats);
-    certificates::write(&mut memory, context);
-    groups::write_states(&mut memory, context).await;
-    transactions::write(&mut memory, context).await;
-    share::write(&mut memory, context).await;
-    registry::write(&mut memory, context).await;
-    write(&MetricsInputs {
-        me,
-        controller,
-        image,
-        given,
-        logs,
-        groups,
-        remote_high_watermarks,
-        metrics_snapshot,
-    }) + &memory.finish()
+    let mut ends = lag::local_ends(&image, me, logs.values());
+    let remote = lag::remote_partitions(&image, &groups, &ends);
+    ends.extend(context.remote_offsets.lookup(remote).await);
+    let (given, is_broker) = (&context.settings.given, context.settings.roles.broker);
+    let mut text = MetricsWriter::default();
+    memory::write(&mut text, context, &http_stats.pools());
+    http::write(&mut text, http_stats);
+    certificates::write(&mut text, context);
+    network::write_errors(&mut text, &context.diagnostics.errors);
+    network::write_connections(&mut text, context);
+    if let Some(disk) = context.disk_metrics() {
+        disk::write(&mut text, &disk);
+    }
+    quorum::write_controller(&mut text, context);
+    quorum::write_raft(&mut text, context).await;
+    groups::write_states(&mut text, context).await;
+    transactions::write(&mut text, context).await;
+    share::write(&mut text, context).await;
+    registry::write(&mut text, context).await;
+    write(&MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot })
+        + &text.finish()
 }
 
 fn write(inputs: &MetricsInputs<'_>) -> String {

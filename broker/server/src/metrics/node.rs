@@ -2,9 +2,10 @@
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
+use controller::NodeEndpoint;
 use model::BrokerId;
 use protocol::ApiKey;
-use runtime::{LATENCY_BUCKETS, LatencyHistogram, Process};
+use runtime::{LatencyHistogram, Process};
 
 const LATENCY: &str = "tidemark_request_seconds";
 
@@ -17,6 +18,13 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
     text.single("tidemark_active_controller", MetricType::Gauge, help, controller);
     let active = inputs.image.brokers().filter(|broker| broker.is_active()).count();
     text.single("kafka_brokers", MetricType::Gauge, "Number of active brokers.", active);
+    let help = "1 for this broker while it is not fenced, with the address of its first advertised listener.";
+    text.family("kafka_broker_info", MetricType::Gauge, help);
+    let registered = inputs.image.broker(inputs.me).filter(|broker| !broker.fenced);
+    if let Some(NodeEndpoint { host, port, .. }) = registered.and_then(|broker| broker.endpoints.first()) {
+        let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        text.sample("kafka_broker_info", &[("id", &inputs.me.0.to_string()), ("address", &address)], 1);
+    }
     let fenced = inputs.image.brokers().count() - active;
     text.single(
         "tidemark_brokers_away",
@@ -55,14 +63,7 @@ fn latencies(text: &mut MetricsWriter, histogram: &LatencyHistogram) {
         Some(key) => ApiKey::from_key(key).map_or_else(|| key.to_string(), |api| format!("{api:?}")),
         None => "HTTP".to_owned(),
     };
-    let mut so_far = 0;
-    for (n, count) in histogram.within.iter().enumerate() {
-        so_far += count;
-        let end = LATENCY_BUCKETS.get(n).map_or("+Inf".to_owned(), |nanos| (*nanos as f64 / 1e9).to_string());
-        text.sample(&format!("{LATENCY}_bucket"), &[("api", &api), ("le", &end)], so_far);
-    }
-    text.sample(&format!("{LATENCY}_sum"), &[("api", &api)], histogram.nanos as f64 / 1e9);
-    text.sample(&format!("{LATENCY}_count"), &[("api", &api)], so_far);
+    text.histogram(LATENCY, &[("api", &api)], &histogram.within, histogram.nanos);
 }
 
 fn write_process(text: &mut MetricsWriter, process: &Process) {

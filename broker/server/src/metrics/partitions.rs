@@ -1,11 +1,12 @@
-//! Metrics for the partitions that this broker leads, mostly with kafka_exporter's names, and for all local
-//! logs.
+//! Metrics for the partitions that this broker leads, mostly with kafka_exporter's and Strimzi's names, and
+//! for all local logs.
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::shard::messages::LogStats;
 use controller::{Partition, Topic};
 use model::config::ElectionConfig;
+use std::collections::BTreeMap;
 
 /// A partition that this broker leads.
 struct LedPartition<'a> {
@@ -13,6 +14,25 @@ struct LedPartition<'a> {
     index: String,
     partition: &'a Partition,
     log: &'a LogStats,
+    /// `min.insync.replicas`, capped at the number of replicas.
+    min_isr: usize,
+}
+
+impl LedPartition<'_> {
+    /// Whether too few replicas are in sync to commit anything.
+    fn is_under_min_isr(&self) -> bool {
+        self.partition.isr.len() < self.min_isr
+    }
+
+    /// Whether the loss of one more replica would stop commits.
+    fn is_at_min_isr(&self) -> bool {
+        self.partition.isr.len() == self.min_isr
+    }
+
+    /// As in Kafka, this excludes the replicas that a reassignment is adding.
+    fn replication_factor(&self) -> usize {
+        self.partition.replicas.iter().filter(|id| !self.partition.adding.contains(id)).count()
+    }
 }
 
 /// A metric family: its name, its help text, and the function that computes a partition's value.
@@ -36,6 +56,15 @@ const FAMILIES: &[Family] = &[
     ("kafka_topic_partition_under_replicated_partition", "1 if the partition is under-replicated.", |led| {
         (led.partition.isr.len() < led.partition.replicas.len()).into()
     }),
+    ("kafka_cluster_partition_atminisr", "1 if the size of the ISR equals min.insync.replicas.", |led| {
+        led.is_at_min_isr().into()
+    }),
+    ("kafka_cluster_partition_underminisr", "1 if the ISR is smaller than min.insync.replicas.", |led| {
+        led.is_under_min_isr().into()
+    }),
+    ("kafka_cluster_partition_replicascount", "Replication factor of the partition.", |led| {
+        led.replication_factor() as i64
+    }),
     (
         "tidemark_partition_open_transactions",
         "Transactions that have records in the partition and no marker.",
@@ -49,7 +78,7 @@ const FAMILIES: &[Family] = &[
 ];
 
 pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
-    let led: Vec<LedPartition<'_>> = inputs.logs.values().filter_map(|log| led(inputs, log)).collect();
+    let led = led_partitions(inputs);
     let first = led.iter().filter(|led| led.log.partition.index.0 == 0);
     text.family("kafka_topic_partitions", MetricType::Gauge, "Number of partitions of the topic.");
     for LedPartition { topic, .. } in first {
@@ -61,11 +90,16 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
             text.sample(name, &[("topic", &led.topic.name), ("partition", &led.index)], value(led));
         }
     }
-    let under_min_isr = led.iter().filter(|led| is_under_min_isr(inputs, led)).count();
+    let under_min_isr = led.iter().filter(|led| led.is_under_min_isr()).count();
     let help =
         "Partitions led by this broker that reject acks=all because the ISR is below min.insync.replicas.";
     text.single("tidemark_partitions_under_min_isr", MetricType::Gauge, help, under_min_isr);
-    write_logs(text, inputs, "tidemark_log_size_bytes", "Size of the local log in bytes.", |log| log.bytes);
+    if inputs.is_broker {
+        write_replica_manager(text, inputs, &led);
+    }
+    for name in ["tidemark_log_size_bytes", "kafka_log_log_size"] {
+        write_logs(text, inputs, name, "Size of the local log in bytes.", |log| log.bytes);
+    }
     write_logs(
         text,
         inputs,
@@ -75,15 +109,31 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
     );
 }
 
-/// Whether too few replicas are in sync to commit anything.
-fn is_under_min_isr(inputs: &MetricsInputs<'_>, led: &LedPartition<'_>) -> bool {
-    let (replicas, in_sync) = (led.partition.replicas.len(), led.partition.isr.len());
-    if in_sync == replicas {
-        // The common case, which needs no lookup of the topic's configs.
-        return false;
+/// Strimzi's dashboard counts the brokers by these series, so a dedicated controller must not have them.
+fn write_replica_manager(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>, led: &[LedPartition<'_>]) {
+    let count = |is_counted: fn(&LedPartition<'_>) -> bool| led.iter().filter(|led| is_counted(led)).count();
+    let gauges = [
+        ("kafka_server_replicamanager_partitioncount", "Replicas on this broker.", inputs.logs.len()),
+        ("kafka_server_replicamanager_leadercount", "Partitions led by this broker.", led.len()),
+        (
+            "kafka_server_replicamanager_underreplicatedpartitions",
+            "Partitions led by this broker whose ISR is smaller than the replication factor.",
+            count(|led| led.partition.isr.len() < led.replication_factor()),
+        ),
+        (
+            "kafka_server_replicamanager_atminisrpartitioncount",
+            "Partitions led by this broker whose ISR is at min.insync.replicas.",
+            count(|led| led.is_at_min_isr()),
+        ),
+        (
+            "kafka_server_replicamanager_underminisrpartitioncount",
+            "Partitions led by this broker whose ISR is below min.insync.replicas.",
+            count(|led| led.is_under_min_isr()),
+        ),
+    ];
+    for (name, help, value) in gauges {
+        text.single(name, MetricType::Gauge, help, value);
     }
-    let config = ElectionConfig::resolve(&inputs.image.layers(&led.topic.name, inputs.me, inputs.given));
-    in_sync < config.min_insync_replicas as usize
 }
 
 fn write_logs(
@@ -101,9 +151,18 @@ fn write_logs(
     }
 }
 
-fn led<'a>(inputs: &'a MetricsInputs<'_>, log: &'a LogStats) -> Option<LedPartition<'a>> {
-    let topic = inputs.image.topic(log.partition.topic)?;
-    let partition = topic.partition(log.partition.index)?;
-    let index = log.partition.index.to_string();
-    (partition.leader == Some(inputs.me)).then_some(LedPartition { topic, index, partition, log })
+fn led_partitions<'a>(inputs: &'a MetricsInputs<'_>) -> Vec<LedPartition<'a>> {
+    let mut min_isr_by_topic = BTreeMap::new();
+    let led = |log: &'a LogStats| {
+        let topic = inputs.image.topic(log.partition.topic)?;
+        let partition = topic.partition(log.partition.index).filter(|it| it.leader == Some(inputs.me))?;
+        let configured = *min_isr_by_topic.entry(log.partition.topic).or_insert_with(|| {
+            ElectionConfig::resolve(&inputs.image.layers(&topic.name, inputs.me, inputs.given))
+                .min_insync_replicas
+        });
+        let (index, min_isr) =
+            (log.partition.index.to_string(), partition.replicas.len().min(configured as usize));
+        Some(LedPartition { topic, index, partition, log, min_isr })
+    };
+    inputs.logs.values().filter_map(led).collect()
 }

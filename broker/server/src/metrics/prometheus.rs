@@ -2,7 +2,22 @@
 //! samples.
 
 use model::text::needs_escape;
+use runtime::LATENCY_BUCKETS;
+use std::borrow::Cow;
 use std::fmt::{Display, Write};
+
+/// Maximum bytes that a label value keeps of a name that a client chooses.
+const NAME_BYTES_MAX: usize = 512;
+
+/// A name as a label value. A long one is truncated and ends in its FNV-1a hash, so that it stays distinct.
+pub(super) fn bounded(name: &str) -> Cow<'_, str> {
+    if name.len() <= NAME_BYTES_MAX {
+        return name.into();
+    }
+    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325, step);
+    format!("{}...{hash:016x}", &name[..name.floor_char_boundary(NAME_BYTES_MAX)]).into()
+}
 
 /// The type of a metric family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,6 +75,18 @@ impl MetricsWriter {
     pub(super) fn single(&mut self, name: &str, kind: MetricType, help: &str, value: impl Display) {
         self.family(name, kind, help);
         self.sample(name, &[], value);
+    }
+
+    /// The samples of one histogram of durations, from the count in each of [`LATENCY_BUCKETS`] and their sum.
+    pub(super) fn histogram(&mut self, name: &str, labels: &[(&str, &str)], buckets: &[u64], nanos: u64) {
+        let mut so_far = 0;
+        for (n, count) in buckets.iter().enumerate() {
+            so_far += count;
+            let end = LATENCY_BUCKETS.get(n).map_or("+Inf".to_owned(), |end| (*end as f64 / 1e9).to_string());
+            self.sample(&format!("{name}_bucket"), &[labels, &[("le", &end)]].concat(), so_far);
+        }
+        self.sample(&format!("{name}_sum"), labels, nanos as f64 / 1e9);
+        self.sample(&format!("{name}_count"), labels, so_far);
     }
 
     /// Returns the finished page.

@@ -20,3 +20,12 @@ fn control_characters_in_labels_are_escaped_and_stay_distinct_from_their_escapes
     let expected = [r#"a{group="\\u{1b}[2J\\u{d}"} 1"#, r#"a{group="\\u{5c}u{1b}"} 2"#];
     assert_eq!(text.finish().lines().collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn long_names_are_bounded_and_stay_distinct() {
+    let at_limit = "x".repeat(NAME_BYTES_MAX);
+    assert_eq!(bounded(&at_limit), at_limit);
+    let [a, b] = ["a", "b"].map(|end| bounded(&format!("x{}{end}", "é".repeat(16_000))).into_owned());
+    assert_ne!(a, b);
+    assert!(a.len() < NAME_BYTES_MAX + 20 && a.starts_with("xé"), "{a}");
+}

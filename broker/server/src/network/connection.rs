@@ -21,6 +21,7 @@ use super::progress::Peer;
 use super::request_loop::{CloseReason, RequestLoop};
 use super::response_queue::{Ended, Responder};
 use crate::context::Context;
+use crate::diagnostics::counts::ListenerIndex;
 use crate::handlers::{ConnectionState, ListenerType};
 use crate::security::listener::SecuredListener;
 use http::Duplex;
@@ -120,6 +121,10 @@ async fn serve<R: Runtime>(
 ) {
     rt.observe(Event::Connected);
     let (address, Port { listener_type, listener, is_http_only }) = (peer.ip().to_canonical(), port);
+    let _counted = context.diagnostics.listeners.open(match listener_type {
+        ListenerType::Broker => ListenerIndex::Broker(listener),
+        ListenerType::Controller => ListenerIndex::Controller(listener),
+    });
     let mut connection = ConnectionState::new(rt.draw(), address, listener_type, listener);
     let protocol = match login {
         None => {

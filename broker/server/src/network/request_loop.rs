@@ -294,6 +294,7 @@ async fn enqueue(
         parts,
         files: Vec::new(),
         events: Vec::new(),
+        errors: Vec::new(),
         not_controller: false,
         lease: None,
         charge: None,

@@ -93,13 +93,15 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
             };
             drop((permit, pending));
             if let Some(response_result) = response {
-                let EncodedResponse { parts, files, events, lease, mut charge, .. } = match response_result {
-                    Ok(response) => response,
-                    Err(why) => {
-                        warn!(api, version, %why, "closing connection: cannot build a response");
-                        return false;
-                    }
-                };
+                let EncodedResponse { parts, files, events, errors, lease, mut charge, .. } =
+                    match response_result {
+                        Ok(response) => response,
+                        Err(why) => {
+                            warn!(api, version, %why, "closing connection: cannot build a response");
+                            return false;
+                        }
+                    };
+                self.context.diagnostics.errors.count(api, &errors);
                 for event in events {
                     rt.observe(event);
                 }

@@ -22,7 +22,7 @@ mod state_rpc;
 mod truncation;
 
 pub use partition::{Acquire, Delivery, Pending, ShareError};
-pub use service::{ShareService, Shares};
+pub use service::{ShareService, ShareStats, Shares};
 pub use sessions::{ConnectionSessions, Resolved, SessionRequest};
 pub use state_rpc::StateRpc;
 

@@ -100,7 +100,15 @@ impl ShareService {
         self: &Arc<Self>,
         operations: Vec<(SharePartitionKey, StateOperation)>,
     ) -> Vec<StateResult> {
-        let deadline = self.tasks.now() + CALL_TIMEOUT;
+        self.call_all_until(operations, self.tasks.now() + CALL_TIMEOUT).await
+    }
+
+    /// Like [`ShareService::call_all`], with a deadline for all operations.
+    pub async fn call_all_until(
+        self: &Arc<Self>,
+        operations: Vec<(SharePartitionKey, StateOperation)>,
+        deadline: Instant,
+    ) -> Vec<StateResult> {
         let mut results = Vec::with_capacity(operations.len());
         for operations in operations.chunks(CONCURRENT_MAX) {
             let start = |(key, operation): &(SharePartitionKey, StateOperation)| {

@@ -18,6 +18,7 @@ pub(crate) mod state_diff;
 #[cfg(test)]
 #[path = "image_fixture_test.rs"]
 pub(crate) mod test_image;
+pub(crate) mod topic_requests;
 pub(crate) mod topic_stats;
 
 #[cfg(test)]

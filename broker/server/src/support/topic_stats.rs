@@ -3,11 +3,12 @@
 //! Each partition holds a reference to its topic's counters, so counting needs no lookup. Shards count what
 //! they append, and fetch handlers count what their responses carry.
 
+use super::topic_requests::{RequestTable, TopicRequests};
 use log::AppendBatch;
 use model::TopicId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
-use sync::Counter;
+use sync::{Counter, Snapshot};
 
 /// One topic's counters. Bytes are those of record batches as stored.
 #[derive(Debug, Default)]
@@ -22,6 +23,8 @@ pub struct TopicStats {
     pub replication_bytes_in: Counter,
     /// Bytes sent to followers.
     pub replication_bytes_out: Counter,
+    /// Produce and Fetch requests.
+    pub requests: Arc<TopicRequests>,
     /// The broker's totals, to which this topic adds. `None` for an internal topic.
     totals: Option<Arc<ClientTraffic>>,
 }
@@ -72,6 +75,10 @@ pub struct TopicStatsRegistry {
     topics: BTreeMap<TopicId, Weak<TopicStats>>,
     /// The sum over the topics whose names do not start with `__`.
     pub totals: Arc<ClientTraffic>,
+    /// The request counts of the topics, for handlers, as of the last [`TopicStatsRegistry::publish`].
+    pub requests: Arc<Snapshot<RequestTable>>,
+    /// Whether topics have been added or removed since then.
+    has_changed: bool,
 }
 
 impl TopicStatsRegistry {
@@ -82,13 +89,26 @@ impl TopicStatsRegistry {
             let totals = (!name.starts_with("__")).then(|| self.totals.clone());
             let new = Arc::new(TopicStats { totals, ..TopicStats::default() });
             *known = Arc::downgrade(&new);
+            self.has_changed = true;
             new
         })
     }
 
     /// Removes the topics that no partition refers to.
     pub fn sweep(&mut self) {
+        let before = self.topics.len();
         self.topics.retain(|_, traffic| traffic.strong_count() > 0);
+        self.has_changed |= self.topics.len() != before;
+        self.publish();
+    }
+
+    /// Lets handlers count the requests for new topics.
+    pub fn publish(&mut self) {
+        if std::mem::take(&mut self.has_changed) {
+            let topics =
+                self.topics.iter().filter_map(|(id, it)| Some((*id, it.upgrade()?.requests.clone())));
+            self.requests.publish(RequestTable(topics.collect()));
+        }
     }
 }
 

@@ -63,3 +63,26 @@ fn totals_outlive_topics_and_exclude_internal_topics_and_followers() {
     let ClientTraffic { messages_in, bytes_in, bytes_out } = &*topics.totals;
     assert_eq!((messages_in.get(), bytes_in.get(), bytes_out.get()), (4, 2 * bytes(&[batch(0, 2)]), 6));
 }
+
+#[test]
+fn requests_count_once_for_each_partition_and_fail_only_with_unexpected_errors() {
+    use protocol::ErrorCode::{InvalidRecord, NotLeaderOrFollower, OffsetOutOfRange, UnknownServerError};
+    let [a, b, remote] = [1, 2, 3].map(|id| TopicId(Uuid([id; 16])));
+    let mut topics = TopicStatsRegistry::default();
+    let local = [topics.get_or_create(a, "a"), topics.get_or_create(b, "b")];
+    topics.publish();
+    let produced =
+        [(a, None), (a, Some(InvalidRecord)), (remote, None), (b, Some(NotLeaderOrFollower)), (a, None)];
+    topics.requests.load().count_produce(produced.into_iter());
+    topics
+        .requests
+        .load()
+        .count_fetch([(b, Some(OffsetOutOfRange)), (b, Some(UnknownServerError))].into_iter());
+    let counts = local.map(|topic| {
+        let TopicRequests { produce, fetch } = &*topic.requests;
+        [produce, fetch].map(|count| (count.total.get(), count.failed.get()))
+    });
+    assert_eq!(counts, [[(3, 1), (0, 0)], [(1, 0), (2, 1)]]);
+    topics.sweep();
+    assert!(topics.requests.load().0.is_empty());
+}

@@ -7,7 +7,7 @@ use crate::handlers::common::client_quota::RequestCharge;
 use crate::handlers::common::throttle_time;
 use crate::support::file_records::FileRecords;
 use bytes::Bytes;
-use protocol::{Frame, Response};
+use protocol::{ErrorCounts, Frame, Response};
 use runtime::Event;
 use std::future::Future;
 use std::pin::Pin;
@@ -25,6 +25,8 @@ pub struct EncodedResponse {
     pub files: Vec<FileRecords>,
     /// The events to record when the response is sent.
     pub events: Vec<Event>,
+    /// The errors in the frame, for metrics. The active controller counts those of a forwarded request.
+    pub errors: ErrorCounts,
     /// Whether the request failed only because this node is not the active controller. The forwarding broker
     /// then retries.
     pub not_controller: bool,
@@ -52,11 +54,20 @@ pub enum Outcome {
 
 /// Encodes the response to a request.
 pub fn encode<T: Response>(request_ctx: &RequestContext, response: &T, events: Vec<Event>) -> ResponseResult {
-    let mut parts = Frame::response(request_ctx.correlation_id, request_ctx.version, response)?;
+    let (mut parts, errors) =
+        Frame::response_with_errors(request_ctx.correlation_id, request_ctx.version, response)?;
     if !request_ctx.throttle.is_zero() && throttle_time::is_first_field::<T>(request_ctx.version) {
         throttle_time::raise_throttle_time(&mut parts, T::KEY, request_ctx.version, request_ctx.throttle);
     }
-    Ok(EncodedResponse { parts, files: Vec::new(), events, not_controller: false, lease: None, charge: None })
+    Ok(EncodedResponse {
+        parts,
+        files: Vec::new(),
+        events,
+        errors,
+        not_controller: false,
+        lease: None,
+        charge: None,
+    })
 }
 
 /// Encodes a controller's response. `not_controller` is true if the request must be retried on another

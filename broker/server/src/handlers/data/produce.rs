@@ -51,8 +51,9 @@ use controller::ClusterImage;
 use model::PartitionIndex;
 use model::time::Duration;
 use own_writes::OwnWrites;
+use protocol::ApiKey;
 use protocol::messages::produce::{ProduceRequest, ProduceResponse};
-use response::{acknowledged, respond};
+use response::{acknowledged, count_requests, respond};
 use runtime::Acks;
 use std::sync::Arc;
 use unknown_topics::UnknownTopics;
@@ -123,6 +124,7 @@ async fn apply(
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let slots = results.await;
+        count_requests(&context, &slots);
         let events = acknowledged(&slots, acks);
         let throttle_time_ms = quotas::throttle_ms(throttle);
         let response =
@@ -139,6 +141,10 @@ fn complete_without_response(
 ) -> Result<Outcome, RequestError> {
     let ends = slots.iter().filter_map(|slot| Some((slot.partition?, slot.result.as_ref().ok()?.end)));
     own_writes.add(ends, context.now());
+    count_requests(context, slots);
+    for error in slots.iter().filter_map(|slot| slot.result.as_ref().err()) {
+        context.diagnostics.errors.count(ApiKey::Produce as i16, &[(error.code as i16, 1)]);
+    }
     match slots.iter().find_map(|slot| slot.result.as_ref().err()) {
         Some(error) => Err(RequestError::UnacknowledgedProduce(error.code)),
         None => Ok(Outcome::NoResponse(Box::pin(async {}))),

@@ -120,6 +120,10 @@ pub(super) async fn respond(
     mut session_action: SessionAction,
 ) -> (ResponseResult, Option<FetchSession>) {
     let ResponseOptions { read_committed, account, throttle } = options;
+    let results = slots.iter().zip(&partitions).filter_map(|((slot, _), loaded)| {
+        Some((slot.part.as_ref().ok()?.partition.topic, loaded.as_ref().err().copied()))
+    });
+    context.diagnostics.requests.load().count_fetch(results);
     let image = context.image();
     let mut builder = ResponseBuilder {
         me: context.settings.node_id,

@@ -83,3 +83,10 @@ pub(super) fn acknowledged(slots: &[ProduceSlot], acks: Acks) -> Vec<Event> {
     };
     slots.iter().filter_map(event).collect()
 }
+
+/// Counts the request's partitions for the metrics of their topics.
+pub(super) fn count_requests(context: &Context, slots: &[ProduceSlot]) {
+    let result =
+        |slot: &ProduceSlot| Some((slot.partition?.topic, slot.result.as_ref().err().map(|it| it.code)));
+    context.diagnostics.requests.load().count_produce(slots.iter().filter_map(result));
+}
