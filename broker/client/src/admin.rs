@@ -35,6 +35,8 @@ pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
 };
+#[doc(hidden)]
+pub use lag::TotalLag;
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};

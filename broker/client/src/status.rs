@@ -4,7 +4,7 @@
 //! The client queries the quorum, the log sizes and the groups concurrently. An unresponsive broker is
 //! reported as such and does not prevent the others from being reported.
 
-use crate::admin::{Admin, AdminError, PartitionDescription, QuorumDescription, TopicDescription};
+use crate::admin::{Admin, AdminError, PartitionDescription, QuorumDescription, TopicDescription, TotalLag};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
 use futures_util::future::join3;
@@ -56,9 +56,14 @@ pub struct GroupStatus {
     pub state: String,
     /// The number of members.
     pub members: usize,
-    /// The total lag in records, over all partitions with a committed offset.
+    /// The total lag in records, over all partitions with a committed offset or, in a share group, a start
+    /// offset. It leaves out the partitions whose lag is unknown.
     pub lag: u64,
 }
+
+/// What is known of the lag of each group, by group ID.
+#[doc(hidden)]
+pub type GroupLags = BTreeMap<String, TotalLag>;
 
 impl ClusterStatus {
     /// Whether all controllers, brokers and replicas are online and in sync. Consumer lag is ignored.
@@ -80,13 +85,19 @@ impl ClusterStatus {
 impl<R: Runtime> Admin<R> {
     /// Collects the cluster's status, querying every broker. The client needs Describe on the cluster.
     pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
+        Ok(self.status_with_lags().await?.0)
+    }
+
+    /// Like [`Admin::status`], and also returns which lags are unknown or incomplete.
+    #[doc(hidden)]
+    pub async fn status_with_lags(&mut self) -> Result<(ClusterStatus, GroupLags), AdminError> {
         let metadata = self.metadata(Some(Vec::new()), false).await?;
         // A broker handles the requests of one connection in order, so each query has its own client.
         let mut for_sizes = self.connect_again().await?;
         let all_logs = DescribeLogDirsRequest { topics: None };
         let (quorum, logs, topics_and_groups) =
             join3(self.quorum(), for_sizes.call_all_brokers(&all_logs), self.topics_and_groups()).await;
-        let (logs, (topics, groups)) = (logs?, topics_and_groups?);
+        let (logs, (topics, groups, lags)) = (logs?, topics_and_groups?);
         let quorum = match quorum {
             Ok(quorum) => quorum,
             Err(error) if error.is_denied() => return Err(error),
@@ -111,7 +122,7 @@ impl<R: Runtime> Admin<R> {
             }
         });
         let brokers = brokers.collect();
-        Ok(ClusterStatus {
+        let status = ClusterStatus {
             cluster_id: metadata.cluster_id,
             controller: quorum.leader,
             behind: quorum.lagging_voters(),
@@ -119,7 +130,8 @@ impl<R: Runtime> Admin<R> {
             min_in_sync: self.min_in_sync(&topics).await,
             topics,
             groups,
-        })
+        };
+        Ok((status, lags))
     }
 
     /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.
@@ -136,14 +148,15 @@ impl<R: Runtime> Admin<R> {
             .collect()
     }
 
-    async fn topics_and_groups(&mut self) -> Result<(Vec<TopicDescription>, Vec<GroupStatus>), AdminError> {
+    async fn topics_and_groups(
+        &mut self,
+    ) -> Result<(Vec<TopicDescription>, Vec<GroupStatus>, GroupLags), AdminError> {
         let topics = self.topics().await?;
         let listed = self.list_groups().await?.groups;
-        let ids: Vec<String> = listed.iter().map(|group| group.id.clone()).collect();
         let with_members: Vec<String> =
             listed.iter().filter(|group| !group.is_empty()).map(|group| group.id.clone()).collect();
         let described = self.describe_groups(&with_members).await?;
-        let lags = self.group_lags_in(&ids, Some(&topics)).await?;
+        let lags = self.listed_lags(&listed, Some(&topics)).await?;
         let groups = listed.into_iter().map(|group| {
             let description = described.get(&group.id).and_then(|group| group.as_ref().ok());
             GroupStatus {
@@ -154,7 +167,8 @@ impl<R: Runtime> Admin<R> {
             }
         });
         let groups = groups.collect();
-        Ok((topics, groups))
+        let totals = lags.into_iter().map(|(id, lag)| (id, lag.map_or(TotalLag::Unknown, |lag| lag.total())));
+        Ok((topics, groups, totals.collect()))
     }
 }
 

@@ -1,10 +1,13 @@
-//! Computes the lag of consumer groups.
+//! Computes the lag of groups.
 //!
 //! The lag in records is the high watermark minus the committed offset, as in Kafka's tools. The lag in time
 //! is the age of the first record that the group has not read, which takes one Fetch request per partition.
 
 use super::groups::only;
-use super::{Admin, AdminError, GroupDescription, OffsetSpec, PerGroup, TopicDescription, TopicPartition};
+use super::{
+    Admin, AdminError, GroupDescription, GroupListing, OffsetSpec, PerGroup, ShareOffsets, TopicDescription,
+    TopicPartition,
+};
 use crate::single::{self, FetchLimits};
 use bytes::Bytes;
 use model::{CollectByInsert, Offset, PartitionIndex, TopicId, Uuid};
@@ -44,7 +47,46 @@ pub struct PartitionLag {
     pub lag_ms: Option<u64>,
 }
 
+/// What is known of the sum of a group's lags, in records.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TotalLag {
+    /// The group has no offset in any partition.
+    NoOffsets,
+    /// The lag is unknown in all partitions.
+    Unknown,
+    /// The lag is unknown in some partitions. This is the sum of the others.
+    AtLeast(u64),
+    /// The lag is known in all partitions with an offset.
+    Exact(u64),
+}
+
 impl GroupLag {
+    /// A share group's lag. The start offset takes the place of the committed offset, and is -1 if it is
+    /// unknown. The end excludes the later records whose delivery is complete.
+    #[doc(hidden)]
+    pub fn of_share_group(offsets: ShareOffsets) -> GroupLag {
+        let partitions = offsets.0.into_iter().map(|(partition, offset)| PartitionLag {
+            partition,
+            committed: Some(offset.start.unwrap_or(-1)),
+            end: offset.start.zip(offset.lag).map(|(start, lag)| start.saturating_add_unsigned(lag)),
+            lag_ms: offset.lag.filter(|lag| *lag == 0),
+        });
+        GroupLag { partitions: partitions.collect() }
+    }
+
+    /// [`GroupLag::records`], and whether that covers all partitions.
+    #[doc(hidden)]
+    pub fn total(&self) -> TotalLag {
+        let committed = self.partitions.iter().filter(|at| at.committed.is_some());
+        match (committed.clone().count(), committed.filter(|at| at.end.is_some()).count()) {
+            (0, _) => TotalLag::NoOffsets,
+            (_, 0) => TotalLag::Unknown,
+            (all, known) if known < all => TotalLag::AtLeast(self.records()),
+            _ => TotalLag::Exact(self.records()),
+        }
+    }
+
     /// The sum of the known lags, in records.
     pub fn records(&self) -> u64 {
         self.partitions.iter().filter_map(PartitionLag::records).fold(0, u64::saturating_add)
@@ -87,8 +129,26 @@ impl<R: Runtime> Admin<R> {
         self.group_lags_in(groups, None).await
     }
 
+    /// The lag of listed groups of any type; see [`GroupLag::of_share_group`]. `known` has all topics, if the
+    /// caller has just described them.
+    #[doc(hidden)]
+    pub async fn listed_lags(
+        &mut self,
+        groups: &[GroupListing],
+        known: Option<&[TopicDescription]>,
+    ) -> Result<PerGroup<GroupLag>, AdminError> {
+        let ids = |is_share| -> Vec<String> {
+            groups.iter().filter(|group| group.is_share() == is_share).map(|group| group.id.clone()).collect()
+        };
+        let mut lags = self.group_lags_in(&ids(false), known).await?;
+        for (group, offsets) in self.share_offsets(&ids(true)).await? {
+            lags.insert(group, offsets.map(GroupLag::of_share_group));
+        }
+        Ok(lags)
+    }
+
     /// Like [`Admin::group_lags`], with all topics, which the caller has just described.
-    pub(crate) async fn group_lags_in(
+    async fn group_lags_in(
         &mut self,
         groups: &[String],
         known: Option<&[TopicDescription]>,

@@ -3,8 +3,8 @@
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
 use super::{
-    Admin, AdminError, GroupDescription, GroupEpochs, GroupMember, OffsetChange, PerGroup, PerPartition,
-    ResetTarget, TopicPartition, TopicSelection, check,
+    Admin, AdminError, GroupDescription, GroupEpochs, GroupListing, GroupMember, OffsetChange, PerGroup,
+    PerPartition, ResetTarget, TopicPartition, TopicSelection, check,
 };
 use model::CollectByInsert;
 use protocol::messages::alter_share_group_offsets as alter;
@@ -40,6 +40,14 @@ impl ShareOffsets {
 
 impl GroupDescription {
     /// Whether this is a share group, which has start offsets in place of committed offsets.
+    pub fn is_share(&self) -> bool {
+        self.group_type == SHARE
+    }
+}
+
+impl GroupListing {
+    /// As [`GroupDescription::is_share`].
+    #[doc(hidden)]
     pub fn is_share(&self) -> bool {
         self.group_type == SHARE
     }

@@ -1,6 +1,6 @@
 //! The list of groups, with the state and the lag of each.
 
-use super::{has_offsets, lag, tone};
+use super::{lag, tone};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{GroupLag, GroupListing};
@@ -64,9 +64,8 @@ pub(super) async fn show(cx: Context, paging: Paging, Query(choices): Query<Choi
 }
 
 async fn add_lags(admin: &mut SessionAdmin, rows: &mut [Row]) -> Result<()> {
-    let committing = rows.iter().filter(|row| has_offsets(&row.group.group_type));
-    let ids: Vec<String> = committing.map(|row| row.group.id.clone()).collect();
-    let mut lags = admin.group_lags(&ids).await?;
+    let groups: Vec<GroupListing> = rows.iter().map(|row| row.group.clone()).collect();
+    let mut lags = admin.listed_lags(&groups, None).await?;
     for row in rows {
         row.lag =
             lags.remove(&row.group.id).and_then(|lag| lag.ok()).filter(|lag| !lag.partitions.is_empty());

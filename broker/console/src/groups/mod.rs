@@ -38,8 +38,3 @@ pub(crate) fn tone(state: &str) -> &'static str {
         _ => "warn",
     }
 }
-
-/// Whether groups of this type commit offsets. A share group keeps its positions elsewhere.
-fn has_offsets(group_type: &str) -> bool {
-    group_type != "share"
-}

@@ -1,4 +1,4 @@
-//! The Groups tab of a topic: the groups that have a committed offset or an assigned partition in it.
+//! The Groups tab of a topic: the groups that have an offset or an assigned partition in it.
 
 use super::{Tab, topic_page, usage};
 use crate::prelude::*;
@@ -18,7 +18,7 @@ struct Row {
     state: String,
     /// The members that have a partition of the topic.
     members: usize,
-    /// The partitions with a committed offset.
+    /// The partitions with a committed offset or, in a share group, with state.
     committed: usize,
     lag: Option<i64>,
 }
@@ -29,9 +29,15 @@ pub(super) async fn groups(cx: Context, Path(name): Path<String>, paging: Paging
     let ids = |is_wanted: fn(&GroupListing) -> bool| -> Vec<String> {
         listed.groups.iter().filter(|group| is_wanted(group)).map(|group| group.id.clone()).collect()
     };
-    let (all, active) = (ids(|_| true), ids(|group| group.state != "Empty"));
+    let (committing, active) = (ids(|group| !group.is_share()), ids(|group| group.state != "Empty"));
+    let mut shares = BTreeMap::new();
+    for (group, offsets) in admin.share_offsets(&ids(GroupListing::is_share)).await? {
+        let mut offsets = offsets.unwrap_or_default();
+        offsets.0.retain(|it, _| it.topic == name);
+        shares.extend((!offsets.0.is_empty()).then_some((group, offsets)));
+    }
     let mut commits = BTreeMap::new();
-    for (group, offsets) in admin.committed_offsets(&all).await? {
+    for (group, offsets) in admin.committed_offsets(&committing).await? {
         let offsets: Vec<_> = offsets.into_iter().flatten().filter(|(it, _)| it.topic == name).collect();
         commits.extend((!offsets.is_empty()).then_some((group, offsets)));
     }
@@ -41,20 +47,25 @@ pub(super) async fn groups(cx: Context, Path(name): Path<String>, paging: Paging
         members.extend((count > 0).then_some((group.id, count)));
     }
     let mut groups = listed.groups;
-    groups.retain(|group| commits.contains_key(&group.id) || members.contains_key(&group.id));
+    groups.retain(|GroupListing { id, .. }| {
+        commits.contains_key(id) || shares.contains_key(id) || members.contains_key(id)
+    });
     let has_groups = !groups.is_empty();
     groups.retain(|group| paging.matches(&group.id));
     let (groups, pager) = paging.cut(groups);
     let ranges = usage::offsets(&mut admin, std::slice::from_ref(&topic)).await?;
     let row = |GroupListing { id, state, .. }| {
-        let commits = commits.get(&id);
+        let (commits, share) = (commits.get(&id), shares.get(&id));
         let lag =
             |(partition, offset): &(_, i64)| ranges.get(partition).map(|range| (range.end - offset).max(0));
         Row {
             state,
             members: members.get(&id).copied().unwrap_or(0),
-            committed: commits.map_or(0, Vec::len),
-            lag: commits.and_then(|commits| commits.iter().map(lag).sum()),
+            committed: share.map_or(commits.map_or(0, Vec::len), |offsets| offsets.0.len()),
+            lag: match share {
+                Some(offsets) => offsets.lag().and_then(|lag| lag.try_into().ok()),
+                None => commits.and_then(|commits| commits.iter().map(lag).sum()),
+            },
             id,
         }
     };

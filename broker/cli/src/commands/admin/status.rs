@@ -6,8 +6,8 @@ use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::Args;
-use client::admin::PartitionDescription;
-use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
+use client::admin::{PartitionDescription, TotalLag};
+use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus};
 use model::text::escape;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
@@ -34,13 +34,17 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
 
 async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
-    let status = bootstrap::with_progress(&rt, waiting_for_brokers, admin.status()).await?;
-    bootstrap::print(&if output.is_json() { json_document(&to_json(&status)) } else { render(&status) })?;
+    let (status, lags) = bootstrap::with_progress(&rt, waiting_for_brokers, admin.status_with_lags()).await?;
+    bootstrap::print(&if output.is_json() {
+        json_document(&to_json(&status, &lags))
+    } else {
+        render(&status, &lags)
+    })?;
     if status.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
 }
 
 /// Unlike the text, the JSON has all unhealthy partitions and all groups.
-fn to_json(status: &ClusterStatus) -> Value {
+fn to_json(status: &ClusterStatus, lags: &GroupLags) -> Value {
     let partitions =
         || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
     let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
@@ -56,7 +60,10 @@ fn to_json(status: &ClusterStatus) -> Value {
             "isr": at.in_sync, "under_min_isr": status.is_under_min_isr(topic, at),
         })
     });
-    let group = |GroupStatus { name, state, members, lag }: &GroupStatus| json!({"group": name, "state": state, "members": members, "lag": lag});
+    let group = |GroupStatus { name, state, members, lag }: &GroupStatus| {
+        let is_known = matches!(lags.get(name), Some(TotalLag::Exact(_)));
+        json!({"group": name, "state": state, "members": members, "lag": lag, "lag_known": is_known})
+    };
     json!({
         "cluster_id": status.cluster_id, "healthy": status.is_healthy(), "controller": status.controller,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
@@ -66,7 +73,7 @@ fn to_json(status: &ClusterStatus) -> Value {
     })
 }
 
-fn render(status: &ClusterStatus) -> String {
+fn render(status: &ClusterStatus, lags: &GroupLags) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut output = String::new();
     let mut line =
@@ -129,8 +136,17 @@ fn render(status: &ClusterStatus) -> String {
         _ => format!("{:<36}{:<22}{:>8}{:>12}", "group", "state", "members", "lag"),
     });
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
-    groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
-    for GroupStatus { name, state, members, lag } in groups.iter().take(LINES_MAX) {
+    let total = |name: &str| lags.get(name).copied().unwrap_or(TotalLag::Unknown);
+    // A lag that is unknown comes before a lag of 0.
+    let is_incomplete = |name: &str| matches!(total(name), TotalLag::Unknown | TotalLag::AtLeast(_));
+    groups.sort_by_key(|group| std::cmp::Reverse((group.lag, is_incomplete(&group.name))));
+    for GroupStatus { name, state, members, .. } in groups.iter().take(LINES_MAX) {
+        let lag = match total(name) {
+            TotalLag::NoOffsets => "-".to_owned(),
+            TotalLag::Unknown | TotalLag::AtLeast(0) => "unknown".to_owned(),
+            TotalLag::AtLeast(records) => format!(">={records}"),
+            TotalLag::Exact(records) => records.to_string(),
+        };
         // Escaped before it is padded, so that the columns line up.
         let name = escape(name);
         line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));

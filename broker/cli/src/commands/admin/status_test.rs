@@ -37,6 +37,31 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
     }
 }
 
+/// The text for a cluster in which all lags are known.
+fn render(status: &ClusterStatus) -> String {
+    let lags = status.groups.iter().map(|group| (group.name.clone(), TotalLag::Exact(group.lag)));
+    super::render(status, &lags.collect())
+}
+
+#[test]
+fn unknown_lag_is_not_shown_as_zero() {
+    let cases = [
+        (7, TotalLag::AtLeast(7), ">=7", false),
+        (0, TotalLag::AtLeast(0), "unknown", false),
+        (0, TotalLag::Unknown, "unknown", false),
+        (0, TotalLag::NoOffsets, "-", false),
+        (0, TotalLag::Exact(0), "0", true),
+    ];
+    for (lag, total, text, is_known) in cases {
+        let mut status = cluster(&[1, 2], 1);
+        status.groups = vec![GroupStatus { lag, ..status.groups.remove(0) }];
+        let lags = GroupLags::from([("a".to_owned(), total)]);
+        assert_eq!(super::render(&status, &lags).split_whitespace().last(), Some(text));
+        let group = &to_json(&status, &lags)["groups"][0];
+        assert_eq!((&group["lag"], &group["lag_known"]), (&json!(lag), &json!(is_known)));
+    }
+}
+
 #[test]
 fn healthy_partitions_are_counted() {
     let output = render(&cluster(&[1, 2], 1));
