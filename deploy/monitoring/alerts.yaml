@@ -26,6 +26,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions reject acks=all."
+      # A partition whose replicas are all in sync is left out, because it is configured that way.
+      - alert: TidemarkPartitionsAtMinIsr
+        expr: sum by (job) (kafka_cluster_partition_atminisr * kafka_topic_partition_under_replicated_partition) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions will reject acks=all if one more replica leaves the ISR."
       - alert: TidemarkUnderReplicatedPartitions
         expr: sum by (job) (kafka_topic_partition_under_replicated_partition) > 0
         for: 10m
@@ -43,10 +50,20 @@ groups:
           sum by (job, consumergroup, topic) (kafka_consumergroup_lag)
             > 1000 + sum by (job, consumergroup, topic) (kafka_consumergroup_lag offset 15m)
           and on (job, consumergroup) kafka_consumergroup_members > 0
+          unless on (job, consumergroup) label_replace(tidemark_share_group_lag, "consumergroup", "$1", "group", "(.*)")
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "The lag of group {{ $labels.consumergroup }} on {{ $labels.topic }} keeps growing."
+      # A share group is a queue, so this also fires while it has no members.
+      - alert: TidemarkShareGroupBacklogGrows
+        expr: |-
+          max by (job, group, topic) (tidemark_share_group_lag)
+            > 1000 + max by (job, group, topic) (tidemark_share_group_lag offset 15m)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backlog of share group {{ $labels.group }} on {{ $labels.topic }} keeps growing."
       - alert: TidemarkStuckTransaction
         expr: max by (job) (tidemark_transaction_oldest_seconds) > 900
         for: 2m
@@ -61,6 +78,34 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The last stable offset of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+      - alert: TidemarkSlowFsyncs
+        expr: histogram_quantile(0.99, rate(tidemark_fsync_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 1 % of the fsyncs on {{ $labels.instance }} take longer than 500 ms."
+      # Errors that clients cause, and those of an ordinary change of leader, are left out.
+      - alert: TidemarkServerErrors
+        expr: |-
+          sum by (job, request, error) (rate(kafka_network_requestmetrics_errors_total{
+            error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR|REQUEST_TIMED_OUT|NOT_ENOUGH_REPLICAS.*|COORDINATOR_NOT_AVAILABLE"
+          }[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.request }} requests keep failing with {{ $labels.error }}."
+      - alert: TidemarkFailedLogins
+        expr: sum by (job) (rate(tidemark_failed_logins_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "TLS handshakes or SASL logins keep failing. The nodes' logs name the clients."
+      - alert: TidemarkDeniedOperations
+        expr: sum by (job) (rate(tidemark_denied_operations_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The authorizer keeps denying operations. The nodes' logs name the principals."
       - alert: TidemarkCertificateExpires
         expr: tidemark_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

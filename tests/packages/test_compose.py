@@ -2,6 +2,7 @@
 
 import json
 import re
+import struct
 import unittest
 
 import yaml
@@ -9,6 +10,8 @@ from containers import ROOT, Container, Network, eventually, given, run
 
 BOOTSTRAP = ("-b", "localhost:19092")
 MONITORING = ROOT / "deploy/monitoring"
+# The disk of a loaded test machine may really be slow.
+ALERTS = 'ALERTS{alertname!="TidemarkSlowFsyncs"}'
 
 
 class Compose(unittest.TestCase):
@@ -60,19 +63,21 @@ class Compose(unittest.TestCase):
         self.start_prometheus([f"{node.address}:19092" for node in nodes])
         nodes[0].produce("high", *BOOTSTRAP)
         nodes[0].consume("--group", "readers", *BOOTSTRAP)
+        eventually(lambda: self.create_share_group(nodes))
         for panel in json.loads((MONITORING / "dashboard.json").read_text())["panels"]:
             for target in panel["targets"]:
                 query = target["expr"].replace("$job", "tidemark").replace("$__rate_interval", "1m")
                 eventually(lambda query=query: self.assertTrue(self.query(query), query))
-        self.assertEqual(self.query("ALERTS"), [])
+        self.assertEqual(self.query(ALERTS), [])
 
         nodes[0].kill()
         nodes[1].produce("low", *BOOTSTRAP)
         self.assertEqual(nodes[2].consume(*BOOTSTRAP), ["high", "low"])
         for node in nodes[1:]:
             self.assertEqual(node.run(*self.health_check), "ready\n")
-        expected = {"TidemarkNodeDown", "TidemarkFencedBrokers", "TidemarkUnderReplicatedPartitions"}
-        eventually(lambda: self.assertEqual({alert["metric"]["alertname"] for alert in self.query("ALERTS")}, expected))
+        expected = {"TidemarkNodeDown", "TidemarkFencedBrokers"}
+        expected |= {"TidemarkUnderReplicatedPartitions", "TidemarkPartitionsAtMinIsr"}
+        eventually(lambda: self.assertEqual({alert["metric"]["alertname"] for alert in self.query(ALERTS)}, expected))
 
     def test_the_alerts_are_valid_and_use_documented_metrics(self):
         run(given("PROMETHEUS") / "promtool", "check", "rules", MONITORING / "alerts.yaml")
@@ -80,6 +85,17 @@ class Compose(unittest.TestCase):
         documented = "".join((ROOT / page).read_text() for page in pages)
         for metric in re.findall(r"\b(?:tidemark|kafka|process)_\w+", (MONITORING / "alerts.yaml").read_text()):
             self.assertIn(f"`{metric}`", documented)
+
+    def test_the_alerts_fire_only_when_they_should(self):
+        run(given("PROMETHEUS") / "promtool", "test", "rules", ROOT / "tests/packages/alerts_test.yaml")
+
+    def create_share_group(self, nodes: list[Container]) -> None:
+        """Sends AlterShareGroupOffsets for offset 0 of tide-0 to each node, because one is the coordinator."""
+        request = struct.pack(">hhihx", 91, 0, 1, 0) + b"\x06queue\x02\x05tide\x02" + struct.pack(">iq3x", 0, 0)
+        frame = "".join(f"\\x{byte:02x}" for byte in struct.pack(">i", len(request)) + request)
+        for node in nodes:
+            node.run("bash", "-ec", f"exec 3<>/dev/tcp/localhost/19092; printf '{frame}' >&3; head -c 4 <&3 >/dev/null")
+        self.assertTrue(self.query('tidemark_share_group_lag{group="queue"} == 1'))
 
     def start_prometheus(self, targets):
         settings = {

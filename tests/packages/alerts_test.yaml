@@ -1,0 +1,90 @@
+# Rule tests for `promtool test rules`. In each test, the job `bad` must fire the alert and no other job may.
+rule_files: [../../deploy/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a share group's backlog grows, with or without members
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_share_group_lag{job="bad",group="idle",topic="t"}', values: 0+100x40 }
+      - { series: 'tidemark_share_group_lag{job="bad",group="slow",topic="t"}', values: 0+100x40 }
+      - { series: 'kafka_consumergroup_lag{job="bad",consumergroup="slow",topic="t"}', values: 0+100x40 }
+      - { series: 'kafka_consumergroup_members{job="bad",consumergroup="slow"}', values: 1x40 }
+      - { series: 'kafka_consumergroup_lag{job="bad",consumergroup="classic",topic="t"}', values: 0+100x40 }
+      - { series: 'kafka_consumergroup_members{job="bad",consumergroup="classic"}', values: 1x40 }
+      - { series: 'tidemark_share_group_lag{job="steady",group="g",topic="t"}', values: 50000x40 }
+      - { series: 'tidemark_share_group_lag{job="draining",group="g",topic="t"}', values: 50000-100x40 }
+      # The coordinator moves, and both nodes' series are current for a while.
+      - { series: 'tidemark_share_group_lag{job="moved",instance="a",group="g",topic="t"}', values: 50000x20 }
+      - { series: 'tidemark_share_group_lag{job="moved",instance="b",group="g",topic="t"}', values: _x20 50000x20 }
+    promql_expr_test:
+      - expr: count by (alertname, job, group, consumergroup) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="TidemarkShareGroupBacklogGrows",job="bad",group="idle"}', value: 1 }
+          - { labels: '{alertname="TidemarkShareGroupBacklogGrows",job="bad",group="slow"}', value: 1 }
+          - { labels: '{alertname="TidemarkConsumerLagGrows",job="bad",consumergroup="classic"}', value: 1 }
+      - expr: ALERTS{job!="bad"}
+        eval_time: 22m
+
+  - name: a partition stays at min ISR after it has lost a replica
+    interval: 1m
+    input_series:
+      - { series: 'kafka_cluster_partition_atminisr{job="bad",topic="t"}', values: 1x8 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="bad",topic="t"}', values: 1x8 }
+      - { series: 'kafka_cluster_partition_atminisr{job="one-replica",topic="t"}', values: 1x8 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="one-replica",topic="t"}', values: 0x8 }
+      - { series: 'kafka_cluster_partition_atminisr{job="restart",topic="t"}', values: 0x4 1x3 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="restart",topic="t"}', values: 0x4 1x3 }
+    promql_expr_test:
+      - expr: &firing count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{alertname="TidemarkPartitionsAtMinIsr",job="bad"}', value: 1 }]
+
+  - name: over one fsync in a hundred is slow
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_fsync_seconds_bucket{job="bad",le="0.5"}', values: 0+950x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="bad",le="1"}', values: 0+1000x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="bad",le="+Inf"}', values: 0+1000x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="rare",le="0.5"}', values: 0+995x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="rare",le="1"}', values: 0+1000x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="rare",le="+Inf"}', values: 0+1000x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="idle",le="0.5"}', values: 0x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="idle",le="1"}', values: 9x20 }
+      - { series: 'tidemark_fsync_seconds_bucket{job="idle",le="+Inf"}', values: 9x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="TidemarkSlowFsyncs",job="bad"}', value: 1 }]
+
+  - name: errors of the server go on, unlike a burst and unlike errors of clients
+    interval: 1m
+    input_series:
+      - series: kafka_network_requestmetrics_errors_total{job="bad",request="Produce",error="KAFKA_STORAGE_ERROR"}
+        values: 0+60x20
+      - series: kafka_network_requestmetrics_errors_total{job="bad",request="Produce",error="NOT_ENOUGH_REPLICAS"}
+        values: 0+60x20
+      - series: kafka_network_requestmetrics_errors_total{job="burst",request="Produce",error="REQUEST_TIMED_OUT"}
+        values: 0x16 9000x3
+      - series: kafka_network_requestmetrics_errors_total{job="client",request="Fetch",error="OFFSET_OUT_OF_RANGE"}
+        values: 0+6000x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="TidemarkServerErrors",job="bad"}', value: 2 }]
+
+  - name: failed logins and denials go on, unlike a burst or a few mistakes
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_failed_logins_total{job="bad"}', values: 0+30x20 }
+      - { series: 'tidemark_failed_logins_total{job="few"}', values: 0+1x20 }
+      - { series: 'tidemark_failed_logins_total{job="burst"}', values: 0x16 900x3 }
+      - { series: 'tidemark_denied_operations_total{job="bad"}', values: 0+30x20 }
+      - { series: 'tidemark_denied_operations_total{job="few"}', values: 0+1x20 }
+      - { series: 'tidemark_denied_operations_total{job="burst"}', values: 0x16 900x3 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TidemarkFailedLogins",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkDeniedOperations",job="bad"}', value: 1 }
