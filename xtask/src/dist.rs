@@ -29,8 +29,8 @@ struct Options {
     /// Package this binary, instead of building one with the profile `dist`.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
-    /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root and
-    /// helm.
+    /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root, Go,
+    /// helm, etcd, kube-apiserver and kube-controller-manager.
     #[arg(long)]
     test: bool,
 }
@@ -64,7 +64,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         println!("{:>6.1} MB  {}", size(file)? as f64 / 1e6, file.display());
     }
     if options.test {
-        testing::run(&packages, testing::ALL)?;
+        testing::run(&packages, &[testing::WITHOUT_HELM, testing::RENDERING, testing::LONG].concat())?;
     }
     Ok(())
 }

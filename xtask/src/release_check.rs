@@ -52,8 +52,8 @@ const STAGES: &[Stage] = &[
     },
 ];
 
-/// Runs the checks that are too long for CI. All stages together take hours, and need root, Go and helm in
-/// addition to what .ci/run installs. A failed stage does not stop the later ones.
+/// Runs the checks that are too long for CI. All stages together take hours, and need root, helm, etcd
+/// and Kubernetes' servers in addition to what .ci/run installs. A failed stage does not stop the later ones.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask release-check")]
 struct Options {

@@ -113,7 +113,13 @@ pub(super) fn packages(checks: &mut Checks) -> Outcome {
     }
     let output = cargo::target_dir().join("packages-test");
     let packages = dist::package(&builds::directory().join("tidemark"), &output, dist::Compression::Fast)?;
-    dist::testing::run(&packages, dist::testing::WITHOUT_HELM)
+    let mut modules = dist::testing::WITHOUT_HELM.to_vec();
+    let is_installed = |program: &&str| std::process::Command::new(program).arg("version").output().is_ok();
+    match ["helm", "go"].into_iter().find(|program| !is_installed(program)) {
+        Some(missing) => checks.skips.push(format!("the chart's tests need {missing}; .ci/run installs it")),
+        None => modules.extend(dist::testing::RENDERING),
+    }
+    dist::testing::run(&packages, &modules)
 }
 
 /// A short chaos run with librdkafka.

@@ -1,47 +1,79 @@
 #!/bin/sh
 # Formats the pod's volume if it is empty, and starts the node. The pod's ordinal is the node id.
+# During an upgrade, a pod of the previous revision may run this script without the newer variables.
 set -eu
 
+data=/var/lib/kafka/data
 id=${POD_NAME##*-}
 host=$POD_NAME.$POD_DOMAIN
 roles=broker
 listeners=CLIENT://:9092,INTERNAL://:9093
+advertised=CLIENT://$host:9092,INTERNAL://$host:9093
+
+fail() {
+  echo "$*" >&2
+  exit 2
+}
+
 if [ "$id" -lt "$CONTROLLERS" ]; then
   roles=broker,controller
   listeners=$listeners,CONTROLLER://:9094
 fi
 
+if [ -n "${EXTERNAL_PORT:-}" ]; then
+  if [ -n "${EXTERNAL_HOSTS:-}" ]; then
+    external=$(echo "$EXTERNAL_HOSTS," | cut -d, -f$((id + 1)))
+    [ -n "$external" ] || fail "external.hosts has no entry for pod $id"
+  elif [ -n "${EXTERNAL_DOMAIN:-}" ]; then
+    external=$POD_NAME.$EXTERNAL_DOMAIN
+  else
+    case $HOST_IP in *:*) external=[$HOST_IP] ;; *) external=$HOST_IP ;; esac
+  fi
+  port=$EXTERNAL_PORT
+  if [ "$EXTERNAL_TYPE" = NodePort ]; then port=$((port + 1 + id)); fi
+  listeners=$listeners,EXTERNAL://:9095
+  advertised=$advertised,EXTERNAL://$external:$port
+fi
+
+rack=
+if [ -n "${RACK_LABEL:-}" ]; then
+  rack=${POD_RACK-$(cat /etc/tidemark/rack/rack)}
+  [ -n "$rack" ] || fail "racks.enabled is set, but neither the pod nor its machine has the label $RACK_LABEL"
+fi
+
 case "${NODE_PASSWORD:-}${ADMIN_PASSWORD:-}" in *[!A-Za-z0-9+/_.=-]*)
-  echo "the passwords in the SASL secret may contain only letters, digits and + / _ . = -" >&2
-  exit 2
+  fail "the passwords in the SASL secret may contain only letters, digits and + / _ . = -"
 esac
 
 node() {
   exec tidemark "$@" --config /etc/tidemark/config/server.properties \
     --set "node.id=$id" --set "process.roles=$roles" --set "listeners=$listeners" \
-    --set "advertised.listeners=CLIENT://$host:9092,INTERNAL://$host:9093"
+    --set "advertised.listeners=$advertised" ${rack:+--set "broker.rack=$rack"}
 }
 
-# Whether another controller's pod serves a cluster. The status command exits with 1 for an unhealthy cluster.
-cluster_exists() {
-  for other in $(seq 0 $((CONTROLLERS - 1))); do
-    [ "$other" != "$id" ] || continue
-    code=0
-    timeout 5 tidemark status -b "${POD_NAME%-*}-$other.$POD_DOMAIN:9093" \
-      --command-config /etc/tidemark/config/client.properties >/dev/null 2>&1 || code=$?
-    [ "$code" -gt 1 ] || return 0
-  done
-  return 1
-}
-
-if [ ! -f /var/lib/kafka/data/log/meta.properties ]; then
-  set -- format --cluster-id "$FORMAT_CLUSTER_ID"
+if [ ! -f $data/log/meta.properties ]; then
+  set -- format --cluster-id="$FORMAT_CLUSTER_ID"
   if [ -n "${ADMIN_PASSWORD:-}" ]; then set -- "$@" --add-scram "SCRAM-SHA-512=[name=admin,password=$ADMIN_PASSWORD]"; fi
-  # A controller that lost its volume must not vote before it has the committed metadata again.
-  if [ "$id" -lt "$CONTROLLERS" ] && cluster_exists; then
-    echo "the cluster exists and the volume is empty: formatting a replacement"
+  # A pod cannot tell a new cluster from a lost volume while the other pods are unreachable. So a controller
+  # never votes before it has contacted the other controllers.
+  if [ "$id" -lt "$CONTROLLERS" ]; then
+    echo "the volume is empty: formatting a replacement, which waits for the other controllers"
     set -- "$@" --replacement
   fi
   (node "$@")
+  rm -f $data/controllers
+fi
+
+# The templates reject these changes too, but not in a rollback, a reinstallation or a tool that only renders them.
+formatted=$(sed -n 's/^cluster\.id=//p' $data/log/meta.properties)
+[ "$formatted" = "$FORMAT_CLUSTER_ID" ] ||
+  fail "the volume belongs to cluster $formatted, not $FORMAT_CLUSTER_ID: set clusterId=$formatted"
+if [ -s $data/controllers ]; then
+  controllers=$(cat $data/controllers)
+  [ "$controllers" = "$CONTROLLERS" ] ||
+    fail "the volume belongs to a cluster with controllers=$controllers, which cannot change to $CONTROLLERS"
+else
+  # A node must also start on a full volume.
+  echo "$CONTROLLERS" >$data/controllers || true
 fi
 node

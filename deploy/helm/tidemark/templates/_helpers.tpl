@@ -40,3 +40,67 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "tidemark.saslSecret" -}}
 {{ .Values.sasl.secretName | default (printf "%s-sasl" (include "tidemark.name" .)) }}
 {{- end -}}
+
+{{/*
+`helm upgrade --reuse-values` replaces values.yaml with that of the installed chart. So each template first
+adds the defaults that an older chart lacks, unless they are empty.
+*/}}
+{{- define "tidemark.addDefaults" -}}
+{{- $defaults := dict "startupSeconds" 1800 "stopWaitSeconds" 300 "userId" 1000 "groupId" 1000 -}}
+{{- $sections := dict
+  "external" (dict "type" "LoadBalancer" "port" 9095 "nodePort" 30900 "externalTrafficPolicy" "Local")
+  "racks" (dict "topologyKey" "topology.kubernetes.io/zone")
+  "networkPolicy" (dict "enabled" true)
+  "serviceMonitor" (dict "interval" "30s")
+  "confirm" dict
+  "settings" dict -}}
+{{- range $name, $value := $defaults -}}
+{{- if not (hasKey $.Values $name) }}{{ $_ := set $.Values $name $value }}{{ end -}}
+{{- end -}}
+{{- range $name, $section := $sections -}}
+{{- $given := get $.Values $name | default dict -}}
+{{- range $key, $value := $section }}{{ if not (hasKey $given $key) }}{{ $_ := set $given $key $value }}{{ end }}{{ end -}}
+{{- $_ := set $.Values $name $given -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "tidemark.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end -}}
+
+{{/* The labels of the pod that checks a scale-down. The services and the disruption budget must not select it. */}}
+{{- define "tidemark.drainCheckSelector" -}}
+app.kubernetes.io/name: tidemark-drain-check
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end -}}
+
+{{- define "tidemark.serviceAccount" -}}
+{{- if .Values.serviceAccountName }}{{ .Values.serviceAccountName }}
+{{- else if and .Values.racks.enabled .Values.racks.lookupImage }}{{ include "tidemark.name" . }}{{ end -}}
+{{- end -}}
+
+{{- define "tidemark.podSecurityContext" -}}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- range $name, $id := dict "runAsUser" .Values.userId "runAsGroup" .Values.groupId "fsGroup" .Values.groupId -}}
+{{- if not (kindIs "string" $id) }}{{ $_ := set $context $name (int64 $id) }}{{ end -}}
+{{- end -}}
+{{ mergeOverwrite $context (.Values.podSecurityContext | default dict) | toJson }}
+{{- end -}}
+
+{{- define "tidemark.containerSecurityContext" -}}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{ mergeOverwrite $context (.Values.containerSecurityContext | default dict) | toJson }}
+{{- end -}}
+
+{{/* A default for only one of the memory request and limit could contradict the user's value for the other. */}}
+{{- define "tidemark.resources" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) -}}
+{{- $requests := $resources.requests | default dict -}}
+{{- $limits := $resources.limits | default dict -}}
+{{- if not $requests.memory -}}
+{{- $memory := $limits.memory | default "2Gi" -}}
+{{- $_ := set $resources "requests" (set $requests "memory" $memory) -}}
+{{- $_ := set $resources "limits" (set $limits "memory" $memory) -}}
+{{- end -}}
+{{ toJson $resources }}
+{{- end -}}

@@ -5,28 +5,35 @@
 {{- range $id := until (int .Values.controllers) -}}
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9094" $id (include "tidemark.name" $) $id (include "tidemark.podDomain" $)) -}}
 {{- end -}}
-{{- $factor := min 3 .Values.controllers -}}
+{{- $factor := min 3 .Values.replicas -}}
+{{- $chosenFactor := get .Values.settings "default.replication.factor" | int | default $factor -}}
+{{- $external := .Values.external.enabled -}}
 log.dirs=/var/lib/kafka/data/log
 controller.quorum.voters={{ join "," $voters }}
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL
-listener.security.protocol.map=CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}
+listener.security.protocol.map=CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}{{ if $external }},EXTERNAL:{{ $protocol }}{{ end }}
 default.replication.factor={{ $factor }}
-min.insync.replicas={{ max 1 (sub $factor 1) }}
-tidemark.http.allowed.hosts={{ include "tidemark.serviceNames" . }}
+min.insync.replicas={{ max 1 (min $chosenFactor (sub $factor 1)) }}
+tidemark.http.allowed.hosts={{ include "tidemark.serviceNames" . }}{{ if $external }}{{ with include "tidemark.bootstrapHost" . }},{{ . }}{{ end }}{{ end }}
 {{- if .Values.tls.enabled }}
 ssl.keystore.location=/etc/tidemark/tls/tls-combined.pem
 ssl.truststore.location=/etc/tidemark/tls/ca.crt
 listener.name.internal.ssl.client.auth=required
 listener.name.controller.ssl.client.auth=required
+{{- if $external }}
+listener.name.external.ssl.keystore.location=/etc/tidemark/external-tls/tls-combined.pem
+{{- end }}
 {{- end }}
 {{- if .Values.sasl.enabled }}
 config.providers=env
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:admin;User:node
-listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512
-listener.name.client.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+{{- range compact (list "client" (and $external "external")) }}
+listener.name.{{ . }}.sasl.enabled.mechanisms=SCRAM-SHA-512
+listener.name.{{ . }}.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+{{- end }}
 sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
 sasl.mechanism.controller.protocol=PLAIN

@@ -15,9 +15,10 @@ kind: Service
 metadata:
   name: {{ include "tidemark.name" . }}-nodes
   labels: {{- include "tidemark.labels" . | nindent 4 }}
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
-  # A node becomes ready only after it has reached the controllers.
+  # A node becomes ready only after it has reached the controllers, and it serves requests while it catches up.
   publishNotReadyAddresses: true
   selector: {{- include "tidemark.selector" . | nindent 4 }}
   ports:

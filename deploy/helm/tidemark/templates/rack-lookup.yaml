@@ -1,0 +1,31 @@
+{{- include "tidemark.addDefaults" . }}
+{{- if and .Values.racks.enabled .Values.racks.lookupImage }}
+{{- $role := printf "%s:%s:get-nodes" .Release.Namespace (include "tidemark.name" .) }}
+{{- if not .Values.serviceAccountName }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "tidemark.serviceAccount" . }}
+  labels: {{- include "tidemark.labels" . | nindent 4 }}
+automountServiceAccountToken: false
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ quote $role }}
+  labels: {{- include "tidemark.labels" . | nindent 4 }}
+rules:
+  - { apiGroups: [""], resources: [nodes], verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ quote $role }}
+  labels: {{- include "tidemark.labels" . | nindent 4 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ quote $role }} }
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "tidemark.serviceAccount" . | quote }}
+    namespace: {{ quote .Release.Namespace }}
+{{- end }}
