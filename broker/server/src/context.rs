@@ -161,7 +161,7 @@ impl Context {
         let (clock, observer) = (runtime.clone(), runtime.clone());
         let audit = Arc::new(Audit::new(move || clock.now(), move |event| observer.observe(event)));
         let security_image = handles.metadata.security_image().clone();
-        let authorizer = Authorizer::new(settings.security().authorizer, security_image, audit.clone());
+        let authorizer = Authorizer::of_node(&settings, security_image, audit.clone());
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
         Context {
             settings,

@@ -37,14 +37,15 @@ pub use parsed_request::parse;
 
 use crate::context::Context;
 use crate::quotas::QuotaType;
+use crate::security::audit::Requester;
 use admin::{api_versions, broker_loggers};
 use api_spec::{ApiSpec, BrokerRoute, ControllerRoute, HandlerFuture};
 use authorization::enforce;
 use common::client_quota::ClientQuota;
-use common::decode;
+use common::{RequestContext, decode};
 use model::Instant;
 use model::security::AclOperation;
-use parsed_request::{ParsedRequest, Request, heartbeat_of};
+use parsed_request::{Origin, ParsedRequest, Request, heartbeat_of};
 use protocol::ApiKey;
 use std::future::ready;
 use std::sync::Arc;
@@ -81,7 +82,11 @@ fn dispatch<'a>(
         return Err(ApiKey::from_key(key).map_or(RequestError::UnknownApi(key), RequestError::UnsupportedApi));
     };
     let api = api_table::find(key).expect("every advertised API has a row");
-    let access = connection.origin.access(context, api.key);
+    let Origin { principal, peer, .. } = &connection.origin;
+    let access = match listener_type {
+        ListenerType::Broker => context.authorizer.access(principal, *peer, api.key),
+        ListenerType::Controller => context.authorizer.controller_access(principal, *peer, api.key),
+    };
     if listener_type == ListenerType::Controller {
         connection.is_controller_client = access.allows_cluster(AclOperation::ClusterAction);
         if connection.is_controller_client {
@@ -156,16 +161,14 @@ fn serve_on_controller<'a>(context: &'a Arc<Context>, api: &ApiSpec, request: Re
             // A standby's ACLs may be old. It must not write on their authority if it is elected meanwhile.
             let is_standby = request.context.access.is_enforced()
                 && context.metadata.leadership().leader != Some(context.settings.node_id);
-            enforce(
-                api.controller_acl,
-                request,
-                |Request { context: request_ctx, body, .. }| match is_standby {
-                    true => {
-                        Box::pin(async move { handler(&context.metadata.standby(), request_ctx, body).await })
-                    }
-                    false => handler(&context.metadata, request_ctx, body),
-                },
-            )
+            let RequestContext { principal, peer, .. } = &request.context;
+            let metadata = match is_standby {
+                true => context.metadata.standby(),
+                false => context.metadata.observed(Requester::new(principal, *peer, api.key)),
+            };
+            enforce(api.controller_acl, request, |Request { context: request_ctx, body, .. }| {
+                Box::pin(async move { handler(&metadata, request_ctx, body).await })
+            })
         }
         ControllerRoute::Dispatcher | ControllerRoute::None => {
             Box::pin(ready(Err(RequestError::UnsupportedApi(api.key))))

@@ -37,7 +37,8 @@ pub(in crate::inspection) fn user_with(
     let image = Arc::new(SecurityImage::new(Arc::new(Snapshot::new(image)), Some(Box::new(|_| {}))));
     image.mark_loaded();
     let settings = AuthorizerSettings { super_users: Default::default(), allow_if_no_acl: false };
-    let authorizer = Authorizer::new(Some(settings), image, Arc::new(Audit::new(|| Instant(0), |_| {})));
+    let authorizer =
+        Authorizer::new(Some(settings), true, image, Arc::new(Audit::new(|| Instant(0), |_| {})));
     let alice = Principal::new(KafkaPrincipal::user("alice"), false).unwrap();
     authorizer.access(&alice, [10, 0, 0, 7].into(), ApiKey::DescribeCluster)
 }

@@ -13,8 +13,8 @@ use super::unclean_recovery::ElectionRequest;
 use super::voter_changes::ChangeAttempt;
 use crate::quotas::{Mutations, Mutator};
 use controller::{
-    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, Controller,
-    ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
+    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, ClusterImage,
+    Controller, ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
     ElectionKind, ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
     ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, TopicDraws, TopicOutcome,
     TopicToDelete,
@@ -23,6 +23,7 @@ use model::config::SecuritySettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Timestamp};
 use raft::Quorum;
+use records::metadata::MetadataRecord;
 use std::future::Future;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -62,6 +63,16 @@ pub(super) struct PlannedWrite {
 
 /// Callback that receives the committed end offset, or the reason why the commit cannot be confirmed.
 pub(super) type CommitCallback = Box<dyn FnOnce(Result<Offset, ApiError>) + Send>;
+
+/// Observes the writes of a [`Handle`] in the metadata task, so also if their caller has stopped waiting.
+pub trait WriteObserver: Send + Sync {
+    /// Sees the records of a write and the image before them. Returns a callback for the write's result, if
+    /// it needs that.
+    fn decided(&self, image: &ClusterImage, records: &[MetadataRecord]) -> Option<ResultCallback>;
+}
+
+/// Receives `Ok` when a write is committed, or else the reason why the commit cannot be confirmed.
+pub type ResultCallback = Box<dyn FnOnce(Result<(), Reason>) + Send>;
 
 /// A controller write. It returns `None` if it has already responded with an error.
 pub(super) type WriteOperation = Box<dyn FnOnce(&mut WriteContext<'_>) -> Option<PlannedWrite> + Send>;
@@ -123,6 +134,7 @@ pub struct Handle {
     pub(super) open_logs: OpenLogChecker,
     /// The error message, if this handle rejects all writes.
     pub(super) rejects_writes: Option<&'static str>,
+    pub(super) observer: Option<Arc<dyn WriteObserver>>,
 }
 
 impl Handle {
@@ -176,6 +188,11 @@ impl Handle {
         Handle { rejects_writes: Some("This node is not the active controller."), ..self.clone() }
     }
 
+    /// A handle whose writes `observer` sees.
+    pub fn observed(&self, observer: impl WriteObserver + 'static) -> Handle {
+        Handle { observer: Some(Arc::new(observer)), ..self.clone() }
+    }
+
     /// Queues another replica's Raft request for this node's quorum. Returns, once it is queued, a future for
     /// the response, which yields `None` if the task has stopped.
     pub async fn submit_raft_request(
@@ -215,9 +232,14 @@ impl Handle {
         decide: impl FnOnce(&mut WriteContext<'_>) -> Result<Decision<T>, ApiError> + Send + 'static,
     ) -> Result<Committed<T>, ApiError> {
         let (reply, response) = oneshot::channel();
+        let observer = self.observer.clone();
         let decide = Box::new(move |context: &mut WriteContext<'_>| match decide(context) {
             Ok(Decision { records, atomicity, reply: value }) => {
+                let observe = observer.and_then(|it| it.decided(context.controller.speculative(), &records));
                 let done = move |end: Result<Offset, ApiError>| {
+                    if let Some(observe) = observe {
+                        observe(end.as_ref().map(drop).map_err(|error| error.reason));
+                    }
                     // The caller may have stopped waiting.
                     let _ = reply.send(end.map(|end| Committed { value, end }));
                 };

@@ -44,7 +44,7 @@ mod voter_changes;
 pub mod wire;
 
 pub use driver::RaftReply;
-pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER};
+pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER, ResultCallback, WriteObserver};
 pub use inspection::{Inspection, inspect};
 pub use members::{LeaderAddress, QuorumMembers};
 pub use security_image::SecurityImage;

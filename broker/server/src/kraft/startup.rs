@@ -190,6 +190,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             recoveries,
             open_logs: open_logs::checker(rt, settings, &replicas.security),
             rejects_writes: None,
+            observer: None,
         };
         (
             handle.clone(),

@@ -7,9 +7,10 @@
 //! | delete | Delete | Alter |
 //! | change a config or mode | AlterConfigs | AlterConfigs |
 
+use super::cache::CachedSchema;
 use crate::security::{Access, Authorizer};
 use crate::support::principal::Principal;
-use ::registry::{Action, Error, Outcome, Registry, Request, Resource, Step};
+use ::registry::{Action, Error, Outcome, Registry, Request, Resource, Selector, Step};
 use model::security::{AclOperation, CLUSTER_NAME, ResourceType};
 use protocol::ApiKey;
 use std::cell::RefCell;
@@ -35,9 +36,30 @@ impl Rights {
         Rights(caller.map_or(Access::UNRESTRICTED, access))
     }
 
+    /// Whether an authorizer decides.
+    pub fn is_enforced(&self) -> bool {
+        self.0.is_enforced()
+    }
+
     /// Whether the caller may read a subject. The audit log records nothing.
     pub fn may_read(&self, subject: &str) -> bool {
         self.allows(Resource::Subject(subject), Action::Read)
+    }
+
+    /// Whether the caller may read one subject of a schema, and all that the schema references.
+    pub fn may_read_schema(&self, schema: &CachedSchema) -> bool {
+        let CachedSchema { resolved, referenced_subjects, .. } = schema;
+        // The leader of an earlier release does not name the referenced subjects.
+        let are_known = resolved.dependencies.is_empty() || !referenced_subjects.is_empty();
+        !self.is_enforced()
+            || (are_known
+                && resolved.subjects.iter().any(|subject| self.may_read(subject))
+                && referenced_subjects.iter().all(|subject| self.may_read(subject)))
+    }
+
+    /// The subjects that the selected schema references, directly or not.
+    pub fn referenced_subjects(&self, registry: &Registry, selector: &Selector) -> Vec<String> {
+        registry.referenced_subjects(selector, &|resource, action| self.allows(resource, action))
     }
 
     /// Passes a read that the client did not ask for to the registry. The audit log records nothing.
@@ -72,6 +94,12 @@ impl Rights {
             let _ = self.0.authorize(AclOperation::Describe, resource_type, &name);
         }
         step
+    }
+}
+
+impl From<Access> for Rights {
+    fn from(access: Access) -> Rights {
+        Rights(access)
     }
 }
 

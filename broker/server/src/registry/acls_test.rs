@@ -9,6 +9,7 @@ fn subject_is_protected_as_its_topic() {
         ("orders-key", "orders"),
         ("orders-key-value", "orders-key"),
         ("com.example.Order", "com.example.Order"),
+        ("orders-com.example.Order", "orders-com.example.Order"),
         (":.test:orders-value", "orders"),
     ] {
         let expected = (AclOperation::Write, ResourceType::Topic, topic);

@@ -55,6 +55,8 @@ impl CacheKey {
 pub struct CachedSchema {
     /// The schema, with the subjects that the first caller may read.
     pub resolved: Resolved,
+    /// The subjects of its dependencies.
+    pub referenced_subjects: Vec<String>,
     /// The result of parsing it.
     pub parsed: Arc<OnceCell<Result<Schema, Error>>>,
 }
@@ -128,6 +130,7 @@ impl Cache {
         generation: Generation,
         key: CacheKey,
         resolved: Resolved,
+        referenced_subjects: Vec<String>,
     ) -> Arc<CachedSchema> {
         let is_equal = |known: &Resolved| {
             (&known.schema_type, &known.text, &known.dependencies)
@@ -138,10 +141,10 @@ impl Cache {
             _ => Arc::default(),
         };
         let texts = resolved.dependencies.iter().map(|(_, text)| text).chain([&resolved.text]);
-        let subjects = resolved.subjects.iter().chain(&resolved.live_subjects);
+        let subjects = resolved.subjects.iter().chain(&resolved.live_subjects).chain(&referenced_subjects);
         let bytes = texts.map(|text| text.len() * PARSED_BYTES_PER_BYTE).sum::<usize>()
             + subjects.map(|subject| subject.len() + size_of::<String>()).sum::<usize>();
-        let schema = Arc::new(CachedSchema { resolved, parsed });
+        let schema = Arc::new(CachedSchema { resolved, referenced_subjects, parsed });
         if self.generation == Some(generation) {
             self.insert(key, Cached::Schema(schema.clone()), bytes);
         }

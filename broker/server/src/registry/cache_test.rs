@@ -24,7 +24,7 @@ fn insert(cache: &mut Cache, generation: Generation, id: i32, text: &str) -> Arc
         subjects: Vec::new(),
         live_subjects: Vec::new(),
     };
-    cache.insert_schema(generation, key(id), resolved)
+    cache.insert_schema(generation, key(id), resolved, Vec::new())
 }
 
 fn cache_with_one_entry() -> Cache {

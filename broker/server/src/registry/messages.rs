@@ -45,6 +45,7 @@ pub struct Served {
     /// The generation of the state that the response shows.
     pub generation: Generation,
     /// For a schema by id: the right to read one of these subjects suffices for the same response.
+    /// For a resolved schema: the subjects that it references, all of which a client must be able to read.
     pub subjects: Vec<String>,
 }
 

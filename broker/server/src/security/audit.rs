@@ -1,15 +1,21 @@
-//! The audit log: denied operations and failed logins, at INFO. At DEBUG it also has the allowed operations.
-//! Its logger is `tidemark_server.security.audit`.
+//! The audit log: denied operations, failed logins and security changes, at INFO. At DEBUG it also has the
+//! allowed operations. Its logger is `tidemark_server.security.audit`.
 //!
 //! A client can cause denials as fast as it can send requests, so the lines are rate-limited. Clients are
 //! spread over a few limits, by principal for denials and by address for logins, so that one client does not
 //! suppress the lines of all others. The first line after a suppression has the number of suppressed lines.
-//! Events, and so metrics, are not limited.
+//! Events, and so metrics, are not limited. Neither are changes.
 
+mod changes;
+
+use crate::kraft::{ResultCallback, WriteObserver};
+use crate::support::principal::Principal;
+use controller::{ClusterImage, Reason};
 use model::Instant;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use protocol::ApiKey;
+use records::metadata::MetadataRecord;
 use runtime::Event;
 use std::fmt::{self, Display};
 use std::net::IpAddr;
@@ -106,6 +112,48 @@ impl Audit {
                 "login failed"
             );
         }
+    }
+}
+
+/// The client of a controller write. It logs the security changes among the write's records.
+pub struct Requester {
+    principal: Principal,
+    address: IpAddr,
+    api: ApiKey,
+}
+
+impl Requester {
+    /// The client at `address`, in a request of this API.
+    pub fn new(principal: &Principal, address: IpAddr, api: ApiKey) -> Requester {
+        Requester { principal: principal.clone(), address: address.to_canonical(), api }
+    }
+
+    /// One line for each security change that the records make to `image`.
+    fn lines(&self, image: &ClusterImage, records: &[MetadataRecord]) -> Vec<String> {
+        let Requester { principal, address, api } = self;
+        let changes = records.iter().filter_map(|record| changes::describe(image, record, *api));
+        let line = |(event, fields)| {
+            format!(
+                "{event} principal={} address={address} api={api:?} {fields}",
+                Quoted(&principal.as_str())
+            )
+        };
+        changes.map(line).collect()
+    }
+}
+
+impl WriteObserver for Requester {
+    fn decided(&self, image: &ClusterImage, records: &[MetadataRecord]) -> Option<ResultCallback> {
+        let lines = self.lines(image, records);
+        if lines.is_empty() {
+            return None;
+        }
+        Some(Box::new(move |result| match result {
+            Ok(()) => lines.iter().for_each(|line| info!("{line}")),
+            // The next controller may commit the records, and it does not know their requester.
+            Err(Reason::NotController) => lines.iter().for_each(|line| info!("unconfirmed change: {line}")),
+            Err(_) => {}
+        }))
     }
 }
 

@@ -9,43 +9,103 @@
 //! 5. If the resource has no ACLs at all, `allow.everyone.if.no.acl.found`.
 //! 6. The operation is denied.
 //!
+//! Kafka lacks one further rule. The records of the schema registry's topic are the schemas of all subjects,
+//! so while the registry is on, a wildcard, a prefix or rule 5 allows only describing that topic. Any other
+//! operation also needs an ACL that names the topic, or one of [`TRUSTED_RIGHTS`].
+//!
 //! Each decision uses the ACLs that are committed at that moment, as far as this node knows.
 
 use super::audit::{Action, Audit};
 use crate::kraft::SecurityImage;
 use crate::support::principal::Principal;
 use controller::{AclVerdict, ClusterImage};
-use model::config::AuthorizerSettings;
-use model::security::{AclBinding, AclOperation, CLUSTER_NAME, ResourceType};
+use model::config::{AuthorizerSettings, BrokerSettings};
+use model::security::{AclBinding, AclOperation, CLUSTER_NAME, PatternType, ResourceType, SecurityProtocol};
 use protocol::ApiKey;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 use sync::Counter;
+use tracing::warn;
+
+/// The rights on the cluster whose holder can reach every subject anyway: Alter creates any ACL, and
+/// ClusterAction forwards a request as any user. Only an ACL counts, not `allow.everyone.if.no.acl.found`.
+const TRUSTED_RIGHTS: [AclOperation; 2] = [AclOperation::Alter, AclOperation::ClusterAction];
+
+/// While a topic with this name exists, the controller cannot create the registry's: the names collide.
+const COLLIDING_TOPIC: &str = ".schemas";
 
 /// A node's authorizer, if it has one.
 pub struct Authorizer(Option<Arc<Rules>>);
 
 struct Rules {
     settings: AuthorizerSettings,
+    /// `tidemark.schema.registry.enable`.
+    has_registry: bool,
     image: Arc<SecurityImage>,
     audit: Arc<Audit>,
 }
 
 impl Authorizer {
     /// Creates the authorizer. Without `settings` it allows everything.
-    pub fn new(settings: Option<AuthorizerSettings>, image: Arc<SecurityImage>, audit: Arc<Audit>) -> Self {
-        Authorizer(settings.map(|settings| Arc::new(Rules { settings, image, audit })))
+    pub fn new(
+        settings: Option<AuthorizerSettings>,
+        has_registry: bool,
+        image: Arc<SecurityImage>,
+        audit: Arc<Audit>,
+    ) -> Self {
+        Authorizer(settings.map(|settings| Arc::new(Rules { settings, has_registry, image, audit })))
+    }
+
+    /// Creates a node's authorizer, and warns of the listeners on which it does not protect `/metrics`.
+    pub fn of_node(settings: &BrokerSettings, image: Arc<SecurityImage>, audit: Arc<Audit>) -> Self {
+        let listeners = listeners_with_open_metrics(settings).join(",");
+        if !listeners.is_empty() {
+            warn!(
+                %listeners,
+                "/metrics shows the names of all topics and groups to every client of these PLAINTEXT \
+                 listeners: allow the scrapers Describe on the cluster, and set \
+                 tidemark.http.metrics.acl.enable=true"
+            );
+        }
+        Authorizer::new(settings.security().authorizer, settings.serves_schema_registry(), image, audit)
     }
 
     /// What the client at `address` may do in a request of this API.
     pub fn access(&self, principal: &Principal, address: IpAddr, api: ApiKey) -> Access {
+        self.client(principal, address, api, false)
+    }
+
+    /// As [`Authorizer::access`], for a request on the controller listener that no broker has forwarded.
+    pub fn controller_access(&self, principal: &Principal, address: IpAddr, api: ApiKey) -> Access {
+        self.client(principal, address, api, true)
+    }
+
+    fn client(&self, principal: &Principal, address: IpAddr, api: ApiKey, may_be_node: bool) -> Access {
         Access(self.0.as_ref().map(|rules| {
-            let is_super_user = rules.settings.super_users.contains(&*principal.as_kafka());
-            let (rules, principal, taken) = (rules.clone(), principal.clone(), Counter::default());
-            Arc::new(Client { rules, principal, address: address.to_canonical(), api, is_super_user, taken })
+            Arc::new(Client {
+                rules: rules.clone(),
+                principal: principal.clone(),
+                address: address.to_canonical(),
+                api,
+                is_super_user: rules.settings.super_users.contains(&*principal.as_kafka()),
+                may_be_node,
+                taken: Counter::default(),
+            })
         }))
     }
+}
+
+/// The listeners that serve `/metrics` to every client although the node has an authorizer.
+fn listeners_with_open_metrics(settings: &BrokerSettings) -> Vec<&str> {
+    let security = settings.security();
+    if security.authorizer.is_none() || settings.metrics_need_acl() {
+        return Vec::new();
+    }
+    let brokers = settings.listeners.iter().filter(|_| settings.roles.broker);
+    let controller = settings.controller_listeners.first().filter(|_| settings.roles.controller);
+    let names = brokers.chain(controller).map(|listener| listener.name.as_str());
+    names.filter(|name| security.protocol(name) == SecurityProtocol::Plaintext).collect()
 }
 
 /// What the client of one request may do. Cheap to clone. Without an authorizer, each method is one branch.
@@ -61,6 +121,8 @@ struct Client {
     address: IpAddr,
     api: ApiKey,
     is_super_user: bool,
+    /// Whether the request has arrived as a node's own does: on the controller listener, without an envelope.
+    may_be_node: bool,
     /// How often a handler has called [`Access::take`].
     taken: Counter,
 }
@@ -110,6 +172,39 @@ impl Access {
     #[must_use]
     pub fn authorize_cluster(&self, operation: AclOperation) -> bool {
         self.authorize(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// As [`Access::authorize`], for a topic. Create and Delete on the cluster count too.
+    #[must_use]
+    pub fn authorize_topic(&self, operation: AclOperation, name: &str) -> bool {
+        self.cluster_right_covers(operation, name) || self.authorize(operation, ResourceType::Topic, name)
+    }
+
+    /// Whether the client has Create or Delete on the cluster, and that right applies to the topic.
+    #[must_use]
+    pub fn cluster_right_covers(&self, operation: AclOperation, topic: &str) -> bool {
+        let Some(client) = self.restricted() else { return true };
+        let is_trusted = || client.rules.image.loaded().is_some_and(|it| client.is_trusted(&it, operation));
+        matches!(operation, AclOperation::Create | AclOperation::Delete)
+            && self.allows_cluster(operation)
+            && (!client.rules.protects(operation, ResourceType::Topic, topic) || is_trusted())
+    }
+
+    /// Whether [`Access::cluster_right_covers`] holds for every topic.
+    #[must_use]
+    pub fn cluster_right_covers_all(&self, operation: AclOperation) -> bool {
+        self.cluster_right_covers(operation, registry::TOPIC)
+    }
+
+    /// Whether the topic is in the lists from which a subscription by pattern selects. A consumer fails on a
+    /// topic that it cannot read, so the registry's topic is left out if only its protection denies Read.
+    #[must_use]
+    pub fn lists_topic(&self, name: &str) -> bool {
+        let Some(client) = self.restricted() else { return true };
+        let image = client.rules.image.loaded();
+        let rule = |operation| client.rule(image.as_deref(), operation, ResourceType::Topic, name);
+        rule(AclOperation::Describe).allows()
+            && !(name == registry::TOPIC && matches!(rule(AclOperation::Read), Rule::RegistryTopic))
     }
 
     /// Whether the client may perform an operation. The audit log records nothing.
@@ -169,6 +264,21 @@ impl fmt::Debug for Access {
     }
 }
 
+impl Rules {
+    /// Whether the operation could read or change the registry's data, or keep its topic from working.
+    fn protects(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        self.has_registry
+            && resource_type == ResourceType::Topic
+            && match name {
+                registry::TOPIC => {
+                    !matches!(operation, AclOperation::Describe | AclOperation::DescribeConfigs)
+                }
+                COLLIDING_TOPIC => operation == AclOperation::Create,
+                _ => false,
+            }
+    }
+}
+
 impl Client {
     /// The rule that decides. `image` is `None` until it is loaded.
     fn rule<'a>(
@@ -182,6 +292,36 @@ impl Client {
             return Rule::SuperUser;
         }
         let Some(image) = image else { return Rule::NotLoaded };
+        let rule = self.kafka_rule(image, operation, resource_type, name);
+        if !rule.allows() || !self.rules.protects(operation, resource_type, name) {
+            return rule;
+        }
+        let names_topic =
+            |acl: &AclBinding| acl.pattern_type == PatternType::Literal && acl.resource_name == name;
+        match rule {
+            Rule::Allow(acl) if names_topic(acl) => rule,
+            _ if self.is_trusted(image, operation) => rule,
+            _ => Rule::RegistryTopic,
+        }
+    }
+
+    /// Whether the client needs no ACL that names the registry's topic. A broker creates that topic, so its
+    /// ClusterAction counts for this even if it comes from `allow.everyone.if.no.acl.found`.
+    fn is_trusted(&self, image: &ClusterImage, operation: AclOperation) -> bool {
+        let on_cluster = |right| self.kafka_rule(image, right, ResourceType::Cluster, CLUSTER_NAME);
+        let is_node = || self.may_be_node && on_cluster(AclOperation::ClusterAction).allows();
+        TRUSTED_RIGHTS.into_iter().any(|right| matches!(on_cluster(right), Rule::Allow(_)))
+            || (operation == AclOperation::Create && is_node())
+    }
+
+    /// The rule that decides in Kafka for a client that is not a super user.
+    fn kafka_rule<'a>(
+        &self,
+        image: &'a ClusterImage,
+        operation: AclOperation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> Rule<'a> {
         let principal = self.principal.as_str();
         match image.visible().acls().decide(principal, self.address, operation, resource_type, name) {
             AclVerdict::Allowed(acl) => Rule::Allow(acl),
@@ -200,6 +340,7 @@ enum Rule<'a> {
     Deny(&'a AclBinding),
     NoMatch,
     NoAcls { allows: bool },
+    RegistryTopic,
 }
 
 impl Rule<'_> {
@@ -217,6 +358,10 @@ impl fmt::Display for Rule<'_> {
             ),
             Rule::Allow(acl) | Rule::Deny(acl) => write!(f, "{acl}"),
             Rule::NoMatch => f.write_str("no ACL of the resource allows it"),
+            Rule::RegistryTopic => f.write_str(
+                "the name is reserved for the schema registry, so it needs a literal ACL, or also Alter or \
+                 ClusterAction on the cluster",
+            ),
             Rule::NoAcls { allows } => {
                 write!(f, "the resource has no ACLs, and allow.everyone.if.no.acl.found is {allows}")
             }

@@ -2,9 +2,11 @@
 
 use super::*;
 use crate::support::test_image::{add, image};
-use model::security::AclOperation::{Describe, Read, Write};
-use model::security::ResourceType::Topic;
-use model::security::{KafkaPrincipal, PatternType, Permission};
+use model::security::AclOperation::{
+    All, Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, Read, Write,
+};
+use model::security::ResourceType::{Cluster, Topic};
+use model::security::{KafkaPrincipal, Permission};
 use model::{Instant, Uuid};
 use records::metadata::AccessControlEntryRecord;
 use runtime::Event;
@@ -20,6 +22,10 @@ struct Node {
 impl Node {
     /// A node that has not loaded its ACLs, with the super user `admin`.
     fn new(allow_if_no_acl: bool) -> Node {
+        Node::with_registry(allow_if_no_acl, true)
+    }
+
+    fn with_registry(allow_if_no_acl: bool, has_registry: bool) -> Node {
         let (committed, denials) = (Arc::new(Snapshot::new(image())), Arc::new(Counter::default()));
         let image = Arc::new(SecurityImage::new(committed.clone(), Some(Box::new(|_| {}))));
         let counted = denials.clone();
@@ -27,7 +33,8 @@ impl Node {
         let settings =
             AuthorizerSettings { super_users: [KafkaPrincipal::user("admin")].into(), allow_if_no_acl };
         let audit = Arc::new(Audit::new(|| Instant(0), count));
-        Node { authorizer: Authorizer::new(Some(settings), image.clone(), audit), committed, image, denials }
+        let authorizer = Authorizer::new(Some(settings), has_registry, image.clone(), audit);
+        Node { authorizer, committed, image, denials }
     }
 
     fn loaded(allow_if_no_acl: bool) -> Node {
@@ -42,12 +49,26 @@ impl Node {
     }
 
     fn commit_acl(&self, permission: Permission, user: &str, operation: AclOperation, topic: &str) {
+        self.commit(permission, user, operation, (Topic, PatternType::Literal, topic));
+    }
+
+    fn allow_on_cluster(&self, user: &str, operation: AclOperation) {
+        self.commit(Permission::Allow, user, operation, (Cluster, PatternType::Literal, CLUSTER_NAME));
+    }
+
+    fn commit(
+        &self,
+        permission: Permission,
+        user: &str,
+        operation: AclOperation,
+        (resource_type, pattern_type, name): (ResourceType, PatternType, &str),
+    ) {
         let mut image = ClusterImage::clone(&self.committed.load());
         let record = AccessControlEntryRecord {
             id: Uuid([image.end().0 as u8; 16]),
-            resource_type: Topic.id(),
-            resource_name: topic.to_owned(),
-            pattern_type: PatternType::Literal.id(),
+            resource_type: resource_type.id(),
+            resource_name: name.to_owned(),
+            pattern_type: pattern_type.id(),
             principal: format!("User:{user}"),
             host: "*".to_owned(),
             operation: operation.id(),
@@ -124,4 +145,81 @@ fn access_that_no_handler_takes_counts_as_ignored() {
     assert!(access.was_ignored());
     let _taken = access.clone().take();
     assert!(!access.was_ignored() && !Access::UNRESTRICTED.was_ignored());
+}
+
+/// The operations that the client may perform on the registry's topic.
+fn on_registry_topic(access: &Access) -> Vec<AclOperation> {
+    let operations = [Read, Write, Create, Delete, Alter, AlterConfigs, Describe, DescribeConfigs];
+    operations.into_iter().filter(|it| access.authorize_topic(*it, registry::TOPIC)).collect()
+}
+
+#[test]
+fn wildcard_prefix_and_default_allow_only_describing_the_registry_topic() {
+    let (node, open) = (Node::loaded(false), Node::loaded(true));
+    node.commit_acl(Permission::Allow, "wildcard", All, "*");
+    node.commit(Permission::Allow, "prefix", All, (Topic, PatternType::Prefixed, registry::TOPIC));
+    [Create, Delete, AlterConfigs, Describe].into_iter().for_each(|it| node.allow_on_cluster("wildcard", it));
+    for access in [node.access("wildcard"), node.access("prefix"), open.access("default")] {
+        assert_eq!(on_registry_topic(&access), [Describe, DescribeConfigs], "{access:?}");
+        assert!(!access.authorize_topic(Create, COLLIDING_TOPIC) && !access.cluster_right_covers_all(Delete));
+        assert!(!access.lists_topic(registry::TOPIC));
+        assert!(access.authorize_topic(Create, "_schemas2") && access.lists_topic("_schemas2"));
+    }
+}
+
+#[test]
+fn literal_acl_allows_its_operation_on_the_registry_topic() {
+    let node = Node::loaded(false);
+    node.commit_acl(Permission::Allow, "mirror", All, "*");
+    node.commit_acl(Permission::Allow, "mirror", Read, registry::TOPIC);
+    assert_eq!(on_registry_topic(&node.access("mirror")), [Read, Describe, DescribeConfigs]);
+    node.commit_acl(Permission::Allow, "monitor", Describe, "*");
+    assert!(["mirror", "monitor"].iter().all(|user| node.access(user).lists_topic(registry::TOPIC)));
+    node.commit_acl(Permission::Deny, "mirror", Read, "*");
+    assert_eq!(on_registry_topic(&node.access("mirror")), [Describe, DescribeConfigs]);
+}
+
+#[test]
+fn trusted_right_on_the_cluster_lifts_the_protection_and_grants_nothing_more() {
+    for right in TRUSTED_RIGHTS {
+        let node = Node::loaded(false);
+        node.allow_on_cluster("alice", right);
+        assert_eq!(on_registry_topic(&node.access("alice")), []);
+        node.allow_on_cluster("alice", Create);
+        node.commit_acl(Permission::Allow, "alice", Write, "*");
+        assert_eq!(on_registry_topic(&node.access("alice")), [Write, Create, Describe]);
+    }
+}
+
+#[test]
+fn broker_whose_rights_come_from_the_default_may_create_the_registry_topic() {
+    let (node, principal) = (Node::loaded(true), Principal::Anonymous);
+    let broker = node.authorizer.controller_access(&principal, [10, 0, 0, 7].into(), ApiKey::CreateTopics);
+    assert_eq!(on_registry_topic(&broker), [Create, Describe, DescribeConfigs]);
+    node.allow_on_cluster("node", ClusterAction);
+    assert_eq!(on_registry_topic(&broker), [Describe, DescribeConfigs]);
+}
+
+#[test]
+fn registry_topic_is_an_ordinary_topic_while_the_registry_is_off() {
+    let node = Node::with_registry(true, false);
+    node.image.mark_loaded();
+    assert_eq!(on_registry_topic(&node.access("alice")).len(), 8);
+}
+
+#[test]
+fn metrics_are_open_on_plaintext_listeners_until_the_setting_is_on() {
+    let open = |pairs: &[(&str, &str)]| {
+        let listeners = [
+            ("listeners", "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093"),
+            ("controller.listener.names", "CONTROLLER"),
+            ("ssl.keystore.location", "node.pem"),
+        ];
+        let (settings, _) = BrokerSettings::from_pairs(listeners.iter().chain(pairs).copied()).unwrap();
+        listeners_with_open_metrics(&settings).join(",")
+    };
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    assert_eq!(open(&[authorizer]), "PLAINTEXT,CONTROLLER");
+    assert_eq!(open(&[authorizer, ("tidemark.http.metrics.acl.enable", "true")]), "");
+    assert_eq!(open(&[]), "");
 }

@@ -27,7 +27,7 @@ const PROBE_NAME: &str = "hardcode";
 /// What the ACLs say about one operation of one client on one resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AclVerdict<'a> {
-    /// This ACL allows the operation, and none denies it.
+    /// This ACL allows the operation, and none denies it. Of several, it has the most specific pattern.
     Allowed(&'a AclBinding),
     /// This ACL denies the operation.
     Denied(&'a AclBinding),
@@ -73,6 +73,12 @@ impl Acls {
         self.by_id.get(&id).map(|acl| &**acl)
     }
 
+    /// The ACL that a record creates, unless the record has an unknown value.
+    #[doc(hidden)]
+    pub fn created_by(record: &AccessControlEntryRecord) -> Option<AclBinding> {
+        binding(record).ok()
+    }
+
     /// Whether an ACL equals `acl`.
     pub fn contains(&self, acl: &AclBinding) -> bool {
         self.by_resource.get(&acl.resource_type).is_some_and(|patterns| patterns.contains(acl))
@@ -99,6 +105,7 @@ impl Acls {
             for acl in pattern.of_client(principal, host) {
                 match acl.permission {
                     Permission::Deny if covers(acl, operation) => return AclVerdict::Denied(acl),
+                    Permission::Allow if matches!(verdict, AclVerdict::Allowed(_)) => {}
                     Permission::Allow if covers(acl, operation) || implies(acl.operation, operation) => {
                         verdict = AclVerdict::Allowed(acl);
                     }

@@ -87,7 +87,7 @@ pub(crate) async fn apply(
     // The topics that this request creates. The response reports them as unknown.
     let mut created = BTreeSet::new();
     if request.allow_auto_topic_creation && context.settings.auto_create_topics {
-        if let Some(requested) = requested.as_mut().filter(|_| !access.allows_cluster(AclOperation::Create)) {
+        if let Some(requested) = requested.as_mut().filter(|_| access.is_enforced()) {
             denied.extend(deny_create(&context.image(), &access, requested));
         }
         let missing = missing(&context.image(), requested.as_deref().unwrap_or_default());
@@ -149,7 +149,7 @@ fn deny_create(
 ) -> Vec<MetadataResponseTopic> {
     let is_denied = |requested: &mut RequestedTopic| {
         matches!(requested, RequestedTopic::Named(name) if image.topic_named(name).is_none()
-            && !access.authorize(AclOperation::Create, ResourceType::Topic, name))
+            && !access.authorize_topic(AclOperation::Create, name))
     };
     let with_kind = |topic: MetadataResponseTopic| MetadataResponseTopic {
         is_internal: topic.name.as_deref().is_some_and(|name| INTERNAL_TOPICS.contains(&name)),
@@ -304,7 +304,7 @@ fn respond(
     let mut topics: Vec<_> = match requested {
         None => image
             .topics()
-            .filter(|topic| is_visible(topic))
+            .filter(|topic| access.lists_topic(&topic.name))
             .map(|topic| describe(&image, topic, client, include))
             .collect(),
         Some(requested) => {

@@ -74,8 +74,7 @@ pub fn remove_topics<T>(
         return Vec::new();
     }
     let repeated = repeated(topics.iter().map(|topic| name(topic).to_owned()));
-    let is_denied =
-        |name: &str| !repeated.contains(name) && !access.authorize(operation, ResourceType::Topic, name);
+    let is_denied = |name: &str| !repeated.contains(name) && !access.authorize_topic(operation, name);
     topics.extract_if(.., |topic| is_denied(name(topic))).collect()
 }
 

@@ -35,7 +35,7 @@ pub(crate) async fn apply(
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
     let access = request_ctx.access();
     let mut denied = Vec::new();
-    if !access.allows_cluster(AclOperation::Create) {
+    if !access.cluster_right_covers_all(AclOperation::Create) {
         denied =
             denial::remove_topics(&access, AclOperation::Create, &mut request.topics, |topic| &topic.name);
         // The controller rejects this name as invalid, for every client.

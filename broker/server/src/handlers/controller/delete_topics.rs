@@ -40,7 +40,7 @@ pub(crate) async fn apply(
     let topics = convert(request, request_ctx.version);
     let access = request_ctx.access();
     let (mut submitted, mut denied) = (topics.clone(), Vec::new());
-    if !access.allows_cluster(AclOperation::Delete) {
+    if !access.cluster_right_covers_all(AclOperation::Delete) {
         let image = metadata.security_image().loaded().ok_or(RequestError::AclsNotLoaded)?;
         denied = remove_denied(image.visible(), &access, &mut submitted);
     }
@@ -75,7 +75,7 @@ fn remove_denied(
 ) -> Vec<DeletableTopicResult> {
     let repeated = denial::repeated(topics.iter().map(|topic| (topic.name.clone(), topic.id)));
     let may_describe = |name: &str| access.authorize(AclOperation::Describe, ResourceType::Topic, name);
-    let may_delete = |name: &str| access.authorize(AclOperation::Delete, ResourceType::Topic, name);
+    let may_delete = |name: &str| access.authorize_topic(AclOperation::Delete, name);
     let mut denied = Vec::new();
     topics.retain(|TopicToDelete { name, id }| {
         let (code, name) = match (name, id.0 != Uuid::ZERO) {
@@ -86,6 +86,7 @@ fn remove_denied(
                 Some(name) if may_delete(name) => return true,
                 Some(name) => (ErrorCode::TopicAuthorizationFailed, may_describe(name).then_some(name)),
             },
+            (Some(name), false) if access.cluster_right_covers(AclOperation::Delete, name) => return true,
             (Some(name), false) if !may_describe(name) => {
                 (ErrorCode::TopicAuthorizationFailed, Some(&**name))
             }

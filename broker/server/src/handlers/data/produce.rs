@@ -108,7 +108,8 @@ async fn apply(
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let appending = meter.as_mut().map(|meter| &mut meter.appending);
     let mut appends = Appends::new(context, acks, request_ctx.arrived + timeout, appending);
-    let mut validator = Validator::new(context, &image, &mut state.rules, memory, request_ctx.frame_len);
+    let mut validator =
+        Validator::new(context, &image, &access, &mut state.rules, memory, request_ctx.frame_len);
     state.unknown_topics.expire(request_ctx.arrived);
     let mut topic_responses = Vec::with_capacity(request.topic_data.len());
     for (at, topic) in request.topic_data.into_iter().enumerate() {

@@ -7,7 +7,6 @@ use crate::handlers::common::re2::{self, Subject};
 use crate::security::Access;
 use controller::ClusterImage;
 use coordinator::consumer_group::RegexMatches;
-use model::security::{AclOperation, ResourceType};
 use regex_lite::Regex;
 
 /// Maximum size of a compiled expression. An alternation of a thousand topic names fits.
@@ -33,7 +32,7 @@ pub(super) async fn matches(
     let names: Vec<_> = image.topics().map(|topic| &topic.name).collect();
     let mut bytes = 0;
     for name in names {
-        if compiled.is_match(name) && access.allows(AclOperation::Describe, ResourceType::Topic, name) {
+        if compiled.is_match(name) && access.lists_topic(name) {
             found.topics.insert(name.to_string());
         }
         bytes += name.len();

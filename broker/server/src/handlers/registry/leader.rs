@@ -70,7 +70,10 @@ pub(super) async fn evaluate(
     let Query::Request(request) = query else {
         return (Served { result: Ok(Response::Empty), generation, subjects: Vec::new() }, false);
     };
-    let subjects = subjects_of_id(&mut registry, &rights, &request, now_ms);
+    let subjects = match &request {
+        Request::Resolve(selector) => rights.referenced_subjects(&registry, selector),
+        _ => subjects_of_id(&mut registry, &rights, &request, now_ms),
+    };
     let first_step = move || (rights.handle(&mut registry, request, now_ms), registry);
     let (mut step, mut registry) =
         if is_point_read { first_step() } else { context.registry.compute(Work::Read, first_step).await };

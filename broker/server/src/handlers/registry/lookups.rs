@@ -58,7 +58,7 @@ pub(crate) async fn request(
 /// The parsed schema with an id, for an HTTP client.
 pub(crate) async fn schema_by_id(context: &Arc<Context>, caller: &Caller, id: i32) -> Result<Schema, Error> {
     let rights = Rights::of(&context.authorizer, Some(caller));
-    let is_readable = |schema: &CachedSchema| schema.resolved.subjects.iter().any(|it| rights.may_read(it));
+    let is_readable = |schema: &CachedSchema| rights.may_read_schema(schema);
     let deadline = context.now() + REQUEST_TIMEOUT;
     let schema = resolve(context, Some(caller), SchemaKey::Id(id), &is_readable, deadline).await?;
     parse(context, &schema).await
@@ -129,16 +129,24 @@ async fn fetch(
     key: CacheKey,
     deadline: Instant,
 ) -> Result<Arc<CachedSchema>, Error> {
-    let served = query(context, caller, Query::Request(Request::Resolve(selector)), deadline).await?;
-    let Response::Resolved(resolved) = served.result? else {
+    let Served { result, generation, subjects: referenced_subjects } =
+        query(context, caller, Query::Request(Request::Resolve(selector)), deadline).await?;
+    let Response::Resolved(resolved) = result? else {
         return Err(Error::Forwarding("The leader sent the wrong kind of response.".to_owned()));
     };
     // The registry falls back to other contexts for an id that the default context does not have yet.
     if matches!(key, CacheKey::Schema(SchemaKey::Id(_))) && resolved.subjects.iter().any(|it| has_context(it))
     {
-        return Ok(Arc::new(CachedSchema { resolved: *resolved, parsed: Arc::default() }));
+        return Ok(Arc::new(CachedSchema {
+            resolved: *resolved,
+            referenced_subjects,
+            parsed: Arc::default(),
+        }));
     }
-    Ok(context.registry.cache.with(|cache| cache.insert_schema(served.generation, key, *resolved)))
+    Ok(context
+        .registry
+        .cache
+        .with(|cache| cache.insert_schema(generation, key, *resolved, referenced_subjects)))
 }
 
 /// Looks up an entry. If the leader must confirm the cache first, one request asks for all that wait.

@@ -5,7 +5,7 @@ use crate::context::Context;
 use crate::handlers::common::RequestContext;
 use crate::handlers::forward;
 use coordinator::streams_group::summary;
-use model::security::{AclOperation, ResourceType};
+use model::security::AclOperation;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
@@ -22,12 +22,10 @@ pub(super) async fn create(
     topics: &[TopicInfo],
 ) -> Result<(), String> {
     let access = client.access();
-    if !access.allows_cluster(AclOperation::Create) {
-        let mut denied: Vec<&str> = topics.iter().map(|topic| &*topic.name).collect();
-        denied.retain(|name| !access.authorize(AclOperation::Create, ResourceType::Topic, name));
-        if !denied.is_empty() {
-            return Err(format!("the client may not create {}", summary(denied.into_iter())));
-        }
+    let mut denied: Vec<&str> = topics.iter().map(|topic| &*topic.name).collect();
+    denied.retain(|name| !access.authorize_topic(AclOperation::Create, name));
+    if !denied.is_empty() {
+        return Err(format!("the client may not create {}", summary(denied.into_iter())));
     }
     if context.metadata.lacks_controller(context.now()) {
         return Err("the cluster has no active controller".to_owned());

@@ -61,8 +61,18 @@ pub(super) struct NamedSchemas {
     pub(super) has_invalid: bool,
 }
 
-/// For each named schema: why the field may not use it, or else the parsed schema if payloads are decoded.
-pub(super) type Verdicts = BTreeMap<(Field, SchemaKey), Result<Option<Schema>, String>>;
+/// Why a field may not use a schema, or else the decoder if payloads are decoded.
+pub(super) type Verdict = Result<Option<Decoder>, String>;
+
+/// The verdict on each named schema.
+pub(super) type Verdicts = BTreeMap<(Field, SchemaKey), Verdict>;
+
+/// The schema with which payloads are decoded.
+pub(super) struct Decoder {
+    pub(super) schema: Schema,
+    /// Whether the producer may read the schema. The reason why a payload is invalid names its fields.
+    pub(super) is_readable: bool,
+}
 
 /// An invalid record.
 #[derive(Debug, PartialEq, Eq)]
@@ -134,9 +144,12 @@ fn check(
         None => Err(format!("the batch names more than {SCHEMAS_MAX} different schemas")),
         Some(Err(why)) => Err(why.clone()),
         Some(Ok(None)) => Ok(()),
-        Some(Ok(Some(schema))) => schema
-            .validate_in_batch(&payload, budget)
-            .map_err(|why| format!("it does not match the schema with {key}: {why}")),
+        Some(Ok(Some(Decoder { schema, is_readable }))) => {
+            schema.validate_in_batch(&payload, budget).map_err(|why| match is_readable {
+                true => format!("it does not match the schema with {key}: {why}"),
+                false => format!("it does not match the schema with {key}, which the client may not read"),
+            })
+        }
     }
 }
 

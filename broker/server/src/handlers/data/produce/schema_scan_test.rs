@@ -23,7 +23,7 @@ fn indexes(faults: &[SchemaFault]) -> Vec<i32> {
 fn each_invalid_record_is_reported_with_its_index() {
     let boolean = Schema::parse(Format::Avro, r#""boolean""#, &[]).unwrap();
     let verdicts = Verdicts::from([
-        ((Field::Value, SchemaKey::Id(1)), Ok(Some(boolean))),
+        ((Field::Value, SchemaKey::Id(1)), Ok(Some(Decoder { schema: boolean, is_readable: true }))),
         ((Field::Value, SchemaKey::Id(2)), Err("unknown".to_owned())),
     ]);
     let (valid, too_long) = (wire::frame(1, &[1]), wire::frame(1, &[1, 1]));
@@ -47,4 +47,16 @@ fn schema_beyond_the_limit_is_invalid() {
     assert!(named.has_invalid);
     let verdicts = named.schemas.into_iter().map(|schema| (schema, Ok(None))).collect();
     assert_eq!(indexes(&scan.faults(&verdicts, 10).unwrap()), [SCHEMAS_MAX as i32]);
+}
+
+#[test]
+fn reason_names_a_field_only_for_a_producer_that_may_read_the_schema() {
+    let text = r#"{"type":"record","name":"R","fields":[{"name":"salary","type":"boolean"}]}"#;
+    let scan = scan(Compression::None, &[Some(wire::frame(1, &[7]))]);
+    for is_readable in [true, false] {
+        let decoder = Decoder { schema: Schema::parse(Format::Avro, text, &[]).unwrap(), is_readable };
+        let verdicts = Verdicts::from([((Field::Value, SchemaKey::Id(1)), Ok(Some(decoder)))]);
+        let reason = scan.faults(&verdicts, 1).unwrap().remove(0).reason;
+        assert_eq!(reason.contains("salary"), is_readable, "{reason}");
+    }
 }

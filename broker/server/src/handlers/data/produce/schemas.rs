@@ -3,11 +3,13 @@
 //! The connection's task waits for the registry, so the connection's later requests stay behind this one. It
 //! holds no decompressed records meanwhile. A batch whose check cannot be completed gets REQUEST_TIMED_OUT,
 //! and the shard keeps the producer's later batches behind it.
+//!
+//! The producer needs no right on a schema, but an error shows a part of one only if it may read it.
 
-use super::schema_scan::{Field, SchemaFault, SchemaScan, Verdicts};
+use super::schema_scan::{Decoder, Field, SchemaFault, SchemaScan, Verdict, Verdicts};
 use crate::context::Context;
 use crate::handlers::registry::{cached_schema, parse, resolve};
-use crate::registry::{CachedSchema, Work};
+use crate::registry::{CachedSchema, Rights, Work};
 use crate::shard::error_codes;
 use crate::shard::messages::AppendRejection;
 use crate::support::decompression::SizeClass;
@@ -38,6 +40,8 @@ pub(super) struct SchemaCheck {
 /// One batch, and where it goes.
 pub(super) struct SchemaBatch<'a> {
     pub(super) topic: &'a str,
+    /// The producer's rights.
+    pub(super) rights: Rights,
     pub(super) scan: SchemaScan,
     pub(super) class: SizeClass,
     pub(super) faults_max: usize,
@@ -92,7 +96,7 @@ impl SchemaCheck {
         let mut verdicts = Verdicts::new();
         for (field, key) in named.schemas {
             let rule = field.rule(&batch.scan.validation).expect("the scan skips fields without a rule");
-            let required = Requirement { topic: batch.topic, field, rule, key };
+            let required = Requirement { topic: batch.topic, rights: &batch.rights, field, rule, key };
             verdicts.insert((field, key), self.verdict(context, memory, &required).await?);
         }
         if !named.has_invalid && verdicts.values().all(|verdict| matches!(verdict, Ok(None))) {
@@ -109,7 +113,7 @@ impl SchemaCheck {
         context: &Arc<Context>,
         memory: &mut Reservation,
         required: &Requirement<'_>,
-    ) -> Result<Result<Option<Schema>, String>, Incomplete> {
+    ) -> Result<Verdict, Incomplete> {
         let key = required.key;
         if let Some(verdict @ Ok(_)) =
             cached_schema(context, key).and_then(|schema| required.verdict(&schema))
@@ -126,6 +130,9 @@ impl SchemaCheck {
             Ok(schema) => schema,
             Err(Error::SchemaNotFound(_)) => {
                 return Ok(Err(format!("the registry has no schema with {key}")));
+            }
+            Err(Error::InvalidSchema(_)) if required.rights.is_enforced() => {
+                return Ok(Err(format!("the schema with {key} cannot be parsed")));
             }
             Err(Error::InvalidSchema(why)) => return Ok(Err(unparsable(key, &why))),
             Err(error) => return Err(Incomplete::Registry(error)),
@@ -156,6 +163,7 @@ async fn run_pass<T: Send + 'static>(
 /// What a topic requires of one schema.
 struct Requirement<'a> {
     topic: &'a str,
+    rights: &'a Rights,
     field: Field,
     rule: SchemaRule,
     key: SchemaKey,
@@ -167,24 +175,34 @@ impl Requirement<'_> {
     }
 
     /// Returns `None` if the schema has to be parsed first.
-    fn verdict(&self, schema: &CachedSchema) -> Option<Result<Option<Schema>, String>> {
+    fn verdict(&self, schema: &CachedSchema) -> Option<Verdict> {
         let (topic, key) = (self.topic, self.key);
+        let is_readable = || self.rights.may_read_schema(schema);
+        let invalid = |reason: String| match is_readable() {
+            true => Err(reason),
+            false => {
+                Err(format!("the topic does not accept the schema with {key}, which the client may not read"))
+            }
+        };
         let parsed = match self.needs_parsing().then(|| schema.parsed.get()) {
             None => None,
             Some(None) => return None,
             Some(Some(Ok(parsed))) => Some(parsed),
-            Some(Some(Err(why))) => return Some(Err(unparsable(key, why))),
+            Some(Some(Err(why))) => return Some(invalid(unparsable(key, why))),
         };
         let subject = match (self.rule.strategy, parsed.and_then(Schema::record_name)) {
             (SubjectNameStrategy::Topic, _) => format!("{topic}-{}", self.field.name()),
             (SubjectNameStrategy::Record, Some(name)) => name.to_owned(),
             (SubjectNameStrategy::TopicRecord, Some(name)) => format!("{topic}-{name}"),
-            (_, None) => return Some(Err(format!("the schema with {key} has no record name"))),
+            (_, None) => return Some(invalid(format!("the schema with {key} has no record name"))),
         };
-        Some(match schema.resolved.live_subjects.contains(&subject) {
-            true => Ok(parsed.filter(|_| self.rule.decodes_payload).cloned()),
-            false => Err(format!("the schema with {key} is not a version of the subject {subject}")),
-        })
+        if !schema.resolved.live_subjects.contains(&subject) {
+            let reason = format!("the schema with {key} is not a version of the subject {subject}");
+            let has_record_name = self.rule.strategy != SubjectNameStrategy::Topic;
+            return Some(if has_record_name { invalid(reason) } else { Err(reason) });
+        }
+        let decoder = |schema: &Schema| Decoder { schema: schema.clone(), is_readable: is_readable() };
+        Some(Ok(parsed.filter(|_| self.rule.decodes_payload).map(decoder)))
     }
 }
 

@@ -7,6 +7,7 @@
 use super::schema_scan::{SchemaFault, SchemaScan};
 use super::schemas::{SchemaBatch, SchemaCheck};
 use crate::context::Context;
+use crate::security::Access;
 use crate::shard::messages::{AppendRejection, ProducePart};
 use crate::shard::{error_codes, produce_rules};
 use crate::support::decompression::SizeClass;
@@ -52,6 +53,7 @@ pub(super) struct RulesCache {
 pub(super) struct Validator<'a> {
     context: &'a Arc<Context>,
     image: &'a ClusterImage,
+    access: &'a Access,
     cache: &'a mut RulesCache,
     memory: &'a mut Reservation,
     /// Compressed and decompressed bytes processed for this request, in total and at the last yield.
@@ -66,12 +68,13 @@ impl<'a> Validator<'a> {
     pub(super) fn new(
         context: &'a Arc<Context>,
         image: &'a ClusterImage,
+        access: &'a Access,
         cache: &'a mut RulesCache,
         memory: &'a mut Reservation,
         request_bytes: usize,
     ) -> Validator<'a> {
         let (allowance, schemas) = (request_bytes, SchemaCheck::default());
-        Validator { context, image, cache, memory, processed: 0, yielded_at: 0, allowance, schemas }
+        Validator { context, image, access, cache, memory, processed: 0, yielded_at: 0, allowance, schemas }
     }
 
     /// The records of the last batch that schema validation has rejected.
@@ -166,7 +169,8 @@ impl<'a> Validator<'a> {
         let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
         if let Some((topic, validation)) = schemas {
             let scan = SchemaScan { batch: produced.batch.clone(), cap_bytes: class.bytes_max(), validation };
-            let batch = SchemaBatch { topic, scan, class, faults_max: part.faults_max };
+            let rights = self.access.clone().into();
+            let batch = SchemaBatch { topic, rights, scan, class, faults_max: part.faults_max };
             self.schemas.check(self.context, self.memory, batch).await?;
         }
         let Some(rewrite) = validated.rewrite(to, level).map_err(error_codes::rejected)? else {
