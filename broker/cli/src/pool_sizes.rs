@@ -44,6 +44,7 @@ pub fn fit(settings: &mut BrokerSettings, limit: u64) -> Option<u64> {
             "tidemark.group.metadata.max.bytes" => settings.group_metadata_bytes_max = bytes,
             "tidemark.response.memory.bytes" => settings.response_memory_bytes = bytes,
             "tidemark.tail.cache.bytes" => settings.tail_cache_bytes = bytes,
+            "tidemark.transaction.metadata.max.bytes" => settings.transactions.metadata_bytes_max = bytes,
             // The server reads the other sizes from `given`.
             _ => {}
         }
