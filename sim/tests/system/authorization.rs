@@ -9,6 +9,7 @@ macro_rules! new {
 
 mod fixture;
 mod no_rights;
+mod registry;
 mod requests;
 mod share_requests;
 
@@ -92,6 +93,16 @@ fn cve_2026_112375_configs_are_authorized_before_they_are_validated() {
                 }
             }
         }
+    });
+}
+
+#[test]
+fn metrics_on_a_plaintext_listener_need_describe_only_with_the_setting() {
+    run(30, |fixture| async move {
+        let status = async |listener| fixture.user.http(listener, "GET /metrics", "").await.0;
+        assert_eq!((status(LEADER).await, status(FOLLOWER).await), (200, 403));
+        fixture.grant(Describe, Cluster, CLUSTER_NAME).await;
+        assert_eq!(status(FOLLOWER).await, 200);
     });
 }
 

@@ -7,7 +7,7 @@ use super::requests::{self, Names};
 use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
 use crate::{BrokerSettings, CONTROLLER_PORT, start_broker};
 use ::client::{Connection, single};
-use ::runtime::Runtime;
+use ::runtime::{Runtime, Stream};
 use model::security::AclOperation::{self, All, ClusterAction, Create, Describe};
 use model::security::{CLUSTER_NAME, Permission, ResourceType};
 use model::time::Duration;
@@ -16,6 +16,7 @@ use protocol::messages::*;
 use protocol::{ErrorCode, Request};
 use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// A listener of the cluster: its node and its port.
 pub type Listener = (usize, u16);
@@ -106,6 +107,22 @@ impl Client {
         self.connect(listener).await.call(version, &request, self.soon()).await.unwrap()
     }
 
+    /// The status and the whole response of an HTTP request. `target` is the method and the path.
+    pub async fn http(&self, (node, port): Listener, target: &str, json: &str) -> (u16, String) {
+        let addr = SocketAddr::new(self.nodes[node], port);
+        let (mut reader, mut writer) = self.runtime.connect(addr).await.unwrap().into_split();
+        let request = format!(
+            "{target} HTTP/1.1\r\nHost: {addr}\r\nConnection: close\r\nContent-Type: application/json\r\n\
+             Content-Length: {}\r\n\r\n{json}",
+            json.len()
+        );
+        writer.write_all(request.as_bytes()).await.unwrap();
+        let mut response = Vec::new();
+        reader.read_to_end(&mut response).await.unwrap();
+        let response = String::from_utf8(response).unwrap();
+        (response.split(' ').nth(1).unwrap().parse().unwrap(), response)
+    }
+
     /// The errors in the response to a request.
     pub async fn errors<Q>(&self, listener: Listener, version: i16, request: Q) -> Vec<ErrorCode>
     where
@@ -168,6 +185,8 @@ impl Fixture {
             ("transaction.state.log.num.partitions", "1"),
             ("transaction.state.log.replication.factor", "2"),
             ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            // The leader keeps the default.
+            ("tidemark.http.metrics.acl.enable", if node == FOLLOWER.0 { "true" } else { "false" }),
             // It applies only until `create_acls` has given every resource an ACL.
             ("allow.everyone.if.no.acl.found", "true"),
         ]
