@@ -1,5 +1,8 @@
 //! A small HTTP/1.1 client for OAuth token endpoints, JWKS endpoints and schema registries: one request per
-//! connection, with a deadline and a size limit. It follows no redirects and uses no proxy.
+//! connection, with a deadline and a size limit. Only a GET without a login follows redirects.
+
+mod proxy;
+mod url;
 
 use crate::connection::attempt_deadline;
 use crate::endpoint::Endpoint;
@@ -8,34 +11,35 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST};
-use hyper::{Request, Uri};
+use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST, LOCATION};
+use hyper::{Request, Response};
 use model::security::Secret;
 use model::text::escape;
 use model::time::Instant;
+use proxy::Proxy;
 use runtime::Runtime;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::{fmt, io};
 use tls::{Connector, MaybeTls, TlsSettings};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use url::Url;
 
 /// Maximum size of a response's status line and headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// The number of bytes of an error response that the error quotes.
 const QUOTED_BYTES_MAX: usize = 200;
+/// Maximum redirects of one request, as in Java.
+const REDIRECTS_MAX: usize = 20;
 
 /// An `http://` or `https://` URL, with the certificates to trust.
 #[derive(Clone)]
 pub struct HttpEndpoint {
-    /// An IPv6 address has no brackets.
-    host: String,
-    port: u16,
-    /// The host and port as the URL has them.
-    authority: String,
-    /// The path and the query.
-    target: String,
+    url: Url,
+    proxy: Option<Proxy>,
     tls: Option<Connector>,
+    /// For redirects to other hosts and ports, if `tls` has a client certificate.
+    tls_without_key: Option<Connector>,
 }
 
 /// The reason an HTTP request failed.
@@ -66,6 +70,22 @@ pub enum HttpError {
     TooLong(usize),
 }
 
+impl HttpError {
+    /// The message for an OAuth endpoint, whose TLS settings are not those of the listener or the client.
+    #[doc(hidden)]
+    pub fn for_oauth(&self) -> String {
+        match self {
+            HttpError::Config(why) if !why.contains("ssl.") => why.clone(),
+            HttpError::Tls(why) | HttpError::Config(why) => format!(
+                "{why}. For this URL, ssl.truststore.location and the other ssl.* settings are options of the \
+                 OAuthBearerLoginModule entry in sasl.jaas.config; the default truststore is \
+                 tidemark.default.truststore.location, or -Djavax.net.ssl.trustStore in KAFKA_OPTS"
+            ),
+            _ => self.to_string(),
+        }
+    }
+}
+
 /// A request to a JSON API.
 #[derive(Clone, Copy, Debug)]
 pub struct JsonRequest<'a> {
@@ -88,19 +108,16 @@ impl HttpEndpoint {
     /// The HTTP API on a broker's listener, with the TLS settings of `security`.
     pub fn of_broker(broker: &Endpoint, security: &Security) -> HttpEndpoint {
         let tls = security.connector().map(|connector| Connector::clone(&connector));
-        HttpEndpoint {
-            host: broker.host.clone(),
-            port: broker.port,
-            authority: broker.to_string(),
-            target: String::new(),
-            tls,
-        }
+        let (address, authority) = (broker.clone(), broker.to_string());
+        let url = Url { is_https: tls.is_some(), address, authority, target: String::new() };
+        HttpEndpoint { url, proxy: None, tls, tls_without_key: None }
     }
 
     /// Whether others on the network can read a request: there is no TLS, and the host is not loopback.
     pub fn is_exposed(&self) -> bool {
-        let is_loopback = self.host.parse().is_ok_and(|address: std::net::IpAddr| address.is_loopback());
-        self.tls.is_none() && !is_loopback && self.host != "localhost"
+        let host = &self.url.address.host;
+        let is_loopback = host.parse().is_ok_and(|address: std::net::IpAddr| address.is_loopback());
+        self.tls.is_none() && !is_loopback && host != "localhost"
     }
 
     /// Sends a request, and returns the status and the body of the response, whatever the status is.
@@ -111,8 +128,8 @@ impl HttpEndpoint {
         bytes_max: usize,
         deadline: Instant,
     ) -> Result<(u16, Bytes), HttpError> {
-        let base = self.target.split('?').next().unwrap_or_default().trim_end_matches('/');
-        let mut head = Request::builder().method(request.method).uri([base, request.path].concat());
+        let target = [self.url.path().trim_end_matches('/'), request.path].concat();
+        let mut head = Request::builder().method(request.method);
         if let Some(authorization) = request.authorization {
             head = head.header(AUTHORIZATION, authorization.expose());
         }
@@ -120,60 +137,63 @@ impl HttpEndpoint {
             head = head.header(CONTENT_TYPE, "application/json");
         }
         let body = Bytes::copy_from_slice(request.body.unwrap_or_default().as_bytes());
-        self.send(runtime, head, body, bytes_max, deadline).await
+        let response = self.send(runtime, head, &target, body, bytes_max, deadline).await?;
+        Ok((response.status().as_u16(), response.into_body()))
     }
 
-    /// Parses `url`. For `https`, it loads the `ssl.*` settings that `ssl` returns. Without a truststore, the
-    /// system's certificate authorities are trusted.
+    /// Parses `url`. For `https`, it loads the `ssl.*` settings that `ssl` returns. Without a truststore, it
+    /// trusts `tidemark.default.truststore.*`, or else the system's certificate authorities. `ssl` also gives
+    /// `tidemark.proxy.*`.
     pub async fn load<R: Runtime>(
         runtime: &R,
         url: &str,
         ssl: &Lookup<'_>,
     ) -> Result<HttpEndpoint, HttpError> {
-        // The errors omit the URL, which may contain a password.
-        let invalid = |why: &str| HttpError::Config(format!("invalid URL: {why}"));
-        let uri: Uri = url.trim().parse().map_err(|error| invalid(&format!("{error}")))?;
-        let (is_https, authority) = match (uri.scheme_str(), uri.authority()) {
-            (Some("http"), Some(authority)) => (false, authority),
-            (Some("https"), Some(authority)) => (true, authority),
-            _ => return Err(invalid("it must start with http:// or https://")),
-        };
-        if authority.as_str().contains('@') {
-            return Err(invalid("it must not contain a user name or password"));
+        let url = Url::parse(url)?;
+        let proxy = Proxy::of_scheme(url.scheme(), ssl)?;
+        if !url.is_https {
+            return Ok(HttpEndpoint { url, proxy, tls: None, tls_without_key: None });
         }
-        let port = match authority.port_u16() {
-            Some(port) => port,
-            None if authority.as_str() != authority.host() => {
-                return Err(invalid("the port is out of range"));
-            }
-            None if is_https => 443,
-            None => 80,
+        let own = ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location", "ssl.ca.pem"];
+        let has_truststore = own.into_iter().any(|name| ssl(name).is_some_and(|it| !it.trim().is_empty()));
+        let with_key = |name: &str| match name.strip_prefix("ssl.truststore.") {
+            Some(part) if !has_truststore => ssl(&format!("tidemark.default.truststore.{part}")),
+            _ => ssl(name),
         };
-        let mut tls = None;
-        if is_https {
-            let settings = TlsSettings::parse(ssl).map_err(|error| HttpError::Config(error.to_string()))?;
-            let loaded = Connector::load(runtime, &settings).await;
-            tls = Some(loaded.map_err(|error| HttpError::Config(error.to_string()))?);
+        let is_of_key = |name: &str| name.starts_with("ssl.key") || name.starts_with("ssl.certificate.");
+        let without_key = |name: &str| with_key(name).filter(|_| !is_of_key(name));
+        let invalid = |error: &dyn fmt::Display| HttpError::Config(error.to_string());
+        let settings = TlsSettings::parse(with_key).map_err(|error| invalid(&error))?;
+        let tls = Connector::load(runtime, &settings).await.map_err(|error| invalid(&error))?;
+        let mut tls_without_key = None;
+        if settings.has_keystore() {
+            let settings = TlsSettings::parse(without_key).map_err(|error| invalid(&error))?;
+            tls_without_key =
+                Some(Connector::load(runtime, &settings).await.map_err(|error| invalid(&error))?);
         }
-        Ok(HttpEndpoint {
-            host: authority.host().trim_matches(['[', ']']).to_owned(),
-            port,
-            authority: authority.to_string(),
-            target: uri.query().map_or(uri.path().to_owned(), |query| format!("{}?{query}", uri.path())),
-            tls,
-        })
+        Ok(HttpEndpoint { url, proxy, tls: Some(tls), tls_without_key })
     }
 
-    /// Sends a GET request and returns the body of the response.
+    /// Sends a GET request and returns the body of the response. It follows up to 20 redirects that keep the
+    /// scheme. Other hosts and ports do not get the client certificate.
     pub async fn get<R: Runtime>(
         &self,
         runtime: &R,
         bytes_max: usize,
         deadline: Instant,
     ) -> Result<Bytes, HttpError> {
-        self.send(runtime, Request::get(&self.target), Bytes::new(), bytes_max, deadline)
-            .await
-            .and_then(body_of_success)
+        let mut next = self.clone();
+        for _ in 0..=REDIRECTS_MAX {
+            let (head, target) = (Request::builder(), &next.url.target);
+            let response = next.send(runtime, head, target, Bytes::new(), bytes_max, deadline).await?;
+            let is_redirect = matches!(response.status().as_u16(), 300..=303 | 307 | 308);
+            let location = response.headers().get(LOCATION).and_then(|value| value.to_str().ok());
+            let Some(location) = location.filter(|_| is_redirect) else { return body_of_success(response) };
+            next.url = next.url.redirected(location)?;
+            let without_key = self.tls_without_key.as_ref().filter(|_| next.url.address != self.url.address);
+            next.tls = without_key.or(self.tls.as_ref()).cloned();
+        }
+        Err(HttpError::Failed(format!("more than {REDIRECTS_MAX} redirects")))
     }
 
     /// Posts a URL-encoded form with this `Authorization` header, and returns the body of the response.
@@ -185,40 +205,54 @@ impl HttpEndpoint {
         bytes_max: usize,
         deadline: Instant,
     ) -> Result<Bytes, HttpError> {
-        let head = Request::post(&self.target)
+        let head = Request::builder()
+            .method("POST")
             .header(AUTHORIZATION, authorization.expose())
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        self.send(runtime, head, Bytes::copy_from_slice(form.as_bytes()), bytes_max, deadline)
-            .await
-            .and_then(body_of_success)
+        let body = Bytes::copy_from_slice(form.as_bytes());
+        self.send(runtime, head, &self.url.target, body, bytes_max, deadline).await.and_then(body_of_success)
     }
 
     async fn send<R: Runtime>(
         &self,
         runtime: &R,
         head: hyper::http::request::Builder,
+        target: &str,
         body: Bytes,
         bytes_max: usize,
         deadline: Instant,
-    ) -> Result<(u16, Bytes), HttpError> {
-        let head =
-            head.header(HOST, &self.authority).header(ACCEPT, "application/json").header(CONNECTION, "close");
+    ) -> Result<Response<Bytes>, HttpError> {
+        let proxy = self.proxy.as_ref().filter(|proxy| proxy.applies_to(&self.url.address.host));
+        let proxy = proxy.map(|proxy| &proxy.address);
+        // Without a tunnel, a proxy needs the whole URL.
+        let origin = proxy.filter(|_| self.tls.is_none()).map(|_| self.url.origin()).unwrap_or_default();
+        let head = head.uri(origin + target).header(HOST, &self.url.authority);
+        let head = head.header(ACCEPT, "application/json").header(CONNECTION, "close");
         let request = head.body(Full::new(body)).map_err(|error| HttpError::Config(error.to_string()))?;
-        let exchanged = async { exchange(self.connect(runtime, deadline).await?, request, bytes_max).await };
-        tokio::select! {
+        let exchanged =
+            async { exchange(self.connect(runtime, proxy, deadline).await?, request, bytes_max).await };
+        let result = tokio::select! {
             biased;
             body = exchanged => body,
             () = runtime.sleep_until(deadline) => Err(HttpError::TimedOut),
+        };
+        match (result, proxy) {
+            (Err(error @ (HttpError::Failed(_) | HttpError::TimedOut)), Some(proxy)) => {
+                Err(HttpError::Failed(format!("through the proxy {proxy}: {error}")))
+            }
+            (result, _) => result,
         }
     }
 
     async fn connect<R: Runtime>(
         &self,
         runtime: &R,
+        proxy: Option<&Endpoint>,
         deadline: Instant,
     ) -> Result<MaybeTls<R::Stream>, HttpError> {
         let unresolved = || HttpError::Failed("cannot resolve the host name".to_owned());
-        let addresses = runtime.resolve(&self.host, self.port).await.map_err(|_| unresolved())?;
+        let Endpoint { host, port } = proxy.unwrap_or(&self.url.address);
+        let addresses = runtime.resolve(host, *port).await.map_err(|_| unresolved())?;
         let mut connected = Err(unresolved());
         for (tried, address) in addresses.iter().enumerate() {
             let deadline = attempt_deadline(runtime.now(), deadline, addresses.len() - tried);
@@ -233,11 +267,16 @@ impl HttpEndpoint {
                 break;
             }
         }
-        let stream = connected?;
+        let mut stream = connected?;
         let Some(tls) = &self.tls else { return Ok(MaybeTls::Plain(stream)) };
-        tls.connect(runtime, &self.host, stream).await.map_err(|error| match error.is_disconnect() {
-            true => HttpError::Failed(error.to_string()),
-            false => HttpError::Tls(error.to_string()),
+        if proxy.is_some() {
+            proxy::open_tunnel(&mut stream, &self.url.address).await?;
+        }
+        tls.connect(runtime, &self.url.address.host, stream).await.map_err(|error| {
+            match error.is_disconnect() {
+                true => HttpError::Failed(error.to_string()),
+                false => HttpError::Tls(error.to_string()),
+            }
         })
     }
 }
@@ -245,8 +284,7 @@ impl HttpEndpoint {
 /// Shows the URL without its query, which may contain a secret.
 impl fmt::Display for HttpEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scheme = if self.tls.is_some() { "https" } else { "http" };
-        write!(f, "{scheme}://{}{}", self.authority, self.target.split('?').next().unwrap_or_default())
+        write!(f, "{}{}", self.url.origin(), self.url.path())
     }
 }
 
@@ -256,7 +294,8 @@ impl fmt::Debug for HttpEndpoint {
     }
 }
 
-fn body_of_success((status, body): (u16, Bytes)) -> Result<Bytes, HttpError> {
+fn body_of_success(response: Response<Bytes>) -> Result<Bytes, HttpError> {
+    let (status, body) = (response.status().as_u16(), response.into_body());
     if status == 200 {
         return Ok(body);
     }
@@ -268,19 +307,18 @@ async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin,
     request: Request<Full<Bytes>>,
     bytes_max: usize,
-) -> Result<(u16, Bytes), HttpError> {
+) -> Result<Response<Bytes>, HttpError> {
     let failed = |error: hyper::Error| HttpError::Failed(error.to_string());
     let handshake =
         hyper::client::conn::http1::Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(HyperIo(stream));
     let (mut sender, connection) = handshake.await.map_err(failed)?;
     let receiving = async {
-        let response = sender.send_request(request).await.map_err(failed)?;
-        let status = response.status().as_u16();
-        match (status, Limited::new(response.into_body(), bytes_max).collect().await) {
-            (_, Ok(body)) => Ok((status, body.to_bytes())),
+        let (head, body) = sender.send_request(request).await.map_err(failed)?.into_parts();
+        match (head.status.as_u16(), Limited::new(body, bytes_max).collect().await) {
+            (_, Ok(body)) => Ok(Response::from_parts(head, body.to_bytes())),
             (200, Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::TooLong(bytes_max)),
             (200, Err(error)) => Err(HttpError::Failed(error.to_string())),
-            (_, Err(_)) => Ok((status, Bytes::new())),
+            (_, Err(_)) => Ok(Response::from_parts(head, Bytes::new())),
         }
     };
     let mut receiving = std::pin::pin!(receiving);

@@ -78,3 +78,118 @@ fn invalid_urls_are_rejected_without_being_shown() {
         assert!(rt.tried().is_empty());
     });
 }
+
+fn redirect(location: &str) -> String {
+    response(302, "").replace("\r\n\r\n", &format!("\r\nLocation: {location}\r\n\r\n"))
+}
+
+#[test]
+fn location_is_resolved_against_the_url_and_keeps_its_scheme() {
+    let base = Url::parse("https://a:1/b/c/d?e").unwrap();
+    let resolve = |location| base.redirected(location).ok().map(|url| url.origin() + &url.target);
+    for (location, expected) in [
+        ("https://x/y?z#f", "https://x/y?z"),
+        ("//x:2/y", "https://x:2/y"),
+        ("/y?u=http://z", "https://a:1/y?u=http://z"),
+        ("?y", "https://a:1/b/c/d?y"),
+        ("y", "https://a:1/b/c/y"),
+        ("./../y", "https://a:1/b/y"),
+        ("../../../y", "https://a:1/y"),
+    ] {
+        assert_eq!(resolve(location).as_deref(), Some(expected));
+    }
+    for location in ["http://a:1/", "HTTP://a:1/", "file:/keys", "https://user:password@x/", "//user@x/"] {
+        assert_eq!(resolve(location), None, "{location}");
+    }
+}
+
+#[test]
+fn get_follows_a_limited_number_of_redirects_and_a_login_none() {
+    mock_runtime::run(&[], Vec::new(), async |rt| {
+        let mut responses = vec![redirect("/next"); 2 * REDIRECTS_MAX + 2];
+        responses.insert(REDIRECTS_MAX, response(200, "keys"));
+        serve(&rt, None, responses);
+        let url = "http://10.0.0.1:8080/first";
+        assert_eq!(get(&rt, url, &[]).await, Ok(Bytes::from("keys")));
+        assert_eq!(get(&rt, url, &[]).await, Err(HttpError::Failed("more than 20 redirects".to_owned())));
+        let (endpoint, login) =
+            (HttpEndpoint::load(&rt, url, &lookup(&[])).await.unwrap(), basic_authorization("a:b"));
+        let posted = endpoint.post_form(&rt, &login, "", 10, rt.now() + Duration::from_secs(1)).await;
+        assert!(matches!(posted, Err(HttpError::Status { status: 302, .. })), "{posted:?}");
+    });
+}
+
+#[test]
+fn redirect_to_another_host_does_not_get_the_client_certificate() {
+    mock_runtime::run(&[("broker", &["10.0.0.1"]), ("other", &["10.0.0.1"])], Vec::new(), async |rt| {
+        let authority = authority(&rt, "ca");
+        let responses =
+            [redirect("/next"), response(200, "keys"), redirect("//other:8080/"), response(200, "keys")];
+        serve(&rt, Some(acceptor(&rt, &authority, "required").await), responses.to_vec());
+        let issued = authority.issue("client", &[]).unwrap();
+        let ssl = [
+            ("ssl.truststore.certificates", authority.certificate_pem()),
+            ("ssl.endpoint.identification.algorithm", ""),
+            ("ssl.keystore.key", issued.key_pem.expose().as_str()),
+            ("ssl.keystore.certificate.chain", issued.certificate_pem.as_str()),
+        ];
+        assert_eq!(get(&rt, "https://broker:8080", &ssl).await, Ok(Bytes::from("keys")));
+        assert!(get(&rt, "https://broker:8080", &ssl).await.is_err());
+        assert_eq!(rt.tried().len(), 4);
+    });
+}
+
+#[test]
+fn http_uses_its_proxy_unless_the_host_is_excluded() {
+    mock_runtime::run(&[], Vec::new(), async |rt| {
+        let mut requests = serve(&rt, None, vec![response(200, "keys")]);
+        let settings = [
+            ("tidemark.proxy.http", "10.0.0.1:8080"),
+            ("tidemark.proxy.excluded.hosts", "a|*.Internal|10.*"),
+        ];
+        assert_eq!(get(&rt, "http://login/keys", &settings).await, Ok(Bytes::from("keys")));
+        let request = requests.recv().await.unwrap();
+        assert!(request.starts_with("GET http://login/keys HTTP/1.1\r\nhost: login\r\n"), "{request}");
+        let applies =
+            |settings, host| Proxy::of_scheme("http", &lookup(settings)).unwrap().unwrap().applies_to(host);
+        assert!(["a", "b.internal", "10.1.2.3"].iter().all(|host| !applies(&settings, host)));
+        assert!(["ab", "internal", "110.1.2.3"].iter().all(|host| applies(&settings, host)));
+        assert!(["localhost", "127.0.0.2", "::1"].iter().all(|host| !applies(&settings[..1], host)));
+        let invalid = get(&rt, "http://login/", &[("tidemark.proxy.http", "http://proxy:1")]).await;
+        assert_eq!(invalid, Err(HttpError::Config("tidemark.proxy.http must be HOST:PORT".to_owned())));
+    });
+}
+
+#[test]
+fn https_goes_through_a_tunnel_and_trusts_the_default_truststore() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    mock_runtime::run(&[], Vec::new(), async |rt| {
+        let (authority, other) = (authority(&rt, "ca"), authority(&rt, "other"));
+        serve(&rt, Some(acceptor(&rt, &authority, "none").await), vec![response(200, "keys"); 2]);
+        let (mut clients, runtime) = (rt.accept_at("10.0.0.2:3128"), rt.clone());
+        rt.spawn_detached("proxy", async move {
+            for status in [200, 200, 407] {
+                let (mut client, mut request) = (clients.recv().await.unwrap(), Vec::with_capacity(4096));
+                client.read_buf(&mut request).await.unwrap();
+                assert!(request.starts_with(b"CONNECT broker:443 HTTP/1.1\r\n"));
+                client.write_all(response(status, "").as_bytes()).await.unwrap();
+                if let Ok(mut server) = runtime.connect("10.0.0.1:8080".parse().unwrap()).await {
+                    let _ = tokio::io::copy_bidirectional(&mut client, &mut server).await;
+                }
+            }
+        });
+        rt.write_file("/ca.pem", authority.certificate_pem());
+        let settings = [
+            ("tidemark.proxy.https", "10.0.0.2:3128"),
+            ("tidemark.default.truststore.location", "/ca.pem"),
+            ("ssl.truststore.certificates", other.certificate_pem()),
+        ];
+        assert_eq!(get(&rt, "https://broker", &settings[..2]).await, Ok(Bytes::from("keys")));
+        let untrusted = get(&rt, "https://broker", &settings).await.unwrap_err().for_oauth();
+        assert!(untrusted.contains("OAuthBearerLoginModule"), "{untrusted}");
+        assert!(matches!(
+            get(&rt, "https://broker", &settings).await,
+            Err(HttpError::Status { status: 407, .. })
+        ));
+    });
+}

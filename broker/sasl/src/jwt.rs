@@ -48,11 +48,12 @@ pub enum JwtError {
 pub struct ValidJwt {
     /// The user's name.
     pub subject: String,
-    /// The time from which the token is rejected, in milliseconds since the Unix epoch: `exp` plus the skew.
+    /// The end of a session with this token: `exp`, in milliseconds since the Unix epoch. It is in the past
+    /// if only the clock skew admits the token.
     pub expires_ms: i64,
 }
 
-/// The claims that a listener requires. No check can be turned off.
+/// The claims that a listener requires. [`JwtRules::validate`] checks all of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JwtRules {
     /// `sasl.oauthbearer.expected.issuer`.
@@ -65,14 +66,42 @@ pub struct JwtRules {
     pub clock_skew_ms: i64,
 }
 
+/// The claims whose checks the operator has turned off with `sasl.oauthbearer.allow.unverified.*`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct UnverifiedClaims {
+    /// Whether a token may have any `iss`, or none.
+    pub issuer: bool,
+    /// Whether a token may have any `aud`, or none.
+    pub audience: bool,
+}
+
 impl JwtRules {
     /// Checks a token's signature and then its claims. `now_ms` counts from the Unix epoch.
     pub fn validate(&self, token: &str, jwks: &Jwks, now_ms: i64) -> Result<ValidJwt, JwtError> {
-        let claims = json_object(verified_payload(token, jwks)?);
-        self.check_claims(&claims.ok_or(JwtError::Malformed("its payload is not a JSON object"))?, now_ms)
+        self.validate_except(UnverifiedClaims::default(), token, jwks, now_ms)
     }
 
-    fn check_claims(&self, claims: &Map<String, Value>, now_ms: i64) -> Result<ValidJwt, JwtError> {
+    /// Like [`JwtRules::validate`], without the checks of the `unverified` claims.
+    #[doc(hidden)]
+    pub fn validate_except(
+        &self,
+        unverified: UnverifiedClaims,
+        token: &str,
+        jwks: &Jwks,
+        now_ms: i64,
+    ) -> Result<ValidJwt, JwtError> {
+        let claims = json_object(verified_payload(token, jwks)?);
+        let claims = claims.ok_or(JwtError::Malformed("its payload is not a JSON object"))?;
+        self.check_claims(unverified, &claims, now_ms)
+    }
+
+    fn check_claims(
+        &self,
+        unverified: UnverifiedClaims,
+        claims: &Map<String, Value>,
+        now_ms: i64,
+    ) -> Result<ValidJwt, JwtError> {
         let invalid = |name: &str| JwtError::Claim(name.to_owned());
         let text = |name: &str| {
             let text = claims.get(name).and_then(Value::as_str).map(str::trim);
@@ -84,19 +113,23 @@ impl JwtRules {
             seconds.map(|seconds| (seconds * 1000.0) as i64).ok_or_else(|| invalid(name))
         };
 
-        let issuer = claims.get("iss").and_then(Value::as_str).ok_or_else(|| invalid("iss"))?;
-        if issuer != self.issuer {
-            return Err(JwtError::Issuer(shortened(issuer)));
+        if !unverified.issuer {
+            let issuer = claims.get("iss").and_then(Value::as_str).ok_or_else(|| invalid("iss"))?;
+            if issuer != self.issuer {
+                return Err(JwtError::Issuer(shortened(issuer)));
+            }
         }
-        let audiences = match claims.get("aud").ok_or_else(|| invalid("aud"))? {
-            Value::Array(audiences) => &audiences[..],
-            audience => std::slice::from_ref(audience),
-        };
-        if !audiences.iter().any(|audience| self.audiences.iter().any(|expected| audience == expected)) {
-            return Err(JwtError::Audience);
+        if !unverified.audience {
+            let audiences = match claims.get("aud").ok_or_else(|| invalid("aud"))? {
+                Value::Array(audiences) => &audiences[..],
+                audience => std::slice::from_ref(audience),
+            };
+            if !audiences.iter().any(|audience| self.audiences.iter().any(|expected| audience == expected)) {
+                return Err(JwtError::Audience);
+            }
         }
-        let expires_ms = time_ms("exp")?.saturating_add(self.clock_skew_ms);
-        if expires_ms <= now_ms {
+        let expires_ms = time_ms("exp")?;
+        if expires_ms.saturating_add(self.clock_skew_ms) <= now_ms {
             return Err(JwtError::Expired);
         }
         if claims.contains_key("nbf") && now_ms.saturating_add(self.clock_skew_ms) < time_ms("nbf")? {

@@ -37,7 +37,7 @@ fn every_algorithm_accepts_its_signature_and_no_other_payload() {
     let jwks = Jwks::parse(JWKS.as_bytes()).unwrap();
     assert_eq!((jwks.key_count(), TOKENS.lines().count()), (4, 9));
     for (algorithm, token) in TOKENS.lines().filter_map(|line| line.split_once(' ')) {
-        let valid = ValidJwt { subject: "alice".to_owned(), expires_ms: 2_030_000 };
+        let valid = ValidJwt { subject: "alice".to_owned(), expires_ms: 2_000_000 };
         assert_eq!(rules().validate(token, &jwks, NOW_MS), Ok(valid), "{algorithm}");
         let forged = token.replace(token.split('.').nth(1).unwrap(), &base64_url(claims().to_string()));
         assert_eq!(rules().validate(&forged, &jwks, NOW_MS), Err(JwtError::Signature), "{algorithm}");
@@ -91,6 +91,23 @@ fn cve_2026_110985_and_110952_issuer_and_audience_are_always_checked() {
     assert!(with_claim("aud", json!(["a", "kafka"])).is_ok());
     let no_audiences = JwtRules { audiences: Vec::new(), ..rules() };
     assert_eq!(no_audiences.validate(&sign(&claims()), &jwks(), NOW_MS), Err(JwtError::Audience));
+}
+
+#[test]
+fn each_opt_out_skips_only_its_own_claim() {
+    let issuer = UnverifiedClaims { issuer: true, audience: false };
+    let audience = UnverifiedClaims { issuer: false, audience: true };
+    for name in ["iss", "aud", "exp", "sub"] {
+        let (mut other, mut absent) = (claims(), claims());
+        other[name] = json!(" ");
+        absent.as_object_mut().unwrap().remove(name);
+        for token in [sign(&other), sign(&absent)] {
+            let accepts = |unverified| rules().validate_except(unverified, &token, &jwks(), NOW_MS).is_ok();
+            assert_eq!((accepts(issuer), accepts(audience)), (name == "iss", name == "aud"), "{name}");
+        }
+    }
+    let both = UnverifiedClaims { issuer: true, audience: true };
+    assert!(rules().validate_except(both, &sign(&claims()), &Jwks::default(), NOW_MS).is_err());
 }
 
 #[test]
@@ -148,7 +165,8 @@ fn jwks_skips_keys_that_cannot_verify() {
         json!({"kty": "RSA", "n": base64_url([0xff; 128]), "e": "AQAB"}),
         json!(1),
     ];
-    assert!(parse(json!(keys)).unwrap_err().to_string().contains("no signature key"));
+    assert_eq!((parse(json!(keys)), parse(json!([]))), (Ok(Jwks::default()), Ok(Jwks::default())));
+    assert!(parse(Value::Null).is_err());
     keys.push(jwk());
     assert_eq!(parse(json!(keys)), Ok(jwks()));
     assert!(parse(json!(vec![jwk(); 1001])).unwrap_err().to_string().contains("more than 1000"));

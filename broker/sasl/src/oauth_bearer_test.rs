@@ -13,7 +13,7 @@ fn step(message: &str) -> ServerStep {
 
 #[test]
 fn valid_token_gives_its_subject_and_expiry() {
-    let login = Login { user: "alice".to_owned(), token: None, expires_ms: Some(2_030_000) };
+    let login = Login { user: "alice".to_owned(), token: None, expires_ms: Some(2_000_000) };
     let credentials = ClientCredentials::OAuthBearer { token: secret(&sign(&claims())) };
     assert_eq!(log_in(&Users::example(), &credentials), Ok(login.clone()));
     // The first has the form of the example in RFC 7628, section 4.1.

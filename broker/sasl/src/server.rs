@@ -43,8 +43,8 @@ pub struct Login {
     pub user: String,
     /// The delegation token, if the client used one.
     pub token: Option<TokenLogin>,
-    /// When the delegation token or bearer token expires, in milliseconds since the Unix epoch. For a bearer
-    /// token this includes the allowed clock skew, so it is always after the time of the login.
+    /// When the delegation token or bearer token expires, in milliseconds since the Unix epoch. The allowed
+    /// clock skew admits a bearer token shortly after that time.
     pub expires_ms: Option<i64>,
 }
 

@@ -85,11 +85,13 @@ impl TokenSource {
         let ssl = |name: &str| match (&authorities, name) {
             (Some(path), "ssl.truststore.location") => Some(path.clone()),
             (Some(_), "ssl.truststore.type") => Some("PEM".to_owned()),
+            _ if name.starts_with("tidemark.") => lookup(name),
             _ => options(name),
         };
         let endpoint = HttpEndpoint::load(runtime, &url, &ssl).await;
         Ok(TokenSource::Server(Box::new(OAuthServer {
-            endpoint: endpoint.map_err(|error| SecurityConfigError(format!("{URL}: {error}")))?,
+            endpoint: endpoint
+                .map_err(|error| SecurityConfigError(format!("{URL}: {}", error.for_oauth())))?,
             authorization: Secret::new(format!("Basic {}", STANDARD.encode(pair))),
             form,
             cached: Snapshot::default(),
@@ -147,7 +149,7 @@ impl OAuthServer {
             HttpError::Failed(_)
             | HttpError::TimedOut
             | HttpError::Status { status: 408 | 429 | 500.., .. } => OpenError::Interrupted(message(&error)),
-            _ => OpenError::rejected(message(&error)),
+            _ => OpenError::rejected(message(&error.for_oauth())),
         })?;
         let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         let Some(value) = response["access_token"].as_str().or(response["id_token"].as_str()) else {

@@ -117,7 +117,8 @@ pub struct Jwks {
 }
 
 impl Jwks {
-    /// Parses a JWKS document. It skips the keys that it cannot use, and fails if none remains.
+    /// Parses a JWKS document. It skips the keys that it cannot use. As in Kafka, a set without any key
+    /// is valid: the provider has withdrawn its keys.
     pub fn parse(document: &[u8]) -> Result<Jwks, JwksError> {
         let invalid = |problem: &str| JwksError(problem.to_owned());
         if document.len() > DOCUMENT_BYTES_MAX {
@@ -129,13 +130,10 @@ impl Jwks {
         })?;
         let listed = json["keys"].as_array().ok_or_else(|| invalid("it has no array called \"keys\""))?;
         let keys: Vec<Key> = listed.iter().filter_map(Key::parse).collect();
-        match keys.len() {
-            0 => Err(invalid(
-                "it has no signature key of the types RSA (2048 to 8192 bits), P-256, P-384 or Ed25519",
-            )),
-            1..=KEYS_MAX => Ok(Jwks { keys }),
-            _ => Err(invalid("it has more than 1000 keys")),
+        if keys.len() > KEYS_MAX {
+            return Err(invalid("it has more than 1000 keys"));
         }
+        Ok(Jwks { keys })
     }
 
     /// The number of usable keys.

@@ -1,13 +1,14 @@
 //! The keys with which a listener verifies OAUTHBEARER tokens, and the task that keeps them current.
 //!
 //! The task reads the JWKS periodically, and when a token names an unknown key. Any client can send such a
-//! token, so those reads are rate-limited. A failed read keeps the previous keys.
+//! token, so those reads are rate-limited. A failed read keeps the previous keys, but a valid JWKS without a
+//! usable key withdraws them.
 
 use client::http::HttpEndpoint;
-use model::config::OAuthBearerSettings;
+use model::config::{ListenerSecurity, OAuthBearerSettings};
 use model::time::Duration;
 use runtime::Runtime;
-use sasl::{JaasConfig, Jwks, JwtError, JwtRules, LoginModule, ValidJwt};
+use sasl::{JaasConfig, Jwks, JwtError, JwtRules, LoginModule, UnverifiedClaims, ValidJwt};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{mpsc, oneshot};
@@ -17,17 +18,25 @@ use tracing::warn;
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 /// Timeout of one read.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
-/// Minimum interval between two reads for unknown keys, and the backoff after a failed read.
+/// Minimum interval between two reads for unknown keys, and the backoff after a read that gave no key.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
 /// Minimum interval between periodic reads, whatever the setting.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// Maximum logins that are queued for a read. Further ones wait for a place, within the login's timeout.
 const WAITING_MAX: usize = 64;
 
+/// A JWKS, and the number of changes that have led to it.
+#[derive(Default)]
+struct Keys {
+    jwks: Jwks,
+    version: u64,
+}
+
 /// Validates the bearer tokens of one listener.
 pub struct BearerTokens {
     rules: JwtRules,
-    keys: Arc<Snapshot<Jwks>>,
+    unverified: UnverifiedClaims,
+    keys: Arc<Snapshot<Keys>>,
     refreshes: mpsc::Sender<oneshot::Sender<()>>,
 }
 
@@ -35,23 +44,34 @@ impl BearerTokens {
     /// Reads the JWKS. As in Kafka, the `ssl.*` options of the JAAS entry apply to an `https:` URL.
     pub(super) async fn load<R: Runtime>(
         rt: &R,
-        listener: &str,
+        security: &ListenerSecurity,
         settings: OAuthBearerSettings,
         jaas: &JaasConfig,
     ) -> Result<(BearerTokens, JwksRefresher), String> {
         let failed =
             |why: String| format!("cannot read the JWKS at sasl.oauthbearer.jwks.endpoint.url: {why}");
-        let option = |name: &str| jaas.option(LoginModule::OAuthBearer, name).map(|it| it.expose().clone());
+        let listener = &security.name;
+        let option = |name: &str| match name.starts_with("tidemark.") {
+            true => security.get(name).map(str::to_owned),
+            false => jaas.option(LoginModule::OAuthBearer, name).map(|it| it.expose().clone()),
+        };
         let source = match settings.jwks_url.strip_prefix("file:") {
             Some(path) => Source::File(path.strip_prefix("//").unwrap_or(path).to_owned()),
             None => {
                 let endpoint = HttpEndpoint::load(rt, &settings.jwks_url, &option).await;
-                Source::Http(Box::new(endpoint.map_err(|error| failed(error.to_string()))?))
+                Source::Http(Box::new(endpoint.map_err(|error| failed(error.for_oauth()))?))
             }
         };
-        let keys = Arc::new(Snapshot::new(source.read(rt).await.map_err(failed)?));
+        let (jwks, keys) = (source.read(rt).await.map_err(failed)?, Arc::new(Snapshot::default()));
         let (refreshes, requests) = mpsc::channel(WAITING_MAX);
         let interval = Duration::from_millis(settings.jwks_refresh_ms).max(REFRESH_INTERVAL_MIN);
+        let unverified =
+            UnverifiedClaims { issuer: settings.issuer.is_empty(), audience: settings.audiences.is_empty() };
+        for (claim, is_unverified) in [("issuer", unverified.issuer), ("audience", unverified.audience)] {
+            if is_unverified {
+                warn!(listener, "accepting tokens with any {claim}: set sasl.oauthbearer.expected.{claim}");
+            }
+        }
         let rules = JwtRules {
             issuer: settings.issuer,
             audiences: settings.audiences,
@@ -60,12 +80,18 @@ impl BearerTokens {
         };
         let task =
             JwksRefresher { listener: listener.to_owned(), source, interval, keys: keys.clone(), requests };
-        Ok((BearerTokens { rules, keys, refreshes }, task))
+        task.publish(jwks);
+        Ok((BearerTokens { rules, unverified, keys, refreshes }, task))
     }
 
     /// Checks a token's signature, issuer, audience and times.
     pub fn validate(&self, token: &str, now_ms: i64) -> Result<ValidJwt, JwtError> {
-        self.rules.validate(token, &self.keys.load(), now_ms)
+        self.rules.validate_except(self.unverified, token, &self.keys.load().jwks, now_ms)
+    }
+
+    /// A number that changes with the keys.
+    pub fn keys_version(&self) -> u64 {
+        self.keys.load().version
     }
 
     /// Reads the JWKS again, unless that was done recently.
@@ -89,7 +115,7 @@ impl Source {
             }
             Source::Http(endpoint) => {
                 let document = endpoint.get(rt, DOCUMENT_BYTES_MAX, rt.now() + READ_TIMEOUT).await;
-                Jwks::parse(&document.map_err(|error| error.to_string())?)
+                Jwks::parse(&document.map_err(|error| error.for_oauth())?)
             }
         };
         parsed.map_err(|error| error.to_string())
@@ -101,14 +127,37 @@ pub(super) struct JwksRefresher {
     listener: String,
     source: Source,
     interval: Duration,
-    keys: Arc<Snapshot<Jwks>>,
+    keys: Arc<Snapshot<Keys>>,
     requests: mpsc::Receiver<oneshot::Sender<()>>,
 }
 
 impl JwksRefresher {
+    fn publish(&self, jwks: Jwks) {
+        let current = self.keys.load();
+        if current.version > 0 && current.jwks == jwks {
+            return;
+        }
+        if jwks.key_count() == 0 {
+            warn!(
+                listener = self.listener,
+                "rejecting all tokens: the JWKS has no signature key of the types RSA (2048 to 8192 bits), \
+                 P-256, P-384 or Ed25519"
+            );
+        }
+        self.keys.publish(Keys { jwks, version: current.version + 1 });
+    }
+
+    /// The time from a successful read to the next periodic one.
+    fn next_interval(&self) -> Duration {
+        match self.keys.load().jwks.key_count() {
+            0 => self.interval.min(READ_INTERVAL_MIN),
+            _ => self.interval,
+        }
+    }
+
     /// Runs until the listener is dropped.
     pub(super) async fn run<R: Runtime>(mut self, rt: R) {
-        let (mut due, mut next_on_request) = (rt.now() + self.interval, rt.now());
+        let (mut due, mut next_on_request) = (rt.now() + self.next_interval(), rt.now());
         let mut has_failed = false;
         loop {
             // The login that asked continues when its sender is dropped, at the end of the iteration.
@@ -125,8 +174,8 @@ impl JwksRefresher {
             };
             match self.source.read(&rt).await {
                 Ok(keys) => {
-                    self.keys.publish(keys);
-                    (due, has_failed) = (rt.now() + self.interval, false);
+                    self.publish(keys);
+                    (due, has_failed) = (rt.now() + self.next_interval(), false);
                 }
                 Err(error) => {
                     if !has_failed {

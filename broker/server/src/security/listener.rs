@@ -75,7 +75,7 @@ impl SecuredListener {
                     let oauth: OAuthBearerSettings = settings
                         .oauthbearer()
                         .ok_or("OAUTHBEARER needs a JWKS, an issuer and an audience")?;
-                    let (tokens, task) = BearerTokens::load(rt, &settings.name, oauth, &jaas).await?;
+                    let (tokens, task) = BearerTokens::load(rt, settings, oauth, &jaas).await?;
                     (listener.bearer_tokens, refresher) = (Some(tokens), Some(task));
                 }
             }
