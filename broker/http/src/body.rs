@@ -6,6 +6,7 @@
 //! other requests.
 
 use crate::error::ApiError;
+use crate::login::{Login, ended_error};
 use crate::node::Node;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
@@ -45,6 +46,8 @@ pub(crate) fn pool_time(at: Instant) -> Duration {
 #[derive(Clone)]
 pub(crate) struct BodyLimits {
     pub node: Arc<dyn Node>,
+    /// No piece of the body is accepted after its end.
+    pub login: Login,
     pub memory: Pool,
     pub bytes_max: usize,
     /// Maximum time between two pieces of a [`BodyStream`].
@@ -153,6 +156,7 @@ impl BodyStream {
                 (step_began, step_end) = (node.now(), length + step_bytes(length_max));
             }
         }
+        self.limits.login.check()?;
         if let Some(lease) = &mut self.lease {
             lease.resume();
             lease.resize(bytes.capacity());
@@ -166,7 +170,7 @@ impl BodyStream {
         deadline: Instant,
         step_began: Option<Instant>,
     ) -> Result<Option<Bytes>, ApiError> {
-        let BodyStream { body, limits: BodyLimits { node, .. }, holder, lease } = self;
+        let BodyStream { body, limits: BodyLimits { node, login, .. }, holder, lease } = self;
         let timed_out = |why| Err(ApiError::new(StatusCode::REQUEST_TIMEOUT, why));
         loop {
             let timeout = async {
@@ -182,12 +186,13 @@ impl BodyStream {
                 }
                 frame = body.frame() => frame,
                 () = timeout => return timed_out("the request body did not arrive in time"),
+                () = login.ended(&**node) => return Err(ended_error()),
             };
             let Some(frame) = frame else { return Ok(None) };
             let frame =
                 frame.map_err(|_| ApiError::bad_request("the request body is incomplete or malformed"))?;
             if let Ok(chunk) = frame.into_data() {
-                return Ok(Some(chunk));
+                return login.check().map(|()| Some(chunk));
             }
         }
     }

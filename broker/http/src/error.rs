@@ -50,6 +50,11 @@ impl ApiError {
     pub fn with_content_type(self, content_type: &'static str) -> ApiError {
         ApiError { content_type, ..self }
     }
+
+    /// The error as one line of JSON, for a response that has already begun.
+    pub(crate) fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("an error serializes to JSON")
+    }
 }
 
 impl IntoResponse for ApiError {

@@ -1,6 +1,7 @@
 //! A test fixture: the service on a mock node, with tokio's clock and tasks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+use crate::login::Login;
 use crate::monitoring::Readiness;
 use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node};
 use crate::origin::AllowedHosts;
@@ -177,6 +178,8 @@ pub(crate) struct Fixture {
     pub service: Arc<Service>,
     /// The user of the next requests.
     pub user: &'static str,
+    /// The login of the next requests and connections.
+    pub login: Login,
 }
 
 impl Fixture {
@@ -186,7 +189,12 @@ impl Fixture {
 
     pub fn with_config(node: MockNode, config: Config) -> Fixture {
         let node = Arc::new(node);
-        Fixture { service: Arc::new(Service::new(node.clone(), config)), node, user: "alice" }
+        Fixture {
+            service: Arc::new(Service::new(node.clone(), config)),
+            node,
+            user: "alice",
+            login: Login::default(),
+        }
     }
 
     /// The service with only these routes.
@@ -199,9 +207,15 @@ impl Fixture {
     /// Opens a connection on which `Authorization: USER` logs in.
     pub fn connect(&self) -> DuplexStream {
         let (client, server) = tokio::io::duplex(64 << 10);
-        let service = self.service.clone();
-        tokio::spawn(async move { service.serve(duplex(server), Vec::new(), Arc::new(MockClient)).await });
+        let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
+        tokio::spawn(async move { service.serve(duplex(server), Vec::new(), mock).await });
         client
+    }
+
+    /// Gives the next requests and connections a login that ends after this many seconds.
+    pub fn log_in_for(&mut self, seconds: u64) {
+        let (node, end) = (self.node.clone(), self.node.now() + Duration::from_secs(seconds));
+        self.login = Login::new(move || node.now() < end);
     }
 
     /// Sends a request to its route, and reads the whole response.
@@ -225,7 +239,7 @@ impl Fixture {
             request = request.header(*name, *value);
         }
         let request = request.body(Body::from(body.to_owned())).unwrap();
-        self.service.route(identity(self.user), false, request).await
+        self.service.route(identity(self.user), self.login.clone(), false, request).await
     }
 }
 
@@ -245,7 +259,7 @@ pub(crate) fn identity(user: &str) -> Arc<Identity> {
 }
 
 /// Takes the `Authorization` header as the user's name. Only `admin` may read the metrics.
-struct MockClient;
+struct MockClient(Login);
 
 impl Client for MockClient {
     fn uses_tls(&self) -> bool {
@@ -259,6 +273,13 @@ impl Client for MockClient {
     fn log_in<'a>(&'a self, header: Option<&'a [u8]>) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>> {
         let user = header.map(|name| identity(&String::from_utf8_lossy(name)));
         Box::pin(std::future::ready(user.ok_or(vec!["Basic"])))
+    }
+
+    fn start_login<'a>(
+        &'a self,
+        header: Option<&'a [u8]>,
+    ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {
+        Box::pin(async move { Ok((self.log_in(header).await?, self.0.clone())) })
     }
 
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>> {

@@ -2,6 +2,7 @@
 //! errors as pages, so a [`Frontend`] calls the checks of the service itself.
 
 use crate::error::ApiError;
+use crate::login::{LatestLogin, Login};
 use crate::node::{BoxFuture, Challenges, Client, Node};
 use crate::service::Service;
 use crate::session::Session;
@@ -25,11 +26,13 @@ pub trait Frontend: Send + Sync + 'static {
 pub struct Gateway {
     service: Arc<Service>,
     client: Arc<dyn Client>,
+    /// The request ends with this login.
+    login: LatestLogin,
 }
 
 impl Gateway {
-    pub(crate) fn new(service: Arc<Service>, client: Arc<dyn Client>) -> Gateway {
-        Gateway { service, client }
+    pub(crate) fn new(service: Arc<Service>, client: Arc<dyn Client>, login: LatestLogin) -> Gateway {
+        Gateway { service, client, login }
     }
 
     /// The node.
@@ -63,7 +66,20 @@ impl Gateway {
         headers: &HeaderMap,
         authorization: Option<&[u8]>,
     ) -> Result<Session, Challenges> {
-        let identity = self.client.log_in(authorization).await?;
-        Ok(Session::new(self.node().clone(), identity, self.uses_tls(), headers.get(HOST).cloned()))
+        self.log_in_during(headers, authorization, Login::default()).await
+    }
+
+    /// Like [`Gateway::log_in`], but the login also ends with `outer`, such as a session of the frontend.
+    #[doc(hidden)]
+    pub async fn log_in_during(
+        &self,
+        headers: &HeaderMap,
+        authorization: Option<&[u8]>,
+        outer: Login,
+    ) -> Result<Session, Challenges> {
+        let (identity, login) = self.client.start_login(authorization).await?;
+        let login = login.and(outer);
+        self.login.set(login.clone());
+        Ok(Session::new(self.node().clone(), identity, login, self.uses_tls(), headers.get(HOST).cloned()))
     }
 }

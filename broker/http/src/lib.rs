@@ -9,6 +9,7 @@
 //! 2. `monitoring` responds to the probes and `/metrics`.
 //! 3. For any other path, `origin` checks `Host` and `Origin`, and the node logs the [`Client`] in.
 //! 4. A route of `registry` or `rest` handles the request with a `Session` of the client's principal.
+//!    `login` ends the request when the client's credentials are no longer valid.
 //!
 //! The web console is a [`Frontend`]. It takes its requests after step 2, and does step 3 itself.
 
@@ -21,6 +22,7 @@ mod extract;
 mod fixture;
 mod frontend;
 pub mod inspection;
+mod login;
 mod monitoring;
 mod node;
 mod openapi;
@@ -40,6 +42,8 @@ pub use body::RequestBody;
 pub use connection::is_request;
 pub use error::ApiError;
 pub use frontend::{Frontend, Gateway};
+#[doc(hidden)]
+pub use login::Login;
 pub use monitoring::Readiness;
 #[doc(hidden)]
 pub use monitoring::is_probe;

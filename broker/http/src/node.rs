@@ -1,6 +1,7 @@
 //! What this crate needs from the node that it runs on.
 
 use crate::inspection::Inspection;
+use crate::login::Login;
 use crate::monitoring::Readiness;
 use crate::registry_service::RegistryService;
 use model::security::KafkaPrincipal;
@@ -108,6 +109,15 @@ pub trait Client: Send + Sync + 'static {
         &'a self,
         authorization: Option<&'a [u8]>,
     ) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>>;
+
+    /// Like [`Client::log_in`], and also returns the check of whether the credentials are still valid.
+    #[doc(hidden)]
+    fn start_login<'a>(
+        &'a self,
+        authorization: Option<&'a [u8]>,
+    ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {
+        Box::pin(async move { Ok((self.log_in(authorization).await?, Login::default())) })
+    }
 
     /// The page for `/metrics`, or `None` if `identity` may not read it.
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>>;

@@ -7,6 +7,7 @@
 use crate::body::BodyLimits;
 use crate::error::ApiError;
 use crate::frontend::{Frontend, Gateway};
+use crate::login::{LatestLogin, Login, respond_during};
 use crate::monitoring;
 use crate::node::{Client, Identity, Node};
 use crate::origin::AllowedHosts;
@@ -92,14 +93,18 @@ impl Service {
         }
         let mut response = match self.frontend.as_ref().filter(|frontend| frontend.serves(&request)) {
             Some(frontend) => {
-                request.extensions_mut().insert(self.body_limits());
-                frontend.respond(Gateway::new(self.clone(), client.clone()), request).await
+                // The frontend logs the request in itself.
+                let latest = LatestLogin::new(Login::default());
+                let login = latest.as_login();
+                let gateway = Gateway::new(self.clone(), client.clone(), latest);
+                request.extensions_mut().insert(self.body_limits(&login));
+                respond_during(&self.node, login, request, |request| frontend.respond(gateway, request)).await
             }
             None => {
                 let (parts, body) = request.into_parts();
                 match self.admit(&**client, parts.uri.path(), &parts.headers).await {
-                    Ok(identity) => {
-                        self.route(identity, client.uses_tls(), Request::from_parts(parts, body)).await
+                    Ok((identity, login)) => {
+                        self.route(identity, login, client.uses_tls(), Request::from_parts(parts, body)).await
                     }
                     Err(response) => closing(*response),
                 }
@@ -116,14 +121,15 @@ impl Service {
         client: &dyn Client,
         path: &str,
         headers: &HeaderMap,
-    ) -> Result<Arc<Identity>, Box<Response>> {
+    ) -> Result<(Arc<Identity>, Login), Box<Response>> {
         let reject = |error: ApiError| Box::new(error.into_response());
         if !self.routes().await.operations.iter().any(|operation| operation.has_path(path)) {
             return Err(reject(ApiError::of_status(StatusCode::NOT_FOUND)));
         }
         self.config.hosts.check(headers).map_err(reject)?;
         self.check_open().map_err(reject)?;
-        client.log_in(headers.get(AUTHORIZATION).map(HeaderValue::as_bytes)).await.map_err(|challenges| {
+        let authorization = headers.get(AUTHORIZATION).map(HeaderValue::as_bytes);
+        client.start_login(authorization).await.map_err(|challenges| {
             let message = "log in as a Kafka client of this listener would";
             let mut response = reject(ApiError::new(StatusCode::UNAUTHORIZED, message));
             for challenge in challenges {
@@ -142,9 +148,10 @@ impl Service {
         }
     }
 
-    fn body_limits(&self) -> BodyLimits {
+    fn body_limits(&self, login: &Login) -> BodyLimits {
         BodyLimits {
             node: self.node.clone(),
+            login: login.clone(),
             memory: self.stats.request_memory.clone(),
             bytes_max: self.config.body_bytes_max,
             idle_max: self.config.idle_max,
@@ -155,16 +162,20 @@ impl Service {
     pub(crate) async fn route(
         &self,
         identity: Arc<Identity>,
+        login: Login,
         uses_tls: bool,
         mut request: Request,
     ) -> Response {
-        let session =
-            Session::new(self.node.clone(), identity, uses_tls, request.headers().get(HOST).cloned());
+        let host = request.headers().get(HOST).cloned();
+        let session = Session::new(self.node.clone(), identity, login.clone(), uses_tls, host);
         request.extensions_mut().insert(session);
-        request.extensions_mut().insert(self.body_limits());
+        request.extensions_mut().insert(self.body_limits(&login));
         let mut router = self.routes().await.router.clone();
-        let Ok(response) = router.call(request).await;
-        response
+        let handler = |request| async move {
+            let Ok(response) = router.call(request).await;
+            response
+        };
+        respond_during(&self.node, login, request, handler).await
     }
 
     pub(crate) async fn routes(&self) -> &RouteSet {

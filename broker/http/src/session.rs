@@ -1,8 +1,9 @@
 //! The access of one request to the cluster, as the principal that logged in.
 
 use crate::error::ApiError;
+use crate::login::Login;
 use crate::node::{BoxFuture, Identity, Node};
-use crate::registry_service::SubjectSchema;
+use crate::registry_service::{RegistryService, SubjectSchema};
 use crate::session_runtime::SessionRuntime;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderValue;
@@ -12,11 +13,12 @@ use schema::Schema;
 use std::sync::Arc;
 
 /// A client's access to the cluster. A handler takes it as an argument. It is cheap to clone, holds no
-/// connection, and may outlive its request.
+/// connection, and may outlive its request. It loses its access when its login ends.
 #[derive(Clone)]
 pub struct Session {
     node: Arc<dyn Node>,
     identity: Arc<Identity>,
+    login: Login,
     uses_tls: bool,
     host: Option<HeaderValue>,
 }
@@ -26,10 +28,20 @@ impl Session {
     pub(crate) fn new(
         node: Arc<dyn Node>,
         identity: Arc<Identity>,
+        login: Login,
         uses_tls: bool,
         host: Option<HeaderValue>,
     ) -> Session {
-        Session { node, identity, uses_tls, host }
+        Session { node, identity, login, uses_tls, host }
+    }
+
+    pub(crate) fn login(&self) -> &Login {
+        &self.login
+    }
+
+    /// The same client with another login, for state that several of its requests share.
+    pub(crate) fn with_login(&self, login: Login) -> Session {
+        Session { login, ..self.clone() }
     }
 
     /// The scheme and the authority by which the client has addressed this node, without a final slash. It is
@@ -53,7 +65,7 @@ impl Session {
     /// The runtime for the types of `client`, without a `Security`. Each of its connections runs as this
     /// session's principal.
     pub fn runtime(&self) -> SessionRuntime {
-        SessionRuntime::new(self.node.clone(), self.identity.clone())
+        SessionRuntime::new(self.node.clone(), self.identity.clone(), self.login.clone())
     }
 
     /// The config for [`Session::runtime`]. Its one bootstrap server is this node.
@@ -71,12 +83,12 @@ impl Session {
         &self,
         request: ::registry::Request,
     ) -> Result<::registry::Response, ::registry::Error> {
-        self.node.registry().request(&self.identity, request).await
+        self.registry_service()?.request(&self.identity, request).await
     }
 
     /// The parsed schema with this ID.
     pub async fn schema_by_id(&self, id: i32) -> Result<Schema, ::registry::Error> {
-        self.node.registry().schema_by_id(&self.identity, id).await
+        self.registry_service()?.schema_by_id(&self.identity, id).await
     }
 
     /// The parsed schema that a record names, or `None` if no registry assigns such an ID.
@@ -89,7 +101,12 @@ impl Session {
 
     /// The latest version of a subject, or `None` if it has none.
     pub async fn latest_schema(&self, subject: &str) -> Result<Option<SubjectSchema>, ::registry::Error> {
-        self.node.registry().latest_schema(&self.identity, subject).await
+        self.registry_service()?.latest_schema(&self.identity, subject).await
+    }
+
+    fn registry_service(&self) -> Result<&dyn RegistryService, ::registry::Error> {
+        self.login.check().map_err(|ended| ::registry::Error::Forbidden(ended.message))?;
+        Ok(self.node.registry())
     }
 }
 

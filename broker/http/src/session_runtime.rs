@@ -5,6 +5,7 @@
 //! connection to that broker. So a session never uses DNS or an advertised address, which may be unreachable
 //! from inside the cluster. It has no listener and no disk.
 
+use crate::login::Login;
 use crate::node::{Duplex, Identity, Node, Reader, Writer};
 use bytes::Bytes;
 use client::Endpoint;
@@ -26,16 +27,17 @@ const LOCAL_HOST: &str = "this node";
 /// The start of a host name that ends with a broker's ID.
 const BROKER_HOST_PREFIX: &str = "broker ";
 
-/// A runtime whose connections run as one principal.
+/// A runtime whose connections run as one principal, and send requests only while its login is valid.
 #[derive(Clone)]
 pub struct SessionRuntime {
     node: Arc<dyn Node>,
     identity: Arc<Identity>,
+    login: Login,
 }
 
 impl SessionRuntime {
-    pub(crate) fn new(node: Arc<dyn Node>, identity: Arc<Identity>) -> SessionRuntime {
-        SessionRuntime { node, identity }
+    pub(crate) fn new(node: Arc<dyn Node>, identity: Arc<Identity>, login: Login) -> SessionRuntime {
+        SessionRuntime { node, identity, login }
     }
 
     /// The endpoint of the node that serves the request.
@@ -103,7 +105,10 @@ impl Runtime for SessionRuntime {
 
     async fn connect(&self, addr: SocketAddr) -> io::Result<Duplex> {
         let IpAddr::V4(broker) = addr.ip() else { return Err(io::ErrorKind::AddrNotAvailable.into()) };
-        self.node.connect(&self.identity, broker.to_bits().cast_signed()).await
+        self.login.check().map_err(io::Error::other)?;
+        let Duplex { reader, writer } =
+            self.node.connect(&self.identity, broker.to_bits().cast_signed()).await?;
+        Ok(Duplex { reader, writer: Box::new(LoginWriter { writer, login: self.login.clone() }) })
     }
 
     async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
@@ -180,6 +185,39 @@ impl AsyncWrite for Duplex {
         cx: &mut Context,
         slices: &[IoSlice],
     ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.writer).poll_write_vectored(cx, slices)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.writer.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.writer).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.writer).poll_shutdown(cx)
+    }
+}
+
+/// The write half of a Kafka connection. Writes fail after the end of the login.
+struct LoginWriter {
+    writer: Writer,
+    login: Login,
+}
+
+impl AsyncWrite for LoginWriter {
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context,
+        slices: &[IoSlice],
+    ) -> Poll<io::Result<usize>> {
+        self.login.check().map_err(io::Error::other)?;
         Pin::new(&mut self.writer).poll_write_vectored(cx, slices)
     }
 

@@ -24,6 +24,7 @@ mod kafka_files;
 mod kafka_peers;
 mod leaderless;
 mod limits;
+mod logins;
 mod metrics;
 mod one_broker;
 mod probes;

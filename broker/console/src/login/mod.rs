@@ -2,7 +2,8 @@
 //!
 //! The form's values become an `Authorization` header, which a session keeps. Each request of the session
 //! logs in with that header as a REST request would. So a changed password, a deleted user and an expired
-//! token end the session at its next request, and the listener's limits and audit log apply.
+//! token end the session, and the listener's limits and audit log apply. Requests in progress, such as a
+//! download, end with their session.
 
 mod sessions;
 
@@ -66,10 +67,11 @@ impl Default for Logins {
 impl Logins {
     /// Logs a request in with its session, its `Authorization` header or its connection.
     pub async fn resume(&self, gateway: &Gateway, headers: &HeaderMap) -> Option<Login> {
+        let node = gateway.node().clone();
         if let Some(id) = session_id(gateway, headers)
-            && let Some(header) = self.0.with(|sessions| sessions.resume(id, gateway.node().now()))
+            && let Some((header, login)) = self.0.with(|sessions| sessions.resume(id, move || node.now()))
         {
-            let session = gateway.log_in(headers, Some(header.expose().as_bytes())).await;
+            let session = gateway.log_in_during(headers, Some(header.expose().as_bytes()), login).await;
             if session.is_err() {
                 self.0.with(|sessions| sessions.remove(id));
             }

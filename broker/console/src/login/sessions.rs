@@ -1,9 +1,11 @@
 //! The table of login sessions. It is in memory, so a restart of the node ends them.
 
+use http::Login;
 use model::security::{KafkaPrincipal, Secret};
 use model::time::{Duration, Instant};
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 /// Maximum number of sessions. At the limit, the principal with the most loses its least recently used one.
 const SESSIONS_MAX: usize = 1024;
@@ -37,6 +39,8 @@ struct Entry {
     authorization: Secret,
     created: Instant,
     used: Instant,
+    /// Each request in progress has a weak reference to it, and ends when the entry is dropped.
+    requests: Arc<()>,
 }
 
 #[derive(Default)]
@@ -48,15 +52,21 @@ impl Sessions {
         if self.0.len() >= SESSIONS_MAX {
             self.evict();
         }
-        self.0.insert(id, Entry { principal, authorization, created: now, used: now });
+        self.0
+            .insert(id, Entry { principal, authorization, created: now, used: now, requests: Arc::new(()) });
     }
 
-    /// The `Authorization` header of a session that has not ended.
-    pub fn resume(&mut self, id: SessionId, now: Instant) -> Option<Secret> {
-        self.expire(now);
+    /// The `Authorization` header of a session that has not ended, and a login that ends with the session.
+    pub fn resume(
+        &mut self,
+        id: SessionId,
+        now: impl Fn() -> Instant + Send + Sync + 'static,
+    ) -> Option<(Secret, Login)> {
+        self.expire(now());
         let entry = self.0.get_mut(&id)?;
-        entry.used = now;
-        Some(entry.authorization.clone())
+        entry.used = now();
+        let (request, end) = (Arc::downgrade(&entry.requests), entry.created + AGE_MAX);
+        Some((entry.authorization.clone(), Login::new(move || request.strong_count() > 0 && now() < end)))
     }
 
     pub fn remove(&mut self, id: SessionId) {
@@ -64,7 +74,8 @@ impl Sessions {
     }
 
     fn expire(&mut self, now: Instant) {
-        self.0.retain(|_, entry| now < entry.used + IDLE_MAX && now < entry.created + AGE_MAX);
+        let is_in_use = |entry: &Entry| now < entry.used + IDLE_MAX || Arc::weak_count(&entry.requests) > 0;
+        self.0.retain(|_, entry| is_in_use(entry) && now < entry.created + AGE_MAX);
     }
 
     fn evict(&mut self) {

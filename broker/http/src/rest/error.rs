@@ -6,6 +6,8 @@ use client::producer::{Cause, Undelivered};
 use protocol::ErrorCode;
 use std::fmt::Display;
 
+/// The login has ended.
+pub(super) const UNAUTHENTICATED: u32 = 401;
 /// An ACL is missing, or one denies the operation.
 pub(super) const DENIED: u32 = 40301;
 /// Kafka returned an error that a retry does not resolve.
@@ -64,6 +66,7 @@ pub(super) fn kafka(code: ErrorCode, message: Option<String>) -> ApiError {
     use ErrorCode as E;
     let error_code = match code {
         code if is_denial(code) => DENIED,
+        E::SaslAuthenticationFailed => UNAUTHENTICATED,
         E::UnknownTopicOrPartition => 40403,
         E::MessageTooLarge | E::RecordListTooLarge => 413,
         E::ThrottlingQuotaExceeded => 42901,

@@ -1,18 +1,21 @@
 //! The producers that requests share: idempotent, with acks=all and without lingering.
 //!
 //! Requests with the same [`Identity`] use the same producer, so they share its connections and batches.
-//! Dropping a producer from the pool does not affect the requests that hold it.
+//! Dropping a producer from the pool does not affect the requests that hold it. A producer belongs to no
+//! login, so [`Target::send`] checks the login of each record's request.
 
 use super::admin::{Admin, TOPIC_RESOURCE, check_topic_name};
 use super::memory::Memory;
 use super::{CLIENT_ID, error};
 use crate::error::ApiError;
+use crate::login::Login;
 use crate::node::{Identity, Node};
 use crate::session::Session;
 use client::ClusterConfig;
 use client::producer::{Cause, Delivered, Delivery, Producer, ProducerConfig, Record, Undelivered};
 use model::Uuid;
 use model::time::{Duration, Instant};
+use protocol::ErrorCode;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use sync::Locked;
@@ -84,9 +87,10 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Submits a record, once the producer's buffer has space.
-    pub async fn send(&self, record: Record) -> Sent {
-        Sent { delivery: self.producer.send(record).await, producer: self.producer.clone() }
+    /// Submits a record, once the producer's buffer has space. Fails if the session's login has ended.
+    pub async fn send(&self, session: &Session, record: Record) -> Result<Sent, ApiError> {
+        session.login().check()?;
+        Ok(Sent { delivery: self.producer.send(record).await, producer: self.producer.clone() })
     }
 }
 
@@ -143,7 +147,7 @@ impl Producers {
     }
 
     /// Writes the records in order, and returns the outcome of each. After a failure that is not about one
-    /// batch, such as a timeout, the records that have not been sent yet fail too.
+    /// batch, such as a timeout or the end of the login, the records that have not been sent yet fail too.
     pub async fn send_all(&self, session: &Session, target: &Target, records: Vec<Record>) -> Vec<Outcome> {
         let (count, mut outcomes) = (records.len(), Vec::with_capacity(records.len()));
         let (mut window, mut window_bytes) = (VecDeque::new(), 0);
@@ -162,7 +166,14 @@ impl Producers {
             }
             let bytes = record_bytes(&record) + RECORD_OVERHEAD_BYTES;
             window_bytes += bytes;
-            window.push_back((target.send(record).await, bytes));
+            match target.send(session, record).await {
+                Ok(sent) => window.push_back((sent, bytes)),
+                Err(ended) => {
+                    let code = ErrorCode::SaslAuthenticationFailed;
+                    failure = Some(Cause::Refused { code, words: Some(ended.message) });
+                    break;
+                }
+            }
         }
         for (sent, _) in window {
             outcomes.push(self.outcome(session, sent).await);
@@ -248,7 +259,8 @@ fn start(session: &Session, batch_bytes: usize) -> Producer {
         delivery_timeout: DELIVERY_TIMEOUT,
         ..ProducerConfig::default()
     };
-    Producer::start(&session.runtime(), cluster, config).expect("the config is valid")
+    let runtime = session.with_login(Login::default()).runtime();
+    Producer::start(&runtime, cluster, config).expect("the config is valid")
 }
 
 async fn read_topic(

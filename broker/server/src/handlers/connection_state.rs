@@ -11,8 +11,14 @@ use crate::support::principal::Principal;
 use crate::support::request_memory::Reservation;
 use model::time::Duration;
 use model::{BrokerId, Instant};
+use protocol::ApiKey;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+
+/// Maximum time for which a fetch waits after the end of its SASL session. Usual waits are not shortened.
+const WAIT_AFTER_SESSION_MAX: Duration = Duration::from_secs(5);
+/// Maximum time after the end of a SASL session at which the broker begins to send records.
+const RECORDS_AFTER_SESSION_MAX: Duration = Duration::from_secs(8);
 
 /// The state that one connection keeps between its requests.
 pub struct ConnectionState {
@@ -34,6 +40,8 @@ pub struct ConnectionState {
     pub heartbeat_sender: Option<BrokerId>,
     /// The time until which the connection is muted because its client exceeded a quota.
     pub muted_until: Option<Instant>,
+    /// The end of the SASL session of the current request.
+    pub session_end: Option<Instant>,
     /// The current request's thread time, if the client has a request quota.
     pub(super) meter: Option<RequestMeter>,
     /// Whether the client is a follower, and has ClusterAction. Client quotas do not apply to followers.
@@ -60,6 +68,7 @@ impl ConnectionState {
             is_bound: false,
             heartbeat_sender: None,
             muted_until: None,
+            session_end: None,
             meter: None,
             is_follower: false,
             is_controller_client: false,
@@ -74,6 +83,21 @@ impl ConnectionState {
             self.stats.activity.with(|activity| activity.principal = principal.clone());
             self.origin.principal = principal;
         }
+    }
+
+    /// The `max_wait_ms` of a fetch, shortened so that it ends soon after the SASL session. Kafka has no such
+    /// limit, so a client there can get one more response at any time after its session.
+    pub(super) fn wait_within_session(&self, max_wait_ms: i32, arrived: Instant) -> i32 {
+        let Some(end) = self.session_end else { return max_wait_ms };
+        let left = end.since(arrived) + WAIT_AFTER_SESSION_MAX;
+        max_wait_ms.min(i32::try_from(left.as_millis()).unwrap_or(i32::MAX))
+    }
+
+    /// The time after which the response to the current request must not be sent. A fetch reads its records
+    /// when its turn to respond comes, which the client can delay by not reading earlier responses.
+    pub fn response_deadline(&self, api: i16) -> Option<Instant> {
+        let has_records = api == ApiKey::Fetch as i16 || api == ApiKey::ShareFetch as i16;
+        Some(self.session_end.filter(|_| has_records)? + RECORDS_AFTER_SESSION_MAX)
     }
 
     /// Makes `origin` the sender of all following requests. Returns false if the connection is already bound,

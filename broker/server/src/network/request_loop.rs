@@ -148,6 +148,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                     Err(end) => return end,
                 }
             }
+            connection.session_end = session.as_ref().and_then(|session| session.end());
             if let Err(end) = self.apply(connection, frame, lease, arrived).await {
                 return end;
             }
@@ -216,6 +217,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             permit: Some(permit),
             pending,
             is_node,
+            deadline: connection.response_deadline(api),
         });
         queue.send(in_flight).await.map_err(|_| CloseReason::Unwritable)
     }
@@ -300,8 +302,16 @@ async fn enqueue(
         charge: None,
     };
     let outcome = Outcome::Ready(Ok(response));
-    let applied =
-        AppliedRequest { api, version, arrived, outcome, permit: None, pending: None, is_node: false };
+    let applied = AppliedRequest {
+        api,
+        version,
+        arrived,
+        outcome,
+        permit: None,
+        pending: None,
+        is_node: false,
+        deadline: None,
+    };
     queue.send(Box::new(applied)).await.map_err(|_| CloseReason::Unwritable)
 }
 

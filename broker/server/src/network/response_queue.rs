@@ -16,7 +16,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use sync::{Lease, Snapshot};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
-use tracing::warn;
+use tracing::{debug, warn};
 
 /// A response that is not written after this long is copied, so that it holds exactly the memory that it
 /// leases.
@@ -39,6 +39,8 @@ pub(crate) struct AppliedRequest {
     /// Whether the client is a node. Its responses share the followers' pool: other clients must not close
     /// the quorum's connections.
     pub is_node: bool,
+    /// The time after which the connection is closed instead, because its session has ended.
+    pub deadline: Option<Instant>,
 }
 
 /// How a responder ended without an error, with its half of the socket.
@@ -82,7 +84,8 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
     async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) -> bool {
         let rt = self.rt.clone();
         while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
-            let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node } = applied;
+            let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node, deadline } =
+                applied;
             let response = match outcome {
                 Outcome::Ready(response_result) => Some(response_result),
                 Outcome::Delayed(response_result) => Some(response_result.await),
@@ -92,6 +95,10 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 }
             };
             drop((permit, pending));
+            if deadline.is_some_and(|deadline| rt.now() > deadline) {
+                debug!(peer = %self.peer.addr, "closing connection: a fetch has outlasted its SASL session");
+                return false;
+            }
             if let Some(response_result) = response {
                 let EncodedResponse { parts, files, events, errors, lease, mut charge, .. } =
                     match response_result {

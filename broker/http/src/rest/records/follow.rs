@@ -6,6 +6,7 @@
 use super::encoder::Encoder;
 use super::selection::{ReadPermit, Selection};
 use crate::error::ApiError;
+use crate::login::{self, AtLoginEnd};
 use crate::response::{self, BodySender};
 use crate::rest::reader::Reader;
 use crate::rest::{error, media};
@@ -96,6 +97,7 @@ pub(super) async fn follow(
     let first = stream.poll(FIRST_FETCH_TIME).await?;
     let (sender, mut response) = response::streamed(media::EVENT_STREAM);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response.extensions_mut().insert(AtLoginEnd::Send(error_event(&login::ended_error()).into()));
     let stopping = session.stopping();
     let task = async move {
         let ended = tokio::select! {
@@ -105,14 +107,17 @@ pub(super) async fn follow(
             ended = stream.send_all(first, &sender) => ended,
         };
         if let Err(error) = ended {
-            let error = serde_json::to_string(&error).expect("an error serializes to JSON");
             // The connection may have closed.
-            let _ = sender.send(format!("event: error\ndata: {error}\n\n")).await;
+            let _ = sender.send(error_event(&error)).await;
         }
         drop(permit);
     };
     session.node().spawn("rest-follow", Box::pin(task));
     Ok(response)
+}
+
+fn error_event(error: &ApiError) -> String {
+    format!("event: error\ndata: {}\n\n", error.to_json())
 }
 
 impl Stream {

@@ -208,7 +208,8 @@ fn entry(outcome: Outcome) -> PartitionOffset {
         },
         Err(cause) => {
             let error = error::undelivered(&cause);
-            let is_specific = [error::DENIED, error::RETRIABLE].contains(&error.error_code);
+            let is_specific =
+                [error::UNAUTHENTICATED, error::DENIED, error::RETRIABLE].contains(&error.error_code);
             let code = if is_specific { error.error_code } else { error::KAFKA_ERROR };
             PartitionOffset {
                 error_code: Some(code),
@@ -221,6 +222,7 @@ fn entry(outcome: Outcome) -> PartitionOffset {
 
 fn status(offsets: &[PartitionOffset]) -> StatusCode {
     let statuses = [
+        (error::UNAUTHENTICATED, StatusCode::UNAUTHORIZED),
         (error::DENIED, StatusCode::FORBIDDEN),
         (error::KAFKA_ERROR, StatusCode::UNPROCESSABLE_ENTITY),
         (error::RETRIABLE, StatusCode::INTERNAL_SERVER_ERROR),

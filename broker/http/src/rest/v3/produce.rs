@@ -9,6 +9,7 @@ use super::resource::{Cluster, Reply};
 use super::splitter::Splitter;
 use crate::body::BodyStream;
 use crate::error::ApiError;
+use crate::login::AtLoginEnd;
 use crate::response::{self, BodySender, JSON};
 use crate::rest::memory::Memory;
 use crate::rest::producers::{Producers, Sent, Target, WINDOW_BYTES_MAX, record_bytes};
@@ -81,7 +82,9 @@ pub(super) async fn produce(
     let (queue, submitted) = mpsc::channel(PENDING_MAX);
     let lines = Lines { session: session.clone(), producers, submitted };
     if headers.contains_key(TRANSFER_ENCODING) {
-        let (sender, response) = response::streamed(JSON);
+        let (sender, mut response) = response::streamed(JSON);
+        // The records that were submitted before the end still get their lines.
+        response.extensions_mut().insert(AtLoginEnd::Finish);
         let stream = async move {
             tokio::select! {
                 biased;
@@ -175,7 +178,7 @@ impl Submitter {
             key,
             value,
         };
-        let sent = target.send(record).await;
+        let sent = target.send(&cluster.session, record).await?;
         self.target = Some(target);
         Ok(Ok((sent, report, (permit, lease))))
     }

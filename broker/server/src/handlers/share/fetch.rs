@@ -69,7 +69,8 @@ pub(crate) async fn handle(
     body: Bytes,
 ) -> Result<Outcome, RequestError> {
     let access = request_ctx.access();
-    let request: ShareFetchRequest = decode(body, request_ctx.version)?;
+    let mut request: ShareFetchRequest = decode(body, request_ctx.version)?;
+    request.max_wait_ms = connection.wait_within_session(request.max_wait_ms, request_ctx.arrived);
     let forgotten = request.forgotten_topics_data.iter().map(|topic| topic.partitions.len());
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()).chain(forgotten))?;
     let account = ClientQuota::of(context, &request_ctx, QuotaType::Fetch);

@@ -7,7 +7,7 @@ use crate::network::connection::Port;
 use crate::network::login::LoginClient;
 use crate::network::login::http::RequestLogins;
 use crate::support::principal::Principal;
-use http::{BoxFuture, Challenges, Identity, Service};
+use http::{BoxFuture, Challenges, Identity, Login, Service};
 use model::security::AclOperation;
 use protocol::ApiKey;
 use runtime::Runtime;
@@ -74,15 +74,22 @@ impl<R: Runtime> http::Client for HttpClient<R> {
     }
 
     fn log_in<'a>(&'a self, header: Option<&'a [u8]>) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>> {
+        Box::pin(async move { Ok(self.start_login(header).await?.0) })
+    }
+
+    fn start_login<'a>(
+        &'a self,
+        header: Option<&'a [u8]>,
+    ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {
         Box::pin(async move {
-            let principal = match &self.logins {
+            let (principal, login) = match &self.logins {
                 Some(logins) => logins.log_in(&self.context, header).await?,
-                None => Principal::Anonymous,
+                None => (Principal::Anonymous, Login::default()),
             };
             // This fails for each login after the first.
             let _ = self.first_login.set(());
             let (principal, listener) = (principal.as_kafka().into_owned(), self.listener.clone());
-            Ok(Arc::new(Identity { principal, address: self.address, listener }))
+            Ok((Arc::new(Identity { principal, address: self.address, listener }), login))
         })
     }
 

@@ -44,6 +44,11 @@ impl Authenticator {
         self.session.admits(frame, now)
     }
 
+    /// The time after which the client must re-authenticate.
+    pub(super) fn session_end(&self) -> Option<Instant> {
+        self.session.end()
+    }
+
     /// Processes a frame. If the login fails, this returns after `connection.failed.authentication.delay.ms`.
     pub(super) async fn process(
         &mut self,

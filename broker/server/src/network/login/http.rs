@@ -7,7 +7,9 @@
 //! | OAUTHBEARER | `Authorization: Bearer` |
 //!
 //! A password check with SCRAM takes milliseconds. So a connection remembers its last valid header, until the
-//! user's credential changes, the token expires or [`REMEMBER_FOR`] has passed.
+//! login ends or [`REMEMBER_FOR`] has passed. A login ends when the user's credential changes, the token
+//! expires or its key leaves the JWKS. Until then a request continues, like a Kafka client that
+//! re-authenticates.
 //!
 //! This file knows nothing about routes or about how requests are read.
 
@@ -18,14 +20,15 @@ use crate::security::listener::{EnabledMechanism, SecuredListener};
 use crate::support::principal::Principal;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use http::Login;
 use model::Instant;
 use model::security::{KafkaPrincipal, SaslMechanism, Secret};
 use model::time::Duration;
-use sasl::{Cause, Credentials};
-use sync::Snapshot;
+use sasl::{Cause, Credentials, JwtError};
+use std::sync::Arc;
+use sync::{Locked, Snapshot};
 
-/// Maximum time for which a connection accepts the same header without a new check. It bounds the use of a
-/// token whose key has been removed from the JWKS.
+/// Maximum time for which a connection accepts the same header without a new check.
 const REMEMBER_FOR: Duration = Duration::from_secs(60);
 
 /// The value of an `Authorization` header.
@@ -63,7 +66,9 @@ impl Authorization {
             Authorization::Bearer(token) => {
                 let valid =
                     users.validate_bearer_token(token.expose(), now_ms).map_err(Cause::BearerToken)?;
-                return Ok(valid.subject);
+                // The clock skew admits such a token, but its session has already ended.
+                let expired = Cause::BearerToken(JwtError::Expired);
+                return if now_ms < valid.expires_ms { Ok(valid.subject) } else { Err(expired) };
             }
         };
         let mut cause = Cause::UnknownUser;
@@ -93,16 +98,25 @@ struct Remembered {
     principal: Principal,
     lookups: Lookups,
     until: Instant,
+    /// The version of the JWKS that has verified the token.
+    keys_version: Locked<u64>,
 }
 
 impl Remembered {
-    /// Whether a request with `header` would log in as the same principal now.
-    fn applies(
+    /// Whether a request with `header` may use this login, if that has not ended.
+    fn applies(&self, header: &str, now: Instant) -> bool {
+        now < self.until
+            && !self.lookups.before_loading
+            // This comparison takes constant time.
+            && sasl::plain::verify_password(Some(&self.header), header).is_ok()
+    }
+
+    /// Whether the header would still log in. `keys_version` is that of the listener's JWKS.
+    fn is_valid(
         &self,
-        header: &str,
         enabled: &[EnabledMechanism],
         users: &dyn Credentials,
-        now: Instant,
+        keys_version: u64,
         now_ms: i64,
     ) -> bool {
         let is_current = |credential| {
@@ -113,19 +127,43 @@ impl Remembered {
                 SaslMechanism::Plain | SaslMechanism::OAuthBearer => false,
             })
         };
-        now < self.until
-            && !self.lookups.before_loading
-            && self.lookups.token_expires_ms.is_none_or(|expires_ms| now_ms < expires_ms)
-            // This comparison takes constant time.
-            && sasl::plain::verify_password(Some(&self.header), header).is_ok()
-            && self.lookups.credential.as_ref().is_none_or(is_current)
+        let Some(expires_ms) = self.lookups.token_expires_ms else {
+            return self.lookups.credential.as_ref().is_none_or(is_current);
+        };
+        if self.keys_version.with(|verified| *verified != keys_version) {
+            let token = Authorization::parse(self.header.expose().as_bytes());
+            if token.is_none_or(|token| token.verify(enabled, users, now_ms).is_err()) {
+                return false;
+            }
+            self.keys_version.with(|verified| *verified = keys_version);
+        }
+        now_ms < expires_ms
     }
+
+    /// The login of the requests with this header.
+    fn login(self, context: &Arc<Context>, listener: &Arc<SecuredListener>) -> (Arc<Remembered>, Login) {
+        let remembered = Arc::new(self);
+        // The users of PLAIN do not change while the node runs.
+        if remembered.lookups.credential.is_none() && remembered.lookups.token_expires_ms.is_none() {
+            return (remembered, Login::default());
+        }
+        let (checked, context, listener) = (remembered.clone(), context.clone(), listener.clone());
+        let is_valid = move || {
+            let users = Users::of(&context, &listener);
+            checked.is_valid(&listener.mechanisms, &users, keys_version(&listener), context.wall().0)
+        };
+        (remembered, Login::new(is_valid))
+    }
+}
+
+fn keys_version(listener: &SecuredListener) -> u64 {
+    listener.bearer_tokens.as_ref().map_or(0, |tokens| tokens.keys_version())
 }
 
 /// The logins of the requests of one connection.
 pub(crate) struct RequestLogins {
     client: LoginClient,
-    last: Snapshot<Option<Remembered>>,
+    last: Snapshot<Option<(Arc<Remembered>, Login)>>,
 }
 
 impl RequestLogins {
@@ -137,26 +175,28 @@ impl RequestLogins {
         self.client.listener.tls.is_some()
     }
 
-    /// The principal of a request with this `Authorization` header. If the login fails, returns the values of
-    /// the `WWW-Authenticate` headers for the 401 response, after
+    /// The principal and the login of a request with this `Authorization` header. On failure, returns the
+    /// values of the `WWW-Authenticate` headers for the 401 response, after
     /// `connection.failed.authentication.delay.ms`.
     pub(crate) async fn log_in(
         &self,
-        context: &Context,
+        context: &Arc<Context>,
         header: Option<&[u8]>,
-    ) -> Result<Principal, Vec<&'static str>> {
+    ) -> Result<(Principal, Login), Vec<&'static str>> {
         let (client, listener) = (&self.client, &*self.client.listener);
         if !listener.protocol.uses_sasl() {
-            return Ok(client.certificate_principal.clone());
+            return Ok((client.certificate_principal.clone(), Login::default()));
         }
         // Many clients send credentials only after a first 401, so this is not a failed login.
         let Some(header) = header else { return Err(challenges(listener)) };
         let (text, now) = (str::from_utf8(header).unwrap_or_default(), context.now());
-        if let Some(last) = &*self.last.load()
-            && last.applies(text, &listener.mechanisms, &Users::of(context, listener), now, context.wall().0)
+        if let Some((last, login)) = &*self.last.load()
+            && last.applies(text, now)
+            && login.is_valid()
         {
-            return Ok(last.principal.clone());
+            return Ok((last.principal.clone(), login.clone()));
         }
+        let keys_version = Locked::new(keys_version(listener));
         let authorization = Authorization::parse(header);
         let verified = match &authorization {
             Some(authorization) => verify(context, client, authorization).await,
@@ -165,8 +205,10 @@ impl RequestLogins {
         let cause = match verified {
             Ok((principal, lookups)) => {
                 let (header, until) = (Secret::new(text.to_owned()), now + REMEMBER_FOR);
-                self.last.publish(Some(Remembered { header, principal: principal.clone(), lookups, until }));
-                return Ok(principal);
+                let last = Remembered { header, principal: principal.clone(), lookups, until, keys_version };
+                let (last, login) = last.login(context, &client.listener);
+                self.last.publish(Some((last, login.clone())));
+                return Ok((principal, login));
             }
             Err(cause) => cause,
         };

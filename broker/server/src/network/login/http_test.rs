@@ -2,9 +2,10 @@
 
 use super::*;
 use model::security::{DelegationToken, ScramCredential, ScramMechanism};
-use sasl::{JwtError, ValidJwt};
+use sasl::ValidJwt;
 
-/// Every user has the PLAIN password `p:1` and the SCRAM password `scram`. Every bearer token is valid.
+/// Every user has the PLAIN password `p:1` and the SCRAM password `scram`. Every bearer token except
+/// `withdrawn` has a valid signature.
 struct AllUsers;
 
 impl Credentials for AllUsers {
@@ -21,7 +22,8 @@ impl Credentials for AllUsers {
     }
 
     fn validate_bearer_token(&self, token: &str, _: i64) -> Result<ValidJwt, JwtError> {
-        Ok(ValidJwt { subject: token.to_owned(), expires_ms: 1 })
+        let valid = ValidJwt { subject: token.to_owned(), expires_ms: 5 };
+        (token != "withdrawn").then_some(valid).ok_or(JwtError::Signature)
     }
 
     fn unknown_user_key(&self) -> Vec<u8> {
@@ -57,24 +59,41 @@ fn malformed_header_is_rejected() {
     }
 }
 
+fn remembered(header: &str, lookups: Lookups) -> Remembered {
+    let principal = Principal::new(KafkaPrincipal::user("a"), false).unwrap();
+    let (header, keys_version) = (Secret::new(header.to_owned()), Locked::new(0));
+    Remembered { header, principal, lookups, until: Instant(10), keys_version }
+}
+
 #[test]
-fn remembered_header_applies_until_its_credential_changes_or_it_expires() {
+fn remembered_header_applies_for_a_limited_time() {
+    let last = remembered("valid", Lookups::default());
+    assert!(last.applies("valid", Instant(9)));
+    assert!(!last.applies("other", Instant(9)) && !last.applies("valid", Instant(10)));
+    let from_disk = remembered("valid", Lookups { before_loading: true, ..Lookups::default() });
+    assert!(!from_disk.applies("valid", Instant(9)));
+}
+
+#[test]
+fn login_ends_when_its_credential_changes() {
     let hash = ScramMechanism::Sha256;
     let enabled = [EnabledMechanism { mechanism: SaslMechanism::Scram(hash), reauth_ms: None }];
-    let applies = |lookups, header, now: (u64, i64)| {
-        let principal = Principal::new(KafkaPrincipal::user("a"), false).unwrap();
-        let last =
-            Remembered { header: Secret::new("valid".to_owned()), principal, lookups, until: Instant(10) };
-        last.applies(header, &enabled, &AllUsers, Instant(now.0), now.1)
+    let is_valid = |credential| {
+        remembered("", Lookups { credential, ..Lookups::default() }).is_valid(&enabled, &AllUsers, 0, 0)
     };
-    let scram = |credential| Lookups { credential, ..Lookups::default() };
-    let token = || Lookups { token_expires_ms: Some(5), ..Lookups::default() };
-    assert!(applies(scram(AllUsers.scram_credential(hash, "a")), "valid", (9, 0)));
-    let replaced = sasl::scram::credential_from_password(hash, "old", b"salt", 1);
-    assert!(!applies(scram(Some(replaced)), "valid", (9, 0)));
-    assert!(applies(token(), "valid", (9, 4)));
-    assert!(!applies(token(), "other", (9, 4)));
-    assert!(!applies(token(), "valid", (9, 5)));
-    assert!(!applies(token(), "valid", (10, 4)));
-    assert!(!applies(Lookups { before_loading: true, ..token() }, "valid", (9, 4)));
+    assert!(is_valid(AllUsers.scram_credential(hash, "a")));
+    assert!(!is_valid(Some(sasl::scram::credential_from_password(hash, "old", b"salt", 1))));
+}
+
+#[test]
+fn login_ends_when_its_token_expires_or_its_key_is_withdrawn() {
+    let enabled = [EnabledMechanism { mechanism: SaslMechanism::OAuthBearer, reauth_ms: None }];
+    let is_valid = |header, keys_version, now_ms| {
+        let last = remembered(header, Lookups { token_expires_ms: Some(5), ..Lookups::default() });
+        last.is_valid(&enabled, &AllUsers, keys_version, now_ms)
+    };
+    assert!(is_valid("Bearer a", 0, 4) && is_valid("Bearer a", 1, 4) && !is_valid("Bearer a", 0, 5));
+    assert!(is_valid("Bearer withdrawn", 0, 4) && !is_valid("Bearer withdrawn", 1, 4));
+    let within_skew = Authorization::parse(b"Bearer a").unwrap().verify(&enabled, &AllUsers, 5);
+    assert!(matches!(within_skew, Err(Cause::BearerToken(JwtError::Expired))));
 }

@@ -88,6 +88,11 @@ impl Session {
         self.sasl.as_ref().is_none_or(|sasl| sasl.admits(frame, now))
     }
 
+    /// The time after which the client must re-authenticate.
+    pub(super) fn end(&self) -> Option<Instant> {
+        self.sasl.as_ref()?.session_end()
+    }
+
     /// Processes a frame of a login or a re-authentication.
     pub(super) async fn process<R: Runtime>(&mut self, rt: &R, context: &Context, frame: Bytes) -> Reply {
         let Some(sasl) = &mut self.sasl else { return Reply::Serve };

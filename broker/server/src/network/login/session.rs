@@ -127,6 +127,11 @@ impl SaslSession {
             && !self.has_expired(now)
     }
 
+    /// The time after which the client must re-authenticate.
+    pub(super) fn end(&self) -> Option<Instant> {
+        self.identity.as_ref()?.expires_at
+    }
+
     fn has_expired(&self, now: Instant) -> bool {
         self.identity.as_ref().and_then(|identity| identity.expires_at).is_some_and(|at| now > at)
     }
@@ -255,10 +260,13 @@ impl SaslSession {
             )));
         }
         let limit = self.enabled.iter().find(|it| it.mechanism == mechanism).and_then(|it| it.reauth_ms);
-        // A lifetime of 0 would tell the client that the session does not expire.
-        let valid_ms = login.expires_ms.map(|at| at.saturating_sub(inputs.wall_ms).max(1).unsigned_abs());
+        // As in Kafka, a token that only the clock skew admits gets a session that has already ended.
+        let valid_ms = login.expires_ms.map(|at| at.saturating_sub(inputs.wall_ms).max(0).unsigned_abs());
         let lifetime_ms = limit.into_iter().chain(valid_ms).min();
-        let expires_at = lifetime_ms.map(|ms| inputs.now + Duration::from_millis(ms));
+        let expires_at = lifetime_ms.map(|ms| match ms {
+            0 => Instant::default(),
+            _ => inputs.now + Duration::from_millis(ms),
+        });
         self.identity = Some(Identity { mechanism, user, expires_at });
         self.state = State::LoggedIn;
         Ok(Step::LoggedIn(succeeded(header, response, lifetime_ms)?, principal))

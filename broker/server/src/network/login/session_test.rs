@@ -117,6 +117,13 @@ fn handshake_version_0_is_followed_by_bare_messages() {
 }
 
 #[test]
+fn token_that_only_the_clock_skew_admits_gets_no_session() {
+    let mut fixture = Fixture { ms: 3001, ..Fixture::new(None) };
+    assert_eq!(fixture.log_in("OAUTHBEARER", BEARER).session_lifetime_ms, 0);
+    assert!(matches!(fixture.step(ordinary()), Step::Reject(_)));
+}
+
+#[test]
 fn session_ends_at_the_limit_or_when_the_token_expires() {
     for (limit, mechanism, message, lifetime_ms) in [
         (Some(5000), "PLAIN", ALICE, 5000),

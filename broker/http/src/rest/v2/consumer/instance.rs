@@ -10,6 +10,7 @@ use super::positions::Positions;
 use super::settings::Settings;
 use super::subscription::{Membership, Topics, check_topic_count};
 use crate::error::ApiError;
+use crate::login::{AtLoginEnd, Login, ended_error};
 use crate::response;
 use crate::rest::embedded::Embedded;
 use crate::rest::schemas::{SchemaCache, Side};
@@ -42,6 +43,8 @@ type Reply = Result<Response, ApiError>;
 
 pub(super) struct Command {
     pub action: Action,
+    /// The login of the request.
+    pub login: Login,
     pub reply: oneshot::Sender<Reply>,
 }
 
@@ -118,7 +121,11 @@ impl Instance {
                 }
             };
             match command {
-                Some(Command { action: Action::Close, reply }) => {
+                // The command has waited behind others.
+                Some(Command { login, reply, .. }) if !login.is_valid() => {
+                    drop(reply.send(Err(ended_error())))
+                }
+                Some(Command { action: Action::Close, reply, .. }) => {
                     commands.close();
                     self.release_all().await;
                     return drop(reply.send(no_content()));
@@ -134,15 +141,21 @@ impl Instance {
         self.release_all().await;
     }
 
-    async fn handle(&mut self, Command { action, mut reply }: Command) {
+    async fn handle(&mut self, Command { action, login, mut reply }: Command) {
         let response = match action {
             Action::Read { accepted, timeout_ms, bytes_max } => {
                 let read = self.read(&accepted, timeout_ms, bytes_max, &mut reply).await;
+                let read = login.check().and(read);
                 let records = read.as_ref().map_or(0, |page| page.records);
                 let media_type = self.settings.format.media_type();
-                let respond =
-                    |page: Page| response::bytes(StatusCode::OK, media_type, format!("[{}]", page.elements));
-                // If the client has disconnected, its next read gets these records.
+                let respond = |page: Page| {
+                    let mut response =
+                        response::bytes(StatusCode::OK, media_type, format!("[{}]", page.elements));
+                    // The records count as delivered, so a 401 must not replace them.
+                    response.extensions_mut().insert(AtLoginEnd::Finish);
+                    response
+                };
+                // If the client has disconnected or its login has ended, its next read gets these records.
                 if reply.send(read.map(respond)).is_ok() && records > 0 {
                     self.positions.undelivered.drain(..records);
                     self.is_processing = true;
@@ -242,7 +255,7 @@ impl Instance {
     }
 
     async fn auto_commit(&mut self) {
-        if self.settings.auto_commit {
+        if self.settings.auto_commit && self.session.login().is_valid() {
             // After a failed commit, the partition's next owner reads the records again.
             if let Err(error) = self.commit(None).await {
                 tracing::debug!(group = ?self.coordinator.group, %error, "auto-commit of a REST consumer failed");

@@ -1,9 +1,13 @@
 //! The consumer instances of one node, by owner, group and name.
+//!
+//! An instance has the login of its latest request. While that has ended, the instance sends nothing to the
+//! brokers: like a Kafka consumer that cannot log in, it loses its partitions at its session timeout.
 
 use super::instance::{Action, Command, Instance};
 use super::settings::Settings;
 use crate::error::ApiError;
 use crate::extract::Path;
+use crate::login::{LatestLogin, Login};
 use crate::node::Identity;
 use crate::rest::error;
 use crate::session::Session;
@@ -26,7 +30,13 @@ const NAME_BYTES_MAX: usize = 1_024;
 type Key = (Identity, String, String);
 
 #[derive(Clone)]
-pub(super) struct Instances(Arc<Locked<BTreeMap<Key, mpsc::Sender<Command>>>>);
+struct Entry {
+    sender: mpsc::Sender<Command>,
+    login: LatestLogin,
+}
+
+#[derive(Clone)]
+pub(super) struct Instances(Arc<Locked<BTreeMap<Key, Entry>>>);
 
 impl Instances {
     pub fn new() -> Instances {
@@ -46,9 +56,11 @@ impl Instances {
         }
         let key = (session.identity().clone(), group.to_owned(), name.to_owned());
         let (sender, commands) = mpsc::channel(1);
+        let login = LatestLogin::new(session.login().clone());
+        let session = &session.with_login(login.as_login());
         self.0.with(|table| {
             // An instance closes its channel when it is deleted or expires.
-            table.retain(|_, sender| !sender.is_closed());
+            table.retain(|_, entry| !entry.sender.is_closed());
             if table.contains_key(&key) {
                 let message =
                     "Consumer with specified consumer ID already exists in the specified consumer group.";
@@ -63,7 +75,7 @@ impl Instances {
                     format!("Too many consumer instances: the limit is {limits}."),
                 ));
             }
-            table.insert(key, sender);
+            table.insert(key, Entry { sender, login });
             Ok(())
         })?;
         session
@@ -74,14 +86,19 @@ impl Instances {
 }
 
 /// The instance that a request's path names. For any client except its owner, it does not exist.
-pub(super) struct Handle(mpsc::Sender<Command>);
+pub(super) struct Handle {
+    entry: Entry,
+    /// The login of the request.
+    login: Login,
+}
 
 impl Handle {
     /// Waits for the instance's earlier requests, then for this one.
     pub async fn call(&self, action: Action) -> Result<Response, ApiError> {
         let (reply, response) = oneshot::channel();
+        self.entry.login.set(self.login.clone());
         // If the instance has ended, the dropped sender reports that below.
-        let _ = self.0.send(Command { action, reply }).await;
+        let _ = self.entry.sender.send(Command { action, login: self.login.clone(), reply }).await;
         response.await.unwrap_or_else(|_| Err(error::instance_not_found()))
     }
 }
@@ -93,7 +110,9 @@ impl FromRequestParts<Instances> for Handle {
         let session = Session::from_request_parts(parts, instances).await?;
         let Path((group, name)) = Path::from_request_parts(parts, instances).await?;
         let key: Key = (session.identity().clone(), group, name);
-        instances.0.with(|table| table.get(&key).cloned()).map(Handle).ok_or_else(error::instance_not_found)
+        let entry =
+            instances.0.with(|table| table.get(&key).cloned()).ok_or_else(error::instance_not_found)?;
+        Ok(Handle { entry, login: session.login().clone() })
     }
 }
 

@@ -92,3 +92,22 @@ async fn subscription_and_assignment_exclude_each_other() {
     let mismatch = fixture.request("GET", "/consumers/g/instances/a/records", &headers, "").await;
     assert_eq!((mismatch.status, mismatch.json()["error_code"].as_u64()), (406, Some(40601)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn instance_sends_nothing_between_the_end_of_one_login_and_the_next() {
+    let connections = Arc::new(sync::Counter::default());
+    let opened = connections.clone();
+    let mut fixture = Fixture::new(MockNode::default().with_brokers(move |_, _, _| opened.add(1)));
+    fixture.log_in_for(5);
+    assert_eq!(code(&fixture, "POST", "", r#"{"name":"a"}"#).await, 200);
+    assert_eq!(code(&fixture, "POST", "/instances/a/subscription", r#"{"topics":["t"]}"#).await, 204);
+    assert_eq!(code(&fixture, "GET", "/instances/a/records?timeout=60000", "").await, 401);
+
+    let (before, node) = (connections.get(), fixture.node.clone());
+    crate::Node::sleep_until(&*node, crate::Node::now(&*node) + Duration::from_secs(100)).await;
+    assert!(before > 0 && connections.get() == before);
+
+    fixture.log_in_for(100);
+    assert_eq!(code(&fixture, "GET", "/instances/a/records?timeout=20000", "").await, 200);
+    assert!(connections.get() > before);
+}

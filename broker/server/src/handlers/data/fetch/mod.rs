@@ -133,6 +133,7 @@ pub(crate) async fn handle(
 ) -> Result<Outcome, RequestError> {
     connection.produces.own_writes.wait(context).await;
     let mut request: FetchRequest = decode(body, request_ctx.version)?;
+    request.max_wait_ms = connection.wait_within_session(request.max_wait_ms, request_ctx.arrived);
     let access = request_ctx.access();
     let readable = match follower(&request) {
         None => Readable::Topics(access),

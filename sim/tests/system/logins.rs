@@ -1,0 +1,232 @@
+//! Tests that HTTP streams and waiting fetches end with their logins.
+//!
+//! Broker 1 leads the topic. HTTP clients use broker 2, which relays their requests.
+
+use crate::runtime::{SimRuntime, World, WorldParams, run_seed};
+use crate::{BrokerSettings, CONTROLLER_PORT, start_broker};
+use ::client::Connection;
+use ::client::single::{self, FetchLimits, Topic};
+use ::runtime::{Runtime, Stream};
+use model::security::ScramMechanism;
+use model::time::Duration;
+use model::{Instant, Offset, PartitionIndex, TopicId, Uuid};
+use protocol::Request;
+use protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use protocol::messages::{create_topics, find_coordinator, join_group, sasl_authenticate, sasl_handshake};
+use std::net::{IpAddr, SocketAddr};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+const CLUSTER_ID: &str = "c2ltdWxhdGVkY2x1c3RlcQ";
+const SASL_PORT: u16 = 9094;
+const SCRAM: ScramMechanism = ScramMechanism::Sha256;
+/// `leaver:pw` and `stayer:pw` in base 64.
+const LEAVER: &str = "bGVhdmVyOnB3";
+const STAYER: &str = "c3RheWVyOnB3";
+const LAST_CHUNK: &str = "\r\n0\r\n\r\n";
+
+struct Fixture {
+    world: World,
+    client: SimRuntime,
+    brokers: [IpAddr; 2],
+}
+
+/// A request whose response the test reads piece by piece.
+struct HttpStream {
+    client: SimRuntime,
+    reader: <<SimRuntime as Runtime>::Stream as Stream>::Reader,
+    writer: <<SimRuntime as Runtime>::Stream as Stream>::Writer,
+}
+
+impl HttpStream {
+    /// What arrives in the next three seconds.
+    async fn read(&mut self) -> String {
+        let (mut bytes, deadline) = (Vec::new(), self.client.now() + Duration::from_secs(3));
+        tokio::select! { biased;
+            _ = self.reader.read_to_end(&mut bytes) => {}
+            () = self.client.sleep_until(deadline) => {}
+        }
+        String::from_utf8(bytes).unwrap()
+    }
+
+    /// Sends a record as a chunk, and returns the next part of the response.
+    async fn produce(&mut self, text: &str) -> String {
+        let record = format!(r#"{{"value":{{"type":"STRING","data":"{text}"}}}}"#);
+        self.writer.write_all(format!("{:x}\r\n{record}\r\n", record.len()).as_bytes()).await.unwrap();
+        self.read().await
+    }
+}
+
+fn run(seed: u64, main: impl AsyncFnOnce(Fixture) + Send + 'static) {
+    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+        let (nodes, mut client) = ([world.node("b1"), world.node("b2")], None);
+        world.node("client").boot(|booted| {
+            client = Some(booted);
+            std::future::pending()
+        });
+        let brokers = [nodes[0].ip(), nodes[1].ip()];
+        for (at, node) in nodes.iter().enumerate() {
+            let pairs = settings(brokers, at);
+            node.boot(move |runtime| async move {
+                let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
+                start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
+            });
+        }
+        let fixture = Fixture { world, client: client.unwrap(), brokers };
+        fixture.world.sleep(Duration::from_secs(10)).await;
+        let assignment =
+            create_topics::CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] };
+        let mut request = single::create_topic("orders", -1, &[], 10_000);
+        (request.topics[0].replication_factor, request.topics[0].assignments) = (-1, vec![assignment]);
+        assert_eq!(fixture.call(7, request).await.topics[0].error_code, 0);
+        main(fixture).await;
+    });
+    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+}
+
+fn settings(brokers: [IpAddr; 2], at: usize) -> Vec<(String, String)> {
+    let (controller, ip) = (format!("{}:{CONTROLLER_PORT}", brokers[0]), brokers[at]);
+    let mut listeners = format!("PLAINTEXT://{ip}:9092,SASL_PLAINTEXT://{ip}:{SASL_PORT}");
+    if at == 0 {
+        listeners += &format!(",CONTROLLER://{controller}");
+    }
+    let pairs = [
+        ("node.id", &*(at + 1).to_string()),
+        ("process.roles", ["broker,controller", "broker"][at]),
+        ("tidemark.shards", "1"),
+        ("tidemark.cluster.id", CLUSTER_ID),
+        ("controller.quorum.voters", &format!("1@{controller}")),
+        ("listeners", &listeners),
+        (
+            "listener.security.protocol.map",
+            "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        ),
+        ("offsets.topic.num.partitions", "1"),
+        ("offsets.topic.replication.factor", "2"),
+        ("group.initial.rebalance.delay.ms", "20000"),
+        ("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256"),
+        (
+            "sasl.jaas.config",
+            "org.apache.kafka.common.security.plain.PlainLoginModule required user_plain=\"pw\";",
+        ),
+        ("connections.max.reauth.ms", "4000"),
+    ];
+    pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec()
+}
+
+impl Fixture {
+    fn soon(&self) -> Instant {
+        self.client.now() + Duration::from_secs(60)
+    }
+
+    async fn connect(&self, broker: usize, port: u16) -> Connection<SimRuntime> {
+        let address = SocketAddr::new(self.brokers[broker], port);
+        Connection::open(&self.client, address, "test", self.soon()).await.unwrap()
+    }
+
+    async fn call<Q: Request>(&self, version: i16, request: Q) -> Q::Response {
+        self.connect(1, 9092).await.call(version, &request, self.soon()).await.unwrap()
+    }
+
+    /// A connection whose session ends after 4 s.
+    async fn log_in(&self, broker: usize) -> Connection<SimRuntime> {
+        let mut connection = self.connect(broker, SASL_PORT).await;
+        let handshake = sasl_handshake::SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
+        connection.call(1, &handshake, self.soon()).await.unwrap();
+        let login = sasl_authenticate::SaslAuthenticateRequest { auth_bytes: "\0plain\0pw".into() };
+        assert_eq!(connection.call(1, &login, self.soon()).await.unwrap().session_lifetime_ms, 4000);
+        connection
+    }
+
+    async fn alter_users(&self, request: AlterUserScramCredentialsRequest) {
+        assert!(self.call(0, request).await.results.iter().all(|result| result.error_code == 0));
+        self.world.sleep(Duration::from_millis(100)).await;
+    }
+
+    async fn open(&self, user: &str, line: &str, headers: &str) -> HttpStream {
+        let address = SocketAddr::new(self.brokers[1], SASL_PORT);
+        let (reader, mut writer) = self.client.connect(address).await.unwrap().into_split();
+        let head = format!("{line} HTTP/1.1\r\nAuthorization: Basic {user}\r\n{headers}\r\n");
+        writer.write_all(head.as_bytes()).await.unwrap();
+        HttpStream { client: self.client.clone(), reader, writer }
+    }
+}
+
+#[test]
+fn http_streams_of_a_deleted_user_end_and_those_of_other_users_continue() {
+    run(1, async |fixture| {
+        let upsertion = |name: &str| ScramCredentialUpsertion {
+            name: name.to_owned(),
+            mechanism: SCRAM.id(),
+            iterations: 4096,
+            salt: "salt".into(),
+            salted_password: sasl::scram::salted_password(SCRAM, "pw", b"salt", 4096).expose().clone().into(),
+        };
+        let upsertions = vec![upsertion("leaver"), upsertion("stayer")];
+        fixture.alter_users(AlterUserScramCredentialsRequest { upsertions, deletions: Vec::new() }).await;
+        let follow =
+            async |user| fixture.open(user, "GET /topics/orders/records?format=sse&offset=0", "").await;
+        let (line, chunked) = (
+            format!("POST /v3/clusters/{CLUSTER_ID}/topics/orders/records"),
+            "Transfer-Encoding: chunked\r\n",
+        );
+        let (mut leaver_events, mut stayer_events) = (follow(LEAVER).await, follow(STAYER).await);
+        let mut leaver_writes = fixture.open(LEAVER, &line, chunked).await;
+        let mut stayer_writes = fixture.open(STAYER, &line, chunked).await;
+        assert!(leaver_writes.produce("early").await.contains(r#""offset":0"#));
+        assert!(leaver_events.read().await.contains("early"));
+        let import = "Content-Type: application/json\r\nContent-Length: 11\r\n";
+        let mut leaver_import = fixture.open(LEAVER, "POST /topics/orders/records", import).await;
+        fixture.world.sleep(Duration::from_millis(100)).await;
+
+        let deletions = vec![ScramCredentialDeletion { name: "leaver".to_owned(), mechanism: SCRAM.id() }];
+        fixture.alter_users(AlterUserScramCredentialsRequest { upsertions: Vec::new(), deletions }).await;
+        leaver_import.writer.write_all(br#"["denied"]"#).await.unwrap();
+        let (rejected, accepted) =
+            tokio::join!(biased; leaver_writes.produce("denied"), stayer_writes.produce("late"));
+        assert!(rejected.contains(r#"{"error_code":401,"#) && rejected.ends_with(LAST_CHUNK), "{rejected}");
+        assert!(accepted.contains(r#""offset":1"#), "{accepted}");
+        assert!(leaver_import.read().await.starts_with("HTTP/1.1 401 "));
+        let events = leaver_events.read().await;
+        assert!(events.contains("event: error\ndata: {\"error_code\":401,"), "{events}");
+        assert!(events.ends_with(LAST_CHUNK) && !events.contains("late"), "{events}");
+        let events = stayer_events.read().await;
+        assert!(
+            events.contains("late") && !events.contains("denied") && !events.contains("error"),
+            "{events}"
+        );
+    });
+}
+
+#[test]
+fn fetch_does_not_respond_long_after_its_session() {
+    run(2, async |fixture| {
+        let topic = Topic { name: "orders".into(), id: TopicId(Uuid::ZERO) };
+        let limits = FetchLimits { max_wait_ms: i32::MAX, min_bytes: 1, max_bytes: 1 << 20 };
+        let fetch = single::fetch(&topic, PartitionIndex(0), Offset(0), limits);
+        let (mut connection, began) = (fixture.log_in(0).await, fixture.client.now());
+        let response = connection.call(12, &fetch, fixture.soon()).await.unwrap();
+        assert_eq!(single::fetched(&response).unwrap().error_code, 0);
+        assert!((8_000..10_000).contains(&fixture.client.now().since(began).as_millis()));
+
+        // A JoinGroup still gets its response after the session, and delays the fetch behind it.
+        let find = find_coordinator::FindCoordinatorRequest { key: "g".to_owned(), ..Default::default() };
+        let coordinator = fixture.call(3, find).await.node_id as usize - 1;
+        fixture.world.sleep(Duration::from_secs(5)).await;
+        let protocol = join_group::JoinGroupRequestProtocol { name: "range".into(), ..Default::default() };
+        let join = join_group::JoinGroupRequest {
+            group_id: "g".into(),
+            session_timeout_ms: 60_000,
+            rebalance_timeout_ms: 60_000,
+            protocol_type: "test".into(),
+            protocols: vec![protocol],
+            ..Default::default()
+        };
+        let mut connection = fixture.log_in(coordinator).await;
+        let (joined, fetched) =
+            (connection.send(3, &join).await.unwrap(), connection.send(12, &fetch).await.unwrap());
+        assert_eq!(joined.response(fixture.soon()).await.unwrap().error_code, 0);
+        assert!(matches!(fetched.response(fixture.soon()).await, Err(::client::CallError::Closed(_))));
+    });
+}
