@@ -1,7 +1,7 @@
 //! The rights that references need.
 //!
 //! A request that parses a schema can reveal every schema that it references, directly or not: in the reasons
-//! for an incompatibility, in an error, or in a decoded record. So the client must be allowed to read them all.
+//! for an incompatibility, in an error, or in a decoded record. So the client must be able to read them all.
 
 use crate::access::require;
 use crate::{Action, Authorize, Error, Level, Reference, Registry, Resource, SchemaInput, Version, subject};
@@ -50,8 +50,8 @@ impl Registry {
         self.require_readable(roots, authorize)
     }
 
-    /// Fails unless the client may read all that the `roots` lead to. Each is a subject with the references of
-    /// one of its schemas. The error names only a subject that a readable schema or the client has named.
+    /// Fails unless the client may read all that the `roots` lead to. Each is a subject with the references
+    /// of one of its schemas. The error names only a subject that a readable schema or the client has named.
     pub(crate) fn require_readable<'a>(
         &'a self,
         roots: impl IntoIterator<Item = (&'a str, &'a [Reference])>,
