@@ -18,8 +18,8 @@ pub(crate) fn read(started_ms: i64) -> Option<Process> {
     })
 }
 
-/// The bytes that the process has read from storage devices, and written for them. They are `None` on a kernel
-/// without I/O accounting.
+/// The bytes that the process has read from storage devices, and written for them. They are `None` on a
+/// kernel without I/O accounting.
 pub(crate) fn device_bytes() -> (Option<u64>, Option<u64>) {
     let text = std::fs::read_to_string("/proc/self/io").unwrap_or_default();
     let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());

@@ -43,7 +43,7 @@ pub(crate) struct Group {
 pub(crate) struct Position {
     pub(super) topic: String,
     pub(super) index: PartitionIndex,
-    /// The committed offset, or a share group's start offset. `None` if the share coordinator did not respond.
+    /// The committed offset, or a share group's start offset. `None` if it is unknown.
     pub(super) offset: Option<i64>,
     /// The number of later records whose delivery is complete, if it is known. Only a share group has any.
     pub(super) completed: Option<i64>,

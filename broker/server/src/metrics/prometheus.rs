@@ -77,7 +77,7 @@ impl MetricsWriter {
         self.sample(name, &[], value);
     }
 
-    /// The samples of one histogram of durations, from the count in each of [`LATENCY_BUCKETS`] and their sum.
+    /// The samples of a histogram, from the count in each of [`LATENCY_BUCKETS`] and the total time.
     pub(super) fn histogram(&mut self, name: &str, labels: &[(&str, &str)], buckets: &[u64], nanos: u64) {
         let mut so_far = 0;
         for (n, count) in buckets.iter().enumerate() {
