@@ -61,7 +61,7 @@ fn voter_on_an_empty_directory_advises_a_replacement() {
     for setting in [
         &format!("log.dirs={}", dir.path().join("data").display()),
         "node.id=1",
-        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:9093",
+        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
         "controller.listener.names=CONTROLLER",
         VOTERS,
     ] {
