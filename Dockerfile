@@ -10,7 +10,8 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certifica
 COPY --from=build /src/target/dist/tidemark /usr/bin/tidemark
 COPY deploy/docker/start.sh /usr/bin/tidemark-start
 # The user id and the directories are those of the apache/kafka image, so that its volumes work here.
-RUN install -d -o 1000 -g 0 -m 0770 /var/lib/kafka/data /etc/kafka/secrets
+# A new volume at one of Bitnami's paths gets the owner of that directory.
+RUN install -d -o 1000 -g 0 -m 0770 /var/lib/kafka/data /etc/kafka/secrets /bitnami /bitnami/kafka /bitnami/kafka/data
 USER 1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data

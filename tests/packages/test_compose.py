@@ -49,6 +49,33 @@ class Compose(unittest.TestCase):
         node.wait_for("tidemark", "status", *BOOTSTRAP)
         self.assertIn("meta.properties", node.run("ls", "/run/logs"))
 
+    def test_the_image_maps_bitnami_variables_and_uses_its_volume(self):
+        volume = self.network.volume("bitnami")
+        node = Container(self.network, "bitnami")
+        variables = {
+            "KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092",
+            "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+            "KAFKA_CLIENT_USERS": "app",
+            "KAFKA_CLIENT_PASSWORDS": "secret",
+            "TIDEMARK_CLIENT_SECURITY_PROTOCOL": "SASL_PLAINTEXT",
+            "TIDEMARK_CLIENT_SASL_MECHANISM": "SCRAM-SHA-512",
+            "TIDEMARK_CLIENT_SASL_USERNAME": "app",
+            "TIDEMARK_CLIENT_SASL_PASSWORD": "secret",
+        }
+        command = node.load_image(variables)
+        node.mount(volume, "/bitnami")
+        node.start(command)
+        node.wait_for("tidemark", "status", "-b", "localhost:9092")
+        self.assertTrue((volume / "kafka/data/meta.properties").exists())
+
+    def test_the_image_refuses_two_different_mounted_files(self):
+        node = Container(self.network, "two-files")
+        command = node.load_image({})
+        for name, target in [("apache", "/mnt/shared/config"), ("bitnami", "/bitnami/kafka/config")]:
+            (self.network.volume(name) / "server.properties").write_text(f"broker.rack={name}\n")
+            node.mount(self.network.volume(name), target)
+        self.assertRaisesRegex(AssertionError, "mount only one", node.run, *command)
+
     def test_one_node_keeps_its_records_in_the_volume(self):
         [node] = self.up("one-node.yaml")
         node.produce("high")

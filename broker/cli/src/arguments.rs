@@ -170,6 +170,15 @@ pub struct Format {
     /// Give the same users to all controllers.
     #[arg(short = 'S', long, value_name = "CREDENTIAL")]
     pub add_scram: Vec<String>,
+
+    /// The Kafka release whose feature levels a new cluster starts with, such as 4.1 or 4.1-IV1. From 4.0 to
+    /// 4.4; the default is 4.3.
+    #[arg(short = 'r', long, value_name = "VERSION")]
+    pub release_version: Option<String>,
+
+    /// The level of one feature in a new cluster, such as transaction.version=1. May be repeated.
+    #[arg(short = 'f', long, value_name = "NAME=LEVEL")]
+    pub feature: Vec<String>,
 }
 
 /// Options of `tidemark local`.

@@ -105,7 +105,13 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         ));
     }
     match &arguments.command {
-        None => run_node(node(settings::read(arguments)?, arguments.supervised, logging)?),
+        None => {
+            let loaded = settings::read(arguments)?;
+            let redaction = loaded.redaction.clone();
+            node(loaded, arguments.supervised, logging)
+                .and_then(run_node)
+                .map_err(|exit| redaction.exit(exit))
+        }
         Some(Command::Format(options)) => format::format(arguments, options),
         Some(Command::Local(options)) => local::run(arguments, options),
         Some(Command::Produce(options)) => produce::run(arguments, options),
@@ -148,5 +154,6 @@ fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<
         );
     }
     local::reject_cluster_dir(&settings.log_dirs[0])?;
+    format::before_first_start(&settings, loaded.first_start)?;
     Ok(Node { settings, supervised, loggers: Arc::new(logging) })
 }

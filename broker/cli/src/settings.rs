@@ -1,27 +1,37 @@
 //! The settings of a node: the defaults, a file, the environment, the command line, and facts of the machine.
 //!
 //! ```text
-//! file < KAFKA_* variables < --set  ─▶ config providers ─▶ BrokerSettings, and warnings about ignored settings
+//! file < KAFKA_* variables < --set  ─▶ config providers ─▶ a container's defaults ─▶ checks ─▶ BrokerSettings
 //! ```
 
+mod bitnami;
 mod client;
+mod container;
 mod environment;
 mod file;
+mod java_security;
+mod listeners;
+mod misapplied;
 mod notices;
 mod providers;
+mod redaction;
 mod system_properties;
+mod zookeeper;
 
 pub use self::client::ClientProperties;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
+pub use bitnami::FirstStart;
 pub use environment::secret_variable;
 use environment::{DEFAULT_CLUSTER_ID, Environment};
+use file::Property;
 pub use file::{text, text_of};
+use listeners::{Given, value};
 use model::config::{self, BrokerSettings, JAAS_FILE};
 use model::{ClusterId, CollectByInsert};
 pub use notices::closest_name;
 use providers::References;
-use std::collections::BTreeMap;
+use redaction::Redaction;
 use std::path::Path;
 use std::sync::Arc;
 use tracing::{info, warn};
@@ -33,6 +43,17 @@ pub struct Loaded {
     pub settings: BrokerSettings,
     /// The values that came from config providers, which messages must not show.
     references: References,
+    /// The other text that messages must not show.
+    pub redaction: Redaction,
+    /// What the variables ask a new directory to be formatted with.
+    pub first_start: FirstStart,
+    warnings: Vec<String>,
+}
+
+/// What the checks of the settings have found. One message gives all errors.
+#[derive(Debug, Default)]
+pub struct Problems {
+    errors: Vec<String>,
     warnings: Vec<String>,
 }
 
@@ -62,40 +83,83 @@ fn load(
     set: &[(String, String)],
     environment: &Environment,
 ) -> Result<Loaded, Exit> {
-    let mut given = pairs(file)?;
-    let mut warnings = Vec::from_iter(notices::repeated(&given));
-    if from_env {
-        let mapped = environment.settings().map_err(Exit::Usage)?;
-        given.extend(mapped.pairs);
-        warnings.extend(mapped.warnings);
-    }
-    let mut given: BTreeMap<String, String> =
-        given.into_iter().chain(set.iter().cloned()).collect_by_insert();
+    let mut problems = Problems::default();
+    let environment =
+        &if from_env { environment.with_secret_files(&mut problems) } else { environment.clone() };
+    let in_file = properties(file)?;
+    let variables = if from_env { environment.settings(&in_file, &mut problems) } else { Vec::new() };
+    let all =
+        [in_file.clone(), variables.clone(), set.iter().cloned().map(Property::from).collect()].concat();
+    let redaction = Redaction::of(&all);
+    problems.errors.extend(redaction::joined_settings(&all));
+    problems.warnings.extend(notices::repeated(&in_file, &redaction));
+    let by_name = |properties: Vec<Property>| -> Given {
+        properties.into_iter().map(|property| (property.name, property.value)).collect_by_insert()
+    };
+    let mut given = by_name(all);
     // Kafka's scripts read KAFKA_OPTS outside of containers too.
-    if let Some(path) = environment.jaas_file() {
-        given.entry(JAAS_FILE.to_owned()).or_insert(path);
-    }
-    for (name, value) in environment.system_settings() {
+    let jaas_file = environment.jaas_file().map(|path| (JAAS_FILE.to_owned(), path));
+    for (name, value) in jaas_file.into_iter().chain(environment.system_settings()) {
         given.entry(name).or_insert(value);
     }
-    let invalid = |errors: Vec<String>| Exit::Usage(errors.join("; "));
-    let references = providers::resolve(&mut given, environment, is_read).map_err(invalid)?;
-    let (mut settings, notices) = BrokerSettings::from_map(given)
-        .map_err(|errors| invalid(errors.into_iter().map(|error| references.redact(error)).collect()))?;
+    let refused = |errors: &[String]| Exit::Usage(redaction.text(&errors.join("; ")));
+    let references = providers::resolve(&mut given, environment, is_read)
+        .map_err(|errors| refused(&[problems.errors.clone(), errors].concat()))?;
+
+    let mut first_start = FirstStart::default();
+    if from_env {
+        container::add_defaults(&mut given, &by_name(variables), set, environment, &mut problems);
+        first_start = bitnami::complete(&mut given, environment, &mut problems);
+    }
+    let Problems { mut errors, mut warnings } = problems;
+    errors.extend(misapplied::errors(&given, &redaction));
+    errors.extend(java_security::errors(&given, environment));
+    let dir = value(&given, "log.dirs").or(value(&given, "log.dir")).unwrap_or("tidemark-data");
+    let is_new = !is_formatted(Path::new(dir));
+    // A node that already runs as its own cluster keeps its data available.
+    if is_new { &mut errors } else { &mut warnings }.extend(zookeeper::split_cluster(&given));
+    // A directory that is formatted keeps its cluster id.
+    let mut cluster_id = None;
+    if from_env && is_new {
+        cluster_id = new_cluster_id(&given, &first_start, &mut errors);
+    } else {
+        first_start = FirstStart::default();
+    }
+
+    let (mut settings, mut notices) = match BrokerSettings::from_map(given) {
+        Ok(parsed) if errors.is_empty() => parsed,
+        parsed => {
+            let invalid = parsed.err().unwrap_or_default().into_iter();
+            errors.extend(invalid.map(|error| references.redact(redaction.error(error))));
+            return Err(refused(&errors));
+        }
+    };
+    notices.retain(|notice| redaction.shows(&notice.to_string()));
+    warnings.extend(redaction.unknown_lines().map(|lines| format!("ignoring {lines}")));
     warnings.extend(notices::grouped(&notices));
     for check in [notices::superseded, notices::for_other_role, notices::literal] {
         warnings.extend(check(&settings));
     }
-    check_directory(&settings, &references)?;
-    // A directory that is formatted keeps its cluster id.
-    if from_env && settings.cluster_id.is_none() && !is_formatted(&settings.log_dirs[0]) {
-        settings.cluster_id = Some(ClusterId(DEFAULT_CLUSTER_ID.into()));
-    }
+    check_directory(&settings, &references).map_err(|exit| redaction.exit(exit))?;
+    settings.cluster_id = settings.cluster_id.or(cluster_id);
     if settings.shards == 0 {
         settings.shards = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
     }
     advertise(&mut settings);
-    Ok(Loaded { settings, references, warnings })
+    Ok(Loaded { settings, references, redaction, first_start, warnings })
+}
+
+/// The cluster id of a container's new directory if `tidemark.cluster.id` is not set.
+fn new_cluster_id(given: &Given, first_start: &FirstStart, errors: &mut Vec<String>) -> Option<ClusterId> {
+    let id = first_start.cluster_id.as_deref();
+    if id.zip(value(given, "tidemark.cluster.id")).is_some_and(|(first, second)| first != second) {
+        let error =
+            "KAFKA_CLUSTER_ID or KAFKA_KRAFT_CLUSTER_ID gives another cluster id than CLUSTER_ID: remove one";
+        errors.push(error.to_owned());
+    }
+    // Brokers with ZooKeeper's settings are separate clusters, so each gets a random id.
+    let default = (!zookeeper::is_used(given)).then_some(DEFAULT_CLUSTER_ID);
+    id.or(default).map(|id| ClusterId(id.into()))
 }
 
 fn is_read(name: &str) -> bool {
@@ -137,7 +201,13 @@ impl Loaded {
     /// without passwords.
     pub fn startup_message(&self) -> String {
         let shown = |(name, text): (&Arc<str>, &Arc<str>)| {
-            format!("{name}={}", config::shown(name, self.references.written(name).unwrap_or(text)))
+            let text = self.redaction.value(name).or(self.references.written(name)).unwrap_or(text);
+            let text = if redaction::is_plain(name, text) || self.redaction.value(name).is_some() {
+                text
+            } else {
+                "[hidden]"
+            };
+            format!("{name}={}", config::shown(name, text))
         };
         let given: Vec<String> = self.settings.given.iter().map(shown).collect();
         let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };
@@ -147,8 +217,12 @@ impl Loaded {
 
 /// The key-value pairs of the settings file, if there is one.
 pub fn pairs(file: Option<&Path>) -> Result<Vec<(String, String)>, Exit> {
+    Ok(properties(file)?.into_iter().map(|property| (property.name, property.value)).collect())
+}
+
+fn properties(file: Option<&Path>) -> Result<Vec<Property>, Exit> {
     let Some(path) = file else { return Ok(Vec::new()) };
-    file::pairs(path)
+    file::read(path)
         .map_err(|why| Exit::Usage(format!("cannot read the settings in {}: {why}", path.display())))
 }
 

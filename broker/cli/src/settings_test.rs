@@ -8,7 +8,7 @@ config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigP
 ";
 
 /// Loads a file with `text`, these variables and these `--set` pairs.
-fn loaded(
+pub(super) fn loaded(
     text: &str,
     from_env: bool,
     variables: &[(&str, &str)],
@@ -19,6 +19,12 @@ fn loaded(
     let set: Vec<_> = set.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     load(Some(file.path()), from_env, &set, &variables.iter().copied().collect())
         .map_err(|exit| exit.to_string())
+}
+
+/// The error for a file with `text` and these variables.
+#[track_caller]
+pub(super) fn refusal(text: &str, variables: &[(&str, &str)]) -> String {
+    loaded(text, true, variables, &[]).map(drop).expect_err(text)
 }
 
 #[test]
@@ -144,4 +150,60 @@ fn settings_for_a_role_that_the_node_lacks_are_reported() {
     assert!(warnings("broker").ends_with("is not a controller: delete.topic.enable"));
     assert!(warnings("controller").ends_with("is not a broker: group.max.size"));
     assert_eq!(warnings("broker,controller"), "");
+}
+
+#[test]
+fn lines_of_a_broken_value_are_counted_and_not_shown() {
+    let text =
+        "ssl.keystore.key=-----BEGIN KEY-----\nMIIE\nvQ==\n-----END KEY-----\nplugin.threads=2\nhunter2";
+    let warnings = loaded(text, false, &[], &[]).unwrap().warnings;
+    assert!(warnings[0].starts_with("ignoring 4 name(s) that do not look like settings (lines 2-4, 6)"));
+    assert_eq!(warnings[2], "ignoring unknown settings: plugin.threads");
+}
+
+#[test]
+fn value_that_contains_another_setting_is_refused() {
+    for text in [
+        "broker.rack=a\\\nauthorizer.class.name=b",
+        "ssl.key.password=a\\\n  ssl.client.auth : required",
+        "sasl.jaas.config=Module required; \\\nlisteners=SSL://:1",
+        "log.dirs=data ssl.key.password=b",
+    ] {
+        assert!(refusal(text, &[]).contains("contains another setting"), "{text}");
+    }
+    let continued = "sasl.jaas.config=Module required \\\n ssl.truststore.location=\"a\";\n\
+                     super.users=User:CN=a.b,OU=c;\\\n User:d";
+    let message = loaded(continued, false, &[], &[]).unwrap().startup_message();
+    assert!(message.ends_with("super.users=[hidden, lines 3-4]"), "{message}");
+}
+
+#[test]
+fn later_error_does_not_show_a_continued_value() {
+    let loaded = loaded("ssl.keystore.location=/a.jks \\\nhunter2", false, &[], &[]).unwrap();
+    let exit = loaded.redaction.exit(Exit::Usage("cannot read /a.jks hunter2: not found".to_owned()));
+    assert_eq!(exit.to_string(), "cannot read [hidden, lines 1-2]: not found");
+}
+
+#[test]
+fn zookeeper_settings_of_several_brokers_are_refused_for_a_new_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let load = |line: &str| {
+        loaded(
+            &format!("log.dirs={}\nzookeeper.connect=zk:2181\n{line}", dir.path().display()),
+            true,
+            &[],
+            &[],
+        )
+    };
+    for line in
+        ["broker.id=2", "offsets.topic.replication.factor=3", "advertised.listeners=PLAINTEXT://kafka-2:1"]
+    {
+        assert!(load(line).unwrap_err().contains("separate cluster"), "{line}");
+    }
+    for line in ["broker.id=0", "broker.id=1\noffsets.topic.replication.factor=1"] {
+        assert_eq!(load(line).unwrap().settings.cluster_id, None, "{line}");
+    }
+    assert!(load("broker.id=2\ncontroller.quorum.voters=2@a:1").is_ok());
+    std::fs::write(dir.path().join("meta.properties"), "").unwrap();
+    assert!(load("broker.id=2").unwrap().warnings[0].contains("separate cluster"));
 }

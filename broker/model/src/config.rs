@@ -25,7 +25,6 @@ mod group_table;
 mod http;
 mod ignored;
 mod java;
-mod kafka_names;
 mod layers;
 mod listener;
 mod listener_security;
@@ -33,6 +32,7 @@ mod notice;
 pub mod properties;
 mod quorum_addresses;
 mod requests;
+mod restrictions;
 mod schema_validation;
 mod security;
 mod security_checks;
@@ -44,6 +44,7 @@ mod throttled;
 mod topic;
 mod topic_table;
 mod transactions;
+mod unsupported;
 mod value;
 
 pub use broker::{BrokerSettings, Roles};
@@ -61,6 +62,8 @@ pub use listener::{Endpoint, Listener, Voter};
 pub use listener_security::{ListenerSecurity, OAuthBearerSettings};
 pub use notice::Notice;
 pub use requests::RequestSettings;
+#[doc(hidden)]
+pub use restrictions::{RESTRICTIONS, Restriction, Restricts};
 pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
@@ -71,6 +74,8 @@ pub use subsystems::{
 pub use throttled::ThrottledReplicas;
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
 pub use transactions::TransactionSettings;
+#[doc(hidden)]
+pub use unsupported::unsupported_names;
 pub use value::{ConfigError, Value};
 
 #[cfg(test)]

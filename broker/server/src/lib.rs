@@ -59,3 +59,5 @@ pub use storage::format::{
     Formatted, Formatting, format, format_with_quorum, format_with_users, identity, random_cluster_id,
 };
 pub use storage::initial_voters::{InitialController, InitialControllers};
+#[doc(hidden)]
+pub use storage::{format::format_with_features, initial_features::InitialFeatures};

@@ -4,46 +4,107 @@
 use super::local;
 use crate::arguments::{Arguments, Format};
 use crate::exit::Exit;
-use crate::settings;
+use crate::settings::{self, FirstStart};
 use model::ClusterId;
+use model::config::BrokerSettings;
 use model::text::escape;
 use runtime::Runtime;
 use runtime_tokio::Threads;
-use sasl::scram::{ScramUser, parse_add_scram};
-use server::{Formatted, Formatting, InitialControllers, StartError};
+use sasl::scram::{self, ScramUser, parse_add_scram};
+use server::{Formatted, Formatting, InitialControllers, InitialFeatures, StartError};
 use std::hash::{BuildHasher, RandomState};
+use tracing::info;
 
 /// Formats the data directory of one node.
 pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
-    let mut settings = settings::read(arguments)?.settings;
+    let loaded = settings::read(arguments)?;
+    let (mut settings, first_start, redaction) = (loaded.settings, loaded.first_start, loaded.redaction);
     if let Some(id) = &options.cluster_id {
         settings.cluster_id = Some(ClusterId(id.as_str().into()));
     }
-    let formatting =
-        Formatting { replacement: options.replacement, ignore_formatted: options.ignore_formatted };
-    let data_dir = settings.log_dirs[0].clone();
-    local::reject_cluster_dir(&data_dir)?;
-    let threads = Threads { workers: 1, ..Threads::default() };
+    local::reject_cluster_dir(&settings.log_dirs[0])?;
+    let features = InitialFeatures::parse(options.release_version.as_deref(), &options.feature);
     let initial = match &options.initial_controllers[..] {
         _ if options.standalone => Some(InitialControllers::Standalone),
         _ if options.no_initial_controllers => Some(InitialControllers::None),
         [] => None,
         voters => Some(InitialControllers::Listed(voters.to_vec())),
     };
-    let credentials = options.add_scram.clone();
-    let formatted = threads.run(&data_dir, |rt| async move {
-        let users: Result<Vec<_>, _> = credentials.iter().map(|text| scram_user(&rt, text)).collect();
-        server::format_with_quorum(&rt, &settings, formatting, &users?, initial.as_ref()).await
-    });
-    let formatted =
-        formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
-    let at = data_dir.display();
-    let (verb, meta) = match formatted.map_err(|error| Exit::start(&error, &data_dir))? {
+    let plan = Plan {
+        formatting: Formatting {
+            replacement: options.replacement,
+            ignore_formatted: options.ignore_formatted,
+        },
+        initial,
+        features: features.map_err(Exit::Usage)?,
+        add_scram: options.add_scram.clone(),
+        first_start,
+    };
+    let at = settings.log_dirs[0].display();
+    let (verb, meta) = match plan.run(&settings).map_err(|exit| redaction.exit(exit))? {
         Formatted::Now(meta) => (format!("formatted {at}"), meta),
         Formatted::Before(meta) => (format!("{at} is already formatted"), meta),
     };
-    println!("{}", escape(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)));
+    println!(
+        "{}",
+        escape(&redaction.text(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)))
+    );
     Ok(())
+}
+
+/// Formats a container's new directory if the variables give SCRAM users or voters. Otherwise the start
+/// formats it.
+pub fn before_first_start(settings: &BrokerSettings, first_start: FirstStart) -> Result<(), Exit> {
+    if !settings.roles.controller || first_start.users.is_empty() && first_start.controllers.is_empty() {
+        return Ok(());
+    }
+    // The directory may stand for a lost disk, so the node must not record that it has never voted.
+    let formatting = Formatting { replacement: first_start.controllers.is_empty(), ignore_formatted: true };
+    let (users, voters) = (first_start.users.len(), first_start.controllers.len());
+    let features = InitialFeatures::default();
+    Plan { formatting, initial: None, features, add_scram: Vec::new(), first_start }.run(settings)?;
+    info!(scram_credentials = users, initial_controllers = voters, "formatted a new data directory");
+    Ok(())
+}
+
+/// What to format a directory with: the options, and in addition what the variables give.
+struct Plan {
+    formatting: Formatting,
+    initial: Option<InitialControllers>,
+    features: InitialFeatures,
+    add_scram: Vec<String>,
+    first_start: FirstStart,
+}
+
+impl Plan {
+    fn run(self, settings: &BrokerSettings) -> Result<Formatted, Exit> {
+        let Plan { formatting, initial, features, add_scram, first_start } = self;
+        let FirstStart { users: logins, controllers, .. } = first_start;
+        let initial =
+            initial.or((!controllers.is_empty()).then_some(InitialControllers::Listed(controllers)));
+        let (data_dir, settings) = (&settings.log_dirs[0], settings.clone());
+        let formatted = Threads { workers: 1, ..Threads::default() }.run(data_dir, |rt| async move {
+            let mut users = Vec::new();
+            for (name, password, mechanism) in logins {
+                let salt = scram::new_salt(&std::array::from_fn(|_| rt.draw() as u8));
+                let credential = scram::credential_from_password(
+                    mechanism,
+                    password.expose(),
+                    &salt,
+                    scram::ITERATIONS_DEFAULT,
+                );
+                users.push(ScramUser { name, mechanism, credential });
+            }
+            for argument in &add_scram {
+                users.push(scram_user(&rt, argument)?);
+            }
+            server::format_with_features(&rt, &settings, formatting, &users, initial.as_ref(), &features)
+                .await
+        });
+        let formatted =
+            formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
+        formatted.map_err(|error| Exit::start(&error, data_dir))
+    }
 }
 
 /// Parses one `--add-scram` argument.

@@ -7,7 +7,9 @@
 //! `--command-config` replaces the file of `TIDEMARK_COMMAND_CONFIG`. A node reads none of these variables.
 
 use super::environment::Environment;
-use super::{file, providers};
+use super::file::{self, Property};
+use super::providers;
+use super::redaction::{Redaction, joined_settings};
 use client::{Endpoint, Security};
 use model::CollectByInsert;
 use model::security::Secret;
@@ -38,15 +40,13 @@ const READ: &[&str] = &[
     "tidemark.proxy.",
 ];
 
-/// The properties of the Java client and of librdkafka that have no dot in their names.
-const ONE_WORD_NAMES: &[&str] = &["acks", "debug", "partitioner", "retries"];
-
 /// The contents of a client properties file. Errors and warnings never show a value.
 pub struct ClientProperties {
     values: BTreeMap<String, String>,
     /// The JAAS file that `KAFKA_OPTS` names.
     jaas_file: Option<String>,
     origin: String,
+    redaction: Redaction,
 }
 
 impl ClientProperties {
@@ -59,15 +59,15 @@ impl ClientProperties {
     fn gather(option: Option<&Path>, environment: &Environment) -> Result<Option<ClientProperties>, String> {
         let variable = |name| environment.get(name).map(|value| value.filter(|value| !value.is_empty()));
         let (mut pairs, mut origins) = (Vec::new(), Vec::new());
-        let read = |origin: String, path: &Path| match file::pairs(path) {
+        let read = |origin: String, path: &Path| match file::read(path) {
             Ok(pairs) => Ok((origin, pairs)),
             Err(why) => Err(format!("{origin}: {why}")),
         };
-        let mut add = |(origin, more): (String, Vec<(String, String)>)| {
+        let mut add = |(origin, more): (String, Vec<Property>)| {
             origins.push(origin);
             // Within one source, the JAAS entry has precedence. It must not hide the login of a later source.
-            if more.iter().any(|(name, _)| name == "sasl.username" || name == "sasl.password") {
-                pairs.retain(|(name, _): &(String, String)| name != "sasl.jaas.config");
+            if more.iter().any(|Property { name, .. }| name == "sasl.username" || name == "sasl.password") {
+                pairs.retain(|property: &Property| property.name != "sasl.jaas.config");
             }
             pairs.extend(more);
         };
@@ -76,10 +76,13 @@ impl ClientProperties {
         }
         let properties = environment.prefixed(PROPERTY_PREFIX)?;
         if !properties.is_empty() {
-            add((format!("{PROPERTY_PREFIX}*"), properties));
+            add((format!("{PROPERTY_PREFIX}*"), properties.into_iter().map(Property::from).collect()));
         }
         if let Some(brokers) = variable(BOOTSTRAP_VARIABLE)? {
-            add((BOOTSTRAP_VARIABLE.to_owned(), vec![("bootstrap.servers".to_owned(), brokers.to_owned())]));
+            add((
+                BOOTSTRAP_VARIABLE.to_owned(),
+                vec![("bootstrap.servers".to_owned(), brokers.to_owned()).into()],
+            ));
         }
         if let Some(path) = option {
             add(read(format!("--command-config {}", path.display()), path)?);
@@ -98,12 +101,20 @@ impl ClientProperties {
         &self.origin
     }
 
-    fn new(pairs: Vec<(String, String)>, environment: &Environment) -> Result<ClientProperties, String> {
+    fn new(properties: Vec<Property>, environment: &Environment) -> Result<ClientProperties, String> {
+        let redaction = Redaction::of(&properties);
+        let mut errors: Vec<String> = joined_settings(&properties).collect();
+        let pairs = properties.into_iter().map(|property| (property.name, property.value));
+        let pairs =
+            pairs.filter(|(name, _)| redaction.shows(name) || is_read(name) || name.starts_with("config."));
         let mut values: BTreeMap<String, String> =
             environment.system_settings().into_iter().chain(pairs).collect_by_insert();
-        providers::resolve(&mut values, environment, is_read).map_err(|errors| errors.join("; "))?;
+        errors.extend(providers::resolve(&mut values, environment, is_read).err().unwrap_or_default());
+        if !errors.is_empty() {
+            return Err(redaction.text(&errors.join("; ")));
+        }
         let properties =
-            ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new() };
+            ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new(), redaction };
         let secures = |name: &String| name.starts_with("sasl.") || name.starts_with("ssl.");
         if properties.get("security.protocol").is_none() && properties.values.keys().any(secures) {
             let why = "it has sasl.* or ssl.* properties, but no security.protocol: set that to SASL_SSL, SSL, \
@@ -144,16 +155,8 @@ impl ClientProperties {
 
     /// A warning about the properties that the commands do not read.
     pub fn warning(&self) -> Option<String> {
-        // A line that was meant to continue the one before is read as a name, and may be part of a password.
-        let is_name = |name: &&str| {
-            ONE_WORD_NAMES.contains(name)
-                || name.contains('.') && name.bytes().all(|byte| byte == b'.' || byte.is_ascii_lowercase())
-        };
-        let ignored = self.values.keys().map(String::as_str).filter(|name| !is_read(name));
-        let (mut names, others): (Vec<&str>, Vec<&str>) = ignored.partition(is_name);
-        if !others.is_empty() {
-            names.push("lines that do not start with a property name");
-        }
+        let ignored = self.values.keys().filter(|name| !is_read(name) && self.redaction.shows(name));
+        let names: Vec<String> = ignored.cloned().chain(self.redaction.unknown_lines()).collect();
         (!names.is_empty()).then(|| format!("ignoring {}", names.join(", ")))
     }
 
@@ -161,7 +164,9 @@ impl ClientProperties {
     pub async fn security(&self, rt: &impl Runtime) -> Result<Security, String> {
         let jaas = self.jaas_section()?;
         let lookup = |name: &str| self.values.get(name).cloned();
-        Security::load_with_jaas(rt, &lookup, jaas.as_ref()).await.map_err(|error| error.to_string())
+        Security::load_with_jaas(rt, &lookup, jaas.as_ref())
+            .await
+            .map_err(|error| self.redaction.text(&error.to_string()))
     }
 
     /// The `KafkaClient` section of the JAAS file, if the properties need one.

@@ -1,11 +1,10 @@
 //! Tests the reading of client properties.
 
 use super::*;
-use model::config::properties;
 
 fn read(text: &str) -> Result<ClientProperties, String> {
     let environment = [("PASSWORD", "hunter2")].into_iter().collect();
-    ClientProperties::new(properties::parse(text).unwrap(), &environment)
+    ClientProperties::new(file::parse(text).unwrap(), &environment)
 }
 
 #[test]
@@ -18,7 +17,12 @@ fn credentials_without_a_protocol_are_rejected() {
 #[test]
 fn warning_names_ignored_properties_but_no_stray_text() {
     let warning = read("acks=1\nlinger.ms=5\nclient.id=a\nhunter2\n").unwrap().warning().unwrap();
-    assert_eq!(warning, "ignoring acks, linger.ms, lines that do not start with a property name");
+    assert!(
+        warning.starts_with("ignoring acks, linger.ms, 1 name(s) that do not look like settings (line 4):"),
+        "{warning}"
+    );
+    let why = read("client.id=a\\\nssl.key.password=hunter2").map(drop).unwrap_err();
+    assert!(why.contains("lines 1-2") && !why.contains("hunter2"), "{why}");
     assert_eq!(read("client.id=a").unwrap().warning(), None);
 }
 
@@ -59,7 +63,11 @@ fn option_overrides_variables_which_override_their_file() {
     };
     assert_eq!(values(None), r"b:2 back\slash SSL");
     assert_eq!(values(Some(&option)), r"c:3 back\slash -");
-    assert_eq!(environment.settings().unwrap().pairs, [], "a node takes none of them for a setting");
+    assert_eq!(
+        environment.settings(&[], &mut Default::default()),
+        [],
+        "a node takes none of them for a setting"
+    );
     assert!(ClientProperties::gather(None, &Environment::default()).unwrap().is_none());
 }
 

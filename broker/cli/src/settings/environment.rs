@@ -1,9 +1,11 @@
 //! Settings from the `KAFKA_*` and `CLUSTER_ID` variables, mapped as Apache Kafka's container images map
-//! them.
+//! them, and from Bitnami's `KAFKA_CFG_*`.
 
-use super::{file, system_properties};
+use super::file::{self, Property};
+use super::redaction::is_known;
+use super::{Problems, bitnami, system_properties};
 use model::CollectByInsert;
-use model::config::{Kind, broker_entry, properties};
+use model::config::{Kind, broker_entry};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::Path;
@@ -12,8 +14,15 @@ use std::path::Path;
 pub const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 
 const CLUSTER_ID: &str = "CLUSTER_ID";
-const LISTENERS: &str = "KAFKA_LISTENERS";
-const ADVERTISED_LISTENERS: &str = "KAFKA_ADVERTISED_LISTENERS";
+
+/// The prefix of Bitnami's variables for settings.
+pub const CFG_PREFIX: &str = "KAFKA_CFG_";
+/// Older variables of Bitnami's image, each with its setting.
+const BITNAMI_ALIASES: [(&str, &str); 3] = [
+    ("KAFKA_LOGS_DIRS", "log.dirs"),
+    ("KAFKA_MAX_MESSAGE_BYTES", "message.max.bytes"),
+    ("KAFKA_SEGMENT_BYTES", "log.segment.bytes"),
+];
 
 const KAFKA_OPTS: &str = "KAFKA_OPTS";
 /// The JVM option that names the JAAS file.
@@ -49,17 +58,8 @@ const NOT_SETTINGS: &[&str] = &[
 ];
 
 /// A copy of the process's environment.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Environment(BTreeMap<String, OsString>);
-
-/// The result of mapping the variables.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Mapped {
-    /// The settings.
-    pub pairs: Vec<(String, String)>,
-    /// Warnings for the operator. They name variables and never their values.
-    pub warnings: Vec<String>,
-}
 
 impl<K: Into<OsString>, V: Into<OsString>> FromIterator<(K, V)> for Environment {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(variables: I) -> Environment {
@@ -75,6 +75,36 @@ impl Environment {
         self.0.get(name).map(|value| value.to_str().ok_or_else(not_text)).transpose()
     }
 
+    /// The value of a variable, or the empty string. Bytes that are not UTF-8 are replaced.
+    pub fn lossy(&self, name: &str) -> String {
+        self.0.get(name).map(|value| value.to_string_lossy().into_owned()).unwrap_or_default()
+    }
+
+    /// This environment, in which Bitnami's `NAME_FILE` has set `NAME` to the content of that file.
+    pub fn with_secret_files(&self, problems: &mut Problems) -> Environment {
+        let mut resolved = self.clone();
+        for (variable, path) in &self.0 {
+            let Some(name) = variable.strip_suffix("_FILE") else { continue };
+            let is_read = match name.starts_with(CFG_PREFIX) {
+                true => is_known(&setting_name(name)),
+                false => bitnami::is_own(name) || [KAFKA_OPTS, "JAVA_TOOL_OPTIONS"].contains(&name),
+            };
+            if !is_read || name == "KAFKA_TLS_TRUSTSTORE" {
+                continue;
+            }
+            resolved.0.remove(variable);
+            match file::text(Path::new(path)) {
+                _ if path.is_empty() => {}
+                Ok(text) => {
+                    drop(resolved.0.insert(name.to_owned(), text.trim_end_matches(['\r', '\n']).into()))
+                }
+                // The error omits the path, in case the variable holds the secret itself.
+                Err(why) => problems.errors.push(format!("{variable} must name a file: {why}")),
+            }
+        }
+        resolved
+    }
+
     /// The names of the variables that `--settings-from-env` reads.
     pub fn setting_variables(&self) -> Vec<&str> {
         let is_setting =
@@ -85,8 +115,7 @@ impl Environment {
     /// The JAAS file that `KAFKA_OPTS` names. As in Java, the value may be a `file:` URL and start with `=`.
     pub fn jaas_file(&self) -> Option<String> {
         let path = self.jvm_options().filter_map(|option| option.strip_prefix(JAAS_OPTION)).last()?;
-        let path = path.trim_start_matches('=');
-        let path = path.strip_prefix("file://").or(path.strip_prefix("file:")).unwrap_or(path);
+        let path = file::without_scheme(path);
         (!path.is_empty()).then(|| path.to_owned())
     }
 
@@ -116,53 +145,97 @@ impl Environment {
         Ok(pairs)
     }
 
-    /// Maps the variables to settings.
-    pub fn settings(&self) -> Result<Mapped, String> {
-        self.settings_with_secrets_in(Path::new(SECRETS_DIR))
+    /// Maps the variables to settings. `in_file` are the properties of the settings file. Warnings and errors
+    /// name variables and never their values.
+    pub fn settings(&self, in_file: &[Property], problems: &mut Problems) -> Vec<Property> {
+        self.settings_with_secrets_in(Path::new(SECRETS_DIR), in_file, problems)
     }
 
-    fn settings_with_secrets_in(&self, secrets: &Path) -> Result<Mapped, String> {
-        let mut mapped = Mapped::default();
-        let mut variables = BTreeMap::new();
-        for name in self.setting_variables() {
-            variables.insert(name, self.get(name)?.unwrap_or_default().to_owned());
-        }
-        if let Some(id) = variables.remove(CLUSTER_ID).filter(|id| !id.is_empty()) {
-            mapped.pairs.push(("tidemark.cluster.id".to_owned(), id));
-        }
-        let non_empty = |name: &str| variables.get(name).filter(|value| !value.is_empty()).cloned();
-        let is_controller = non_empty("KAFKA_PROCESS_ROLES").is_some_and(|roles| roles == "controller");
-        match (non_empty(LISTENERS), non_empty(ADVERTISED_LISTENERS)) {
-            (_, None) if is_controller => drop(variables.remove(ADVERTISED_LISTENERS)),
-            (None, Some(advertised)) if !is_controller => {
-                variables.insert(LISTENERS, on_all_interfaces(&advertised));
-                mapped.warnings.push(format!(
-                    "{LISTENERS} is not set: the node listens on all interfaces, on the ports of \
-                     {ADVERTISED_LISTENERS}"
-                ));
+    fn settings_with_secrets_in(
+        &self,
+        secrets: &Path,
+        in_file: &[Property],
+        problems: &mut Problems,
+    ) -> Vec<Property> {
+        let mut mapped: BTreeMap<String, (&str, Property)> = BTreeMap::new();
+        let mut variables = self.setting_variables();
+        // A setting's own variable overrides the one that names a file for it.
+        variables.sort_by_key(|variable| SECRET_FILES.iter().all(|(name, _)| name != variable));
+        for variable in variables {
+            let property = match self.property(variable, secrets, &mut problems.warnings) {
+                Ok(Some(property)) => property,
+                Ok(None) => continue,
+                Err(why) => {
+                    problems.errors.push(why);
+                    continue;
+                }
+            };
+            let differs = |other: &Property| other.value.trim() != property.value.trim();
+            // Bitnami's image ignores the variables if a file is mounted, and Apache's overrides the file.
+            let from_file = in_file.iter().rfind(|it| it.name == property.name);
+            if variable.starts_with(CFG_PREFIX) && from_file.is_some_and(differs) {
+                problems
+                    .errors
+                    .push(format!("{variable} and the settings file differ: remove one of the values"));
             }
-            _ => {}
+            if let Some((other, earlier)) = mapped.get(&property.name)
+                && differs(earlier)
+                && (variable.starts_with(CFG_PREFIX) || other.starts_with(CFG_PREFIX))
+            {
+                problems.errors.push(format!("{other} and {variable} differ: remove one"));
+            }
+            mapped.insert(property.name.clone(), (variable, property));
         }
-        for (variable, setting) in SECRET_FILES {
-            let Some(name) = variables.remove(variable).filter(|name| !name.is_empty()) else { continue };
-            let path = secrets.join(name);
+        problems.warnings.extend(self.jvm_warning());
+        mapped.into_values().map(|(_, property)| property).collect()
+    }
+
+    /// The setting that one variable gives, if any.
+    fn property(
+        &self,
+        variable: &str,
+        secrets: &Path,
+        warnings: &mut Vec<String>,
+    ) -> Result<Option<Property>, String> {
+        let value = self.get(variable)?.unwrap_or_default();
+        let literal = |name: &str, value: String| Ok(Some(Property::from((name.to_owned(), value))));
+        let secret_file = SECRET_FILES.into_iter().find(|(name, _)| *name == variable);
+        let is_bitnami = || self.0.keys().any(|name| name.starts_with(CFG_PREFIX));
+        let alias = BITNAMI_ALIASES.into_iter().find(|(name, _)| *name == variable && is_bitnami());
+        let name = alias.map_or_else(|| setting_name(variable), |(_, setting)| setting.to_owned());
+        let is_optional = ["listeners", "advertised.listeners", "log.dirs", "log.dir"]
+            .contains(&name.as_str())
+            || variable == CLUSTER_ID
+            || secret_file.is_some();
+        if bitnami::is_own(variable) || value.is_empty() && is_optional {
+            return Ok(None);
+        }
+        if variable == CLUSTER_ID {
+            return literal("tidemark.cluster.id", value.to_owned());
+        }
+        if let Some((_, setting)) = secret_file {
+            let path = secrets.join(value);
             // The error omits the name, in case the variable holds the password itself.
             let unreadable = |why| format!("{variable} must name a file in {}: {why}", secrets.display());
-            let value = match setting.ends_with(".location") {
-                true => path.display().to_string(),
-                false => file::text(&path).map_err(unreadable)?.trim().to_owned(),
+            return match setting.ends_with(".location") {
+                true => literal(setting, path.display().to_string()),
+                false => literal(setting, file::text(&path).map_err(unreadable)?.trim().to_owned()),
             };
-            mapped.pairs.push((setting.to_owned(), value));
         }
-        for (variable, value) in variables {
-            // The images write the value into server.properties, so that format's escapes apply to it.
-            let lines = properties::parse(&format!("key={value}"));
-            let mut lines = lines.map_err(|error| format!("{variable}: {error}"))?.into_iter();
-            mapped.pairs.extend(lines.next().map(|(_, value)| (setting_name(variable), value)));
-            if lines.next().is_some() {
-                mapped.warnings.push(format!("{variable} has several lines: all but the first are ignored"));
-            }
+        // The images write the value into server.properties, so that format's escapes apply to it.
+        let lines = file::parse(&format!("key={value}")).map_err(|why| format!("{variable}: {why}"))?;
+        if lines.iter().skip(1).any(|line| line.name.contains('.') && is_known(&line.name)) {
+            return Err(format!(
+                "{variable} has another setting on a later line: give that its own variable"
+            ));
         }
+        if lines.len() > 1 {
+            warnings.push(format!("{variable} has several lines: all but the first are ignored"));
+        }
+        Ok(lines.into_iter().next().map(|first| Property { name, lines: None, ..first }))
+    }
+
+    fn jvm_warning(&self) -> Option<String> {
         let is_for_jvm = |name: &&str| *name != "KAFKA_VERSION" && self.0.contains_key(*name);
         let mut for_jvm: Vec<&str> = NOT_SETTINGS.iter().copied().filter(is_for_jvm).collect();
         if self.jaas_file().is_some() || !self.system_settings().is_empty() {
@@ -174,10 +247,8 @@ impl Environment {
                 for_jvm.push("KAFKA_OPTS (except for its JAAS file, truststore and proxies)");
             }
         }
-        if !for_jvm.is_empty() {
-            mapped.warnings.push(format!("variables for the JVM, which are ignored: {}", for_jvm.join(", ")));
-        }
-        Ok(mapped)
+        (!for_jvm.is_empty())
+            .then(|| format!("variables for the JVM, which are ignored: {}", for_jvm.join(", ")))
     }
 }
 
@@ -192,18 +263,13 @@ pub fn secret_variable(setting: &str) -> Option<String> {
 
 /// The setting that a variable names: `_` stands for `.`, `__` for `_` and `___` for `-`.
 fn setting_name(variable: &str) -> String {
-    let name = variable.strip_prefix("KAFKA_").unwrap_or(variable).to_lowercase();
-    name.replace('_', ".").replace("...", "-").replace("..", "_")
-}
-
-/// The same listeners with `0.0.0.0` as their host.
-fn on_all_interfaces(advertised: &str) -> String {
-    let rebound = |listener: &str| {
-        let (name, address) = listener.split_once("://")?;
-        Some(format!("{name}://0.0.0.0:{}", address.rsplit_once(':')?.1))
-    };
-    let listeners = advertised.split(',').map(|listener| rebound(listener).unwrap_or(listener.to_owned()));
-    listeners.collect::<Vec<_>>().join(",")
+    let bitnami = variable.strip_prefix(CFG_PREFIX);
+    let name = bitnami.or(variable.strip_prefix("KAFKA_")).unwrap_or(variable).to_lowercase();
+    let name = name.replace('_', ".").replace("...", "-").replace("..", "_");
+    // Bitnami has no escapes, but knows the listeners that are named after a protocol.
+    let joined = name.replacen(".name.sasl.ssl.", ".name.sasl_ssl.", 1);
+    let joined = joined.replacen(".name.sasl.plaintext.", ".name.sasl_plaintext.", 1);
+    if bitnami.is_some() && is_known(&joined) { joined } else { name }
 }
 
 #[cfg(test)]

@@ -3,8 +3,10 @@
 use super::*;
 
 fn mapped(variables: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {
-    let Mapped { pairs, warnings } = variables.iter().copied().collect::<Environment>().settings().unwrap();
-    (pairs.iter().map(|(name, value)| format!("{name}={value}")).collect(), warnings)
+    let mut problems = Problems::default();
+    let properties = variables.iter().copied().collect::<Environment>().settings(&[], &mut problems);
+    let pairs = properties.iter().map(|it| format!("{}={}", it.name, it.value));
+    (pairs.collect(), [problems.warnings, problems.errors].concat())
 }
 
 #[test]
@@ -23,26 +25,14 @@ fn only_kafka_variables_and_the_cluster_id_become_settings() {
         ("KAFKA_VERSION", "4.3.0"),
         ("PATH", "/bin"),
     ]);
-    assert_eq!(pairs, ["tidemark.cluster.id=abc", "node.id=7"]);
+    assert_eq!(pairs, ["node.id=7", "tidemark.cluster.id=abc"]);
     assert_eq!(warnings, ["variables for the JVM, which are ignored: KAFKA_HEAP_OPTS"]);
     assert_eq!(mapped(&[("CLUSTER_ID", "")]).0, [""; 0]);
 }
 
 #[test]
-fn listeners_default_to_the_advertised_ports_on_all_interfaces() {
-    let advertised = (ADVERTISED_LISTENERS, "A://kafka:29092,B://[::1]:9092");
-    let (pairs, warnings) = mapped(&[advertised]);
-    assert_eq!(pairs[1], "listeners=A://0.0.0.0:29092,B://0.0.0.0:9092");
-    assert!(warnings[0].contains("all interfaces"), "{warnings:?}");
-    assert_eq!(mapped(&[advertised, (LISTENERS, "")]).0, pairs);
-    assert_eq!(mapped(&[advertised, (LISTENERS, "A://:1")]).0[1], "listeners=A://:1");
-}
-
-#[test]
-fn a_controller_derives_no_listeners_and_drops_empty_advertised_listeners() {
-    let controller = ("KAFKA_PROCESS_ROLES", "controller");
-    assert_eq!(mapped(&[controller, (ADVERTISED_LISTENERS, "")]).0, ["process.roles=controller"]);
-    assert_eq!(mapped(&[controller, (ADVERTISED_LISTENERS, "C://c:1")]).0.len(), 2);
+fn empty_variable_for_listeners_or_directories_is_unset() {
+    assert_eq!(mapped(&[("KAFKA_ADVERTISED_LISTENERS", ""), ("KAFKA_LOG_DIRS", "")]).0, [""; 0]);
 }
 
 #[test]
@@ -54,12 +44,15 @@ fn a_value_is_read_as_a_line_of_a_properties_file() {
     let (pairs, warnings) = mapped(&[("KAFKA_X", "first\nsecond")]);
     assert_eq!(pairs, ["x=first"]);
     assert_eq!(warnings, ["KAFKA_X has several lines: all but the first are ignored"]);
+    assert!(mapped(&[("KAFKA_X", "a\nssl.client.auth=required")]).1[0].contains("another setting"));
 }
 
 #[test]
 fn listener_variables_become_known_settings() {
     for (variable, setting) in [
         ("KAFKA_LISTENER_NAME_INTERNAL_SSL_CLIENT_AUTH", "listener.name.internal.ssl.client.auth"),
+        ("KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH", "listener.name.sasl_ssl.ssl.client.auth"),
+        ("KAFKA_CFG_LISTENER_NAME_SASL_SSL_CLIENT_AUTH", "listener.name.sasl.ssl.client.auth"),
         (
             "KAFKA_LISTENER_NAME_SASL__SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG",
             "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config",
@@ -88,11 +81,13 @@ fn store_variables_name_files_in_the_secrets_directory() {
     let map = |credentials: &str| {
         let variables =
             [("KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"), ("KAFKA_SSL_KEY_CREDENTIALS", credentials)];
-        variables.into_iter().collect::<Environment>().settings_with_secrets_in(dir.path())
+        let (environment, mut problems) = (Environment::from_iter(variables), Problems::default());
+        let properties = environment.settings_with_secrets_in(dir.path(), &[], &mut problems);
+        (properties.into_iter().map(|it| (it.name, it.value)).collect::<Vec<_>>(), problems.errors)
     };
     let location = dir.path().join("node.jks").display().to_string();
     let expected =
-        [("ssl.keystore.location".into(), location), ("ssl.key.password".into(), "hunter2".into())];
-    assert_eq!(map("credentials").unwrap().pairs, expected);
-    assert!(!map("hunter2").unwrap_err().contains("hunter2"));
+        [("ssl.key.password".into(), "hunter2".into()), ("ssl.keystore.location".into(), location)];
+    assert_eq!(map("credentials").0, expected);
+    assert!(!map("hunter2").1[0].contains("hunter2"));
 }

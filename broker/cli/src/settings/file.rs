@@ -4,7 +4,46 @@ use crate::encoding;
 use model::config::properties;
 use std::fs::File;
 use std::io::Read;
+use std::ops::RangeInclusive;
 use std::path::Path;
+
+/// A setting as one source gives it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Property {
+    pub name: String,
+    pub value: String,
+    /// Its lines, if the source is a file.
+    pub lines: Option<RangeInclusive<usize>>,
+    /// Whether a backslash has joined several lines.
+    pub is_continued: bool,
+}
+
+impl From<(String, String)> for Property {
+    fn from((name, value): (String, String)) -> Property {
+        Property { name, value, lines: None, is_continued: false }
+    }
+}
+
+/// The properties of a file, in the file's order.
+pub fn read(path: &Path) -> Result<Vec<Property>, String> {
+    parse(&text(path)?)
+}
+
+/// The properties in the text of a file.
+pub fn parse(text: &str) -> Result<Vec<Property>, String> {
+    let parsed = properties::parse_with_lines(text).map_err(|error| error.to_string())?;
+    let property = |(lines, name, value): (RangeInclusive<usize>, String, String)| {
+        let is_continued = lines.start() != lines.end();
+        Property { name, value, lines: Some(lines), is_continued }
+    };
+    Ok(parsed.into_iter().map(property).collect())
+}
+
+/// The path in a Java system property, whose value may be a `file:` URL and start with `=`.
+pub fn without_scheme(value: &str) -> &str {
+    let path = value.trim_start_matches('=');
+    path.strip_prefix("file://").or(path.strip_prefix("file:")).unwrap_or(path)
+}
 
 /// The pairs of a properties file, in the file's order.
 pub fn pairs(path: &Path) -> Result<Vec<(String, String)>, String> {

@@ -1,5 +1,7 @@
 //! Startup warnings about settings that have no effect, or probably not the intended one.
 
+use super::file::Property;
+use super::redaction::Redaction;
 use model::CollectByInsert;
 use model::config::{BrokerSettings, Notice, Roles, Scope, shown, table};
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,13 +60,13 @@ pub fn closest_name(scope: Scope, misspelt: &str) -> Option<&'static str> {
 }
 
 /// Names the settings that a file sets to several different values.
-pub fn repeated(pairs: &[(String, String)]) -> Option<String> {
+pub fn repeated(in_file: &[Property], redaction: &Redaction) -> Option<String> {
     let mut values = BTreeMap::new();
-    let changes = |(name, value): &&(String, String)| {
+    let changes = |Property { name, value, .. }: &&Property| {
         values.insert(name.clone(), value.clone()).is_some_and(|earlier| earlier != *value)
     };
-    let names: BTreeSet<&str> =
-        pairs.iter().filter(changes).map(|(name, _)| name.as_str()).collect_by_insert();
+    let names = in_file.iter().filter(changes).map(|property| property.name.as_str());
+    let names: BTreeSet<&str> = names.filter(|name| redaction.shows(name)).collect_by_insert();
     warning("settings that the file repeats, of which only the last value is used", names)
 }
 

@@ -6,6 +6,7 @@
 
 use super::environment::Environment;
 use super::file;
+use super::redaction::{is_plain, is_secret, replace_words};
 use model::config::ConfigError;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -55,6 +56,12 @@ pub fn resolve(
                     references.written.insert(name.clone(), text.clone());
                     references.values.insert(reference.to_owned(), value);
                 }
+                Err(_) if is_read(name) && may_be_secret(name, reference, &providers) => {
+                    errors.push(format!(
+                        "{name}: cannot resolve text of the form ${{provider:key}}: declare the provider in \
+                     {PROVIDERS}, and give no default"
+                    ))
+                }
                 Err(why) if is_read(name) => {
                     errors.push(format!("{name}: cannot resolve {reference}: {why}"))
                 }
@@ -65,6 +72,17 @@ pub fn resolve(
         *text = resolved + rest;
     }
     if errors.is_empty() { Ok(references) } else { Err(errors) }
+}
+
+/// Whether text that has the form of a reference may be a part of a password, or a default for one.
+fn may_be_secret(name: &str, reference: &str, providers: &BTreeMap<String, Provider>) -> bool {
+    let parts: Vec<&str> = reference[2..].split(':').collect();
+    let expected = match providers.get(parts[0]) {
+        None => 0,
+        Some(Provider::Env(_)) => 2,
+        Some(Provider::File(_) | Provider::Directory(_)) => 3,
+    };
+    !is_plain(name, reference) || is_secret(name) && parts.len() != expected
 }
 
 /// Splits `text` around its first `${…}` that contains a colon.
@@ -182,33 +200,11 @@ impl References {
                 let value = self.written(&name).map_or(value, str::to_owned);
                 ConfigError::Invalid { name, value, reason }.to_string()
             }
-            other => self.redact_text(&other.to_string()),
-        }
-    }
-
-    /// Replaces each supplied value that `text` contains as whole words, in any case.
-    fn redact_text(&self, text: &str) -> String {
-        let is_word = |c: char| c.is_alphanumeric();
-        let (mut redacted, mut rest) = (String::new(), text);
-        while let Some(first) = rest.chars().next() {
-            let begins = |value: &str| {
-                rest.get(..value.len()).is_some_and(|head| head.eq_ignore_ascii_case(value))
-                    && !rest[value.len()..].starts_with(is_word)
-            };
-            let values = self.values.iter().map(|(reference, value)| (reference, value.trim()));
-            let found = values.filter(|(_, value)| !value.is_empty() && begins(value));
-            match found.max_by_key(|(_, value)| value.len()).filter(|_| !redacted.ends_with(is_word)) {
-                Some((reference, value)) => {
-                    redacted += reference;
-                    rest = &rest[value.len()..];
-                }
-                None => {
-                    redacted.push(first);
-                    rest = &rest[first.len_utf8()..];
-                }
+            other => {
+                let values = self.values.iter().map(|(reference, value)| (reference.as_str(), value.trim()));
+                replace_words(&other.to_string(), values)
             }
         }
-        redacted
     }
 }
 

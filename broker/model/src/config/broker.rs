@@ -8,7 +8,7 @@ use super::listener::{self, Endpoint, Listener, Voter};
 use super::notice::Notice;
 use super::notice::has_default_if_invalid;
 use super::security_checks::Features;
-use super::security_names::{broker_entry, check_class, is_security_setting, shown};
+use super::security_names::{broker_entry, is_security_setting, shown};
 use super::share::ShareSettings;
 use super::static_configs::StaticConfigs;
 use super::subsystems::{
@@ -16,6 +16,7 @@ use super::subsystems::{
 };
 use super::topic::TopicConfig;
 use super::transactions::TransactionSettings;
+use super::unsupported::{Condition, check_class, check_value};
 use super::value::{ConfigError, Value, trim};
 use crate::{BrokerId, ClusterId};
 use std::collections::BTreeMap;
@@ -151,8 +152,8 @@ impl fmt::Debug for BrokerSettings {
 
 impl BrokerSettings {
     /// Parses settings from key-value pairs. Later pairs override earlier ones, so pass the command line
-    /// after the file. Fails on invalid values, on conflicts, and on settings that require Kerberos or a Java
-    /// class. The error names every rejected setting.
+    /// after the file. Fails on invalid values, on conflicts, and on settings that require Kerberos, a Java
+    /// class or another protection that Tidemark lacks. The error names every rejected setting.
     pub fn from_pairs<K, V>(
         pairs: impl IntoIterator<Item = (K, V)>,
     ) -> Result<(BrokerSettings, Vec<Notice>), ConfigError>
@@ -174,10 +175,12 @@ impl BrokerSettings {
         let mut given = Overrides::new();
         let (mut notices, mut errors) = (Vec::new(), Vec::new());
         let (mut security_settings, mut security_errors) = (Vec::new(), Vec::new());
+        let mut refused = Vec::new();
         for (name, text) in &pairs {
             let class = check_class(name, text);
             let names_class = class.is_some();
-            errors.extend(class.and_then(Result::err));
+            refused.extend(class.and_then(Result::err).map(|error| (Condition::Always, error)));
+            refused.extend(check_value(name, text));
             let mut keep = || given.insert(Arc::from(name.as_str()), Arc::from(text.as_str()));
             match broker_entry(name) {
                 Some(entry) if is_security_setting(name) && !has_default_if_invalid(entry.name) => {
@@ -185,7 +188,7 @@ impl BrokerSettings {
                     match entry.parse(text) {
                         Ok(_) => drop(keep()),
                         Err(_) if trim(text).is_empty() => {}
-                        Err(error) => security_errors.push(with_name(error, entry, name)),
+                        Err(error) => security_errors.push((name, with_name(error, entry, name))),
                     }
                 }
                 Some(entry) => match entry.parse(text) {
@@ -218,15 +221,29 @@ impl BrokerSettings {
         }
         let given = StaticConfigs(&given);
         errors.extend(given.listener_errors());
+        let refusals = |features: Option<&Features<'_>>| -> Vec<ConfigError> {
+            let holds = |condition| features.map_or(condition == Condition::Always, |it| it.meet(condition));
+            refused
+                .iter()
+                .filter(|(condition, _)| holds(*condition))
+                .map(|(_, error)| error.clone())
+                .collect()
+        };
+        if !errors.is_empty() {
+            return Err([refusals(None), errors].concat());
+        }
+        let read =
+            BrokerSettings::read(&given).and_then(|settings| HttpSettings::read(&given).map(|_| settings));
+        let settings = read.map_err(|error| [refusals(None), vec![error]].concat())?;
+        let features = Features::of(&settings);
+        let mut errors = refusals(Some(&features));
+        security_errors.retain(|(name, _)| features.any() || features.reads(name));
+        errors.extend(security_errors.into_iter().map(|(_, error)| error));
+        if features.any() {
+            errors.extend(features.errors());
+        }
         if !errors.is_empty() {
             return Err(errors);
-        }
-        let settings = BrokerSettings::read(&given).map_err(|error| vec![error])?;
-        HttpSettings::read(&given).map_err(|error| vec![error])?;
-        let features = Features::of(&settings);
-        security_errors.extend(features.errors());
-        if features.any() && !security_errors.is_empty() {
-            return Err(security_errors);
         }
         let unused = security_settings.into_iter().filter(|name| !features.reads(name));
         notices.extend(unused.cloned().map(Notice::WithoutEffect));

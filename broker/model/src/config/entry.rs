@@ -1,7 +1,8 @@
 //! The row type of the config table, and lookup by name.
 
+use super::unsupported::{self, Origin};
 use super::value::{ConfigError, Value};
-use super::{broker_table, group_table, kafka_names, topic_table};
+use super::{broker_table, group_table, topic_table};
 
 /// The kind of resource that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -254,7 +255,7 @@ pub fn table(scope: Scope) -> &'static [Entry] {
 pub enum Lookup {
     /// The config is in the table.
     Known(&'static Entry),
-    /// Kafka 4.3 has the config, but Tidemark does not support it.
+    /// Kafka 4.4 has the config, but Tidemark does not support it.
     KafkaOnly,
     /// Neither Kafka nor Tidemark has the config. Usually a misspelling.
     Unknown,
@@ -265,7 +266,9 @@ pub fn lookup(scope: Scope, name: &str) -> Lookup {
     let entries = table(scope);
     match entries.binary_search_by(|entry| entry.name.cmp(name)) {
         Ok(at) => Lookup::Known(&entries[at]),
-        Err(_) if scope == Scope::Broker && kafka_names::has_broker_config(name) => Lookup::KafkaOnly,
+        Err(_) if scope == Scope::Broker && unsupported::origin(name) == Some(Origin::Kafka) => {
+            Lookup::KafkaOnly
+        }
         Err(_) => Lookup::Unknown,
     }
 }

@@ -1,8 +1,8 @@
 //! Notices for the operator about settings that are not errors but have no effect.
 
 use super::entry::{Lookup, Scope, lookup};
-use super::kafka_names;
 use super::transactions::DEFAULT_IF_INVALID;
+use super::unsupported::{self, Origin};
 use std::fmt;
 
 /// Whether a node starts with an invalid value of this setting. Earlier releases ignored it.
@@ -47,7 +47,7 @@ impl Notice {
                 let default = entry.synonyms.first().map(|synonym| synonym.name);
                 Notice::OfTopics { name, default }
             }
-            _ if kafka_names::had_broker_config(&name) => Notice::Former(name),
+            _ if unsupported::origin(&name) == Some(Origin::Removed) => Notice::Former(name),
             _ => Notice::Unknown(name),
         }
     }

@@ -24,13 +24,3 @@ fn removed_kafka_config_is_not_reported_as_unknown() {
     }
     assert_eq!(Notice::for_unknown_name("ports".to_owned()), Notice::Unknown("ports".to_owned()));
 }
-
-#[test]
-fn removed_configs_are_sorted_and_in_no_other_list() {
-    let former = kafka_names::FORMER;
-    assert!(former.windows(2).all(|pair| pair[0] < pair[1]));
-    for name in former {
-        assert!(matches!(lookup(Scope::Broker, name), Lookup::Unknown), "{name}");
-        assert!(matches!(lookup(Scope::Topic, name), Lookup::Unknown), "{name}");
-    }
-}

@@ -4,6 +4,7 @@
 //! trailing backslash continues a line; the escapes are `\t \n \r \f \uXXXX`, and any other backslash is
 //! dropped. Unlike in Java, the file is UTF-8.
 
+use std::ops::RangeInclusive;
 use std::str::Chars;
 
 /// Maximum file size, in bytes. Real files are far smaller.
@@ -25,14 +26,21 @@ pub enum PropertiesError {
 
 /// Returns the key-value pairs in file order. If a key repeats, the later pair takes precedence.
 pub fn parse(text: &str) -> Result<Vec<(String, String)>, PropertiesError> {
+    Ok(parse_with_lines(text)?.into_iter().map(|(_, key, value)| (key, value)).collect())
+}
+
+/// Like [`parse`], with the numbers of each pair's lines, counted from 1.
+#[doc(hidden)]
+pub fn parse_with_lines(text: &str) -> Result<Vec<(RangeInclusive<usize>, String, String)>, PropertiesError> {
     if text.len() > BYTES_MAX {
         return Err(PropertiesError::TooLong);
     }
     let mut pairs = Vec::new();
-    for (line, logical) in logical_lines(natural_lines(text)) {
+    for (lines, logical) in logical_lines(natural_lines(text)) {
         let (key, value) = split(&logical);
         let unescaped = unescape(key, unicode).zip(unescape(value, unicode));
-        pairs.push(unescaped.ok_or(PropertiesError::Unicode { line })?);
+        let (key, value) = unescaped.ok_or(PropertiesError::Unicode { line: *lines.start() })?;
+        pairs.push((lines, key, value));
     }
     Ok(pairs)
 }
@@ -55,18 +63,23 @@ fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     text.strip_prefix('\u{feff}').unwrap_or(text).lines().flat_map(|line| line.split('\r'))
 }
 
-/// Joins continued lines and leaves out blank ones and comments. Also returns each first line's number.
-fn logical_lines<'a>(lines: impl Iterator<Item = &'a str>) -> impl Iterator<Item = (usize, String)> {
+/// Joins continued lines and leaves out blank ones and comments. Also returns the lines' numbers.
+fn logical_lines<'a>(
+    lines: impl Iterator<Item = &'a str>,
+) -> impl Iterator<Item = (RangeInclusive<usize>, String)> {
     let mut lines = (1..).zip(lines.map(|line| line.trim_start_matches(is_space)));
     std::iter::from_fn(move || {
         let (first, line) = lines.find(|(_, line)| !line.is_empty() && !line.starts_with(['#', '!']))?;
-        let mut logical = line.to_owned();
+        let (mut logical, mut last) = (line.to_owned(), first);
         while ends_in_open_backslash(&logical) {
             logical.pop();
-            let Some((_, more)) = lines.next() else { break };
+            let Some((number, more)) = lines.next() else { break };
+            if !more.is_empty() {
+                last = number;
+            }
             logical.push_str(more);
         }
-        Some((first, logical))
+        Some((first..=last, logical))
     })
 }
 

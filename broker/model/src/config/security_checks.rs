@@ -8,6 +8,7 @@ use super::listener_security::{ANY_AUDIENCE, ANY_ISSUER, JWKS_URL, ListenerSecur
 use super::security::{self, CONTROLLER_MECHANISM, INTER_BROKER_MECHANISM, SecuritySettings};
 use super::security_names::{LISTENER_PREFIX, listener_entry};
 use super::static_configs::StaticConfigs;
+use super::unsupported::Condition;
 use super::value::{ConfigError, Value};
 use crate::security::{KafkaPrincipal, SaslMechanism};
 
@@ -41,6 +42,14 @@ impl<'a> Features<'a> {
         self.listeners.iter().any(|listener| listener.protocol.uses_tls() || listener.protocol.uses_sasl())
             || self.security.authorizer.is_some()
             || self.security.tokens.secret_key.is_some()
+    }
+
+    pub(super) fn meet(&self, condition: Condition) -> bool {
+        match condition {
+            Condition::Always => true,
+            Condition::WithTls => self.listeners.iter().any(|listener| listener.protocol.uses_tls()),
+            Condition::WithoutAuthorizer => self.security.authorizer.is_none(),
+        }
     }
 
     /// Whether a security setting of the table applies to a feature that the node uses.

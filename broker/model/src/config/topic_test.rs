@@ -25,12 +25,6 @@ fn tables_are_sorted_and_defaults_are_valid() {
             assert!(entry.default.is_none_or(|text| entry.parse(text).is_ok()), "{}", entry.name);
         }
     }
-    let names = super::super::kafka_names::NAMES;
-    assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
-    assert!(
-        names.iter().all(|name| matches!(lookup(Scope::Broker, name), Lookup::KafkaOnly)),
-        "a name is in both the table and the Kafka-only list"
-    );
 }
 
 #[test]

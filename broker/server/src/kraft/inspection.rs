@@ -10,7 +10,7 @@
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
-use super::unsupported_configs::{DEAD_LETTER_TOPIC, UnsupportedConfigs};
+use super::unsupported_configs::{DEAD_LETTER_TOPIC, UnsupportedConfigs, ignored_restrictions};
 use crate::storage::bootstrap::{self, Bootstrap};
 use crate::storage::tiered_topics;
 use crate::support::node_client::NodeClient;
@@ -99,6 +99,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
         errors.push(error.0);
     }
     let image = findings.image.visible();
+    errors.extend(ignored_restrictions(image, settings));
     if !image.acls().is_empty() && settings.security().authorizer.is_none() {
         warn!(
             acls = image.acls().len(),

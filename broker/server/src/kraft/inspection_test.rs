@@ -114,3 +114,20 @@ fn bootstrap_credentials_count_only_until_the_log_has_metadata() {
     let removal = RemoveUserScramCredentialRecord { name: "first".to_owned(), mechanism: 1 };
     assert_eq!(users(&[version, user("first").into(), user("later").into(), removal.into()]), ["later"]);
 }
+
+#[test]
+fn dynamic_restriction_of_this_broker_prevents_a_start_until_it_is_static() {
+    let name = "listener.name.ssl.ssl.client.auth";
+    let findings = findings(&[MetadataRecord::Config(ConfigRecord {
+        resource_type: controller::ResourceKind::Broker.code(),
+        resource_name: "1".to_owned(),
+        name: name.to_owned(),
+        value: Some("required".to_owned()),
+    })]);
+    let error = |setting| {
+        let (settings, _) = BrokerSettings::from_pairs([("listeners", "SSL://:1"), setting]).unwrap();
+        ignored_restrictions(findings.image.visible(), &settings)
+    };
+    assert!(error(("node.id", "1")).unwrap().contains(name));
+    assert_eq!([error(("node.id", "2")), error(("ssl.client.auth", "required"))], [None, None]);
+}

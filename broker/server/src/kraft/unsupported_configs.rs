@@ -1,12 +1,14 @@
-//! The topics and groups whose configs prevent a start: tiered storage, and dead-letter topics.
+//! The configs that prevent a start: tiered storage, dead-letter topics, and dynamic restrictions of access.
 //!
-//! An administrator may have deleted them while this node was down, and then the local metadata log still has
-//! them. So the node requests their current configs from the other controllers before it rejects the start.
+//! An administrator may have deleted a topic or group while this node was down, and then the local metadata
+//! log still has it. So the node requests its current configs from the other controllers before it rejects
+//! the start.
 
 use crate::storage::tiered_topics;
 use crate::support::node_client::NodeClient;
-use controller::ResourceKind;
+use controller::{ClusterImage, ConfigResource, ResourceKind};
 use model::Instant;
+use model::config::BrokerSettings;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse, DescribeConfigsResult,
@@ -83,6 +85,22 @@ impl UnsupportedConfigs {
         self.tiered_topics.retain(|topic| !topics.contains(topic.as_str()));
         self.dead_letter_groups.retain(|group| !groups.contains(group.as_str()));
     }
+}
+
+/// The reason not to start, if Apache Kafka has stored dynamic configs for this broker that restrict access
+/// and that Tidemark reads only from the static settings. Kafka accepts them only for a single broker.
+pub(super) fn ignored_restrictions(image: &ClusterImage, settings: &BrokerSettings) -> Option<String> {
+    let stored = image.overrides(&ConfigResource::broker(settings.node_id));
+    let ignored = stored.iter().filter(|(name, text)| settings.ignores_restriction(name, text));
+    let names: Vec<&str> = ignored.map(|(name, _)| &**name).collect();
+    (settings.roles.broker && !names.is_empty()).then(|| {
+        format!(
+            "dynamic configs of this broker restrict access, but Tidemark reads them only from the static \
+             settings ({}): give those the same values, or delete the configs while Apache Kafka runs on this \
+             node",
+            names.join(", ")
+        )
+    })
 }
 
 fn value<'a>(result: &'a DescribeConfigsResult, name: &str) -> Option<&'a str> {

@@ -3,7 +3,7 @@
 //! ```text
 //! listeners     advertised.listeners   advertised to clients
 //! any           NAME://host:port       host:port; NAME must be in listeners, as in Kafka
-//! host or ip    unset                  the bound address
+//! host or ip    unset                  that host or ip, as in Kafka
 //! 0.0.0.0, ::   unset                  rejected, as in Kafka: clients cannot connect to it
 //! empty         unset                  the host name, as in Kafka; the binary fills it in
 //! unset         unset                  127.0.0.1; rejected if a controller is on another machine
@@ -86,14 +86,19 @@ pub async fn to_bind<R: Runtime>(rt: &R, endpoint: &Endpoint) -> Result<Vec<Sock
 }
 
 /// The endpoints to advertise, given the `bound` address of each listener in order. They come from
-/// `advertised.listeners`, or else are the bound addresses. Port 0 is replaced with the bound port.
+/// `advertised.listeners`, or else from `listeners`. Port 0 is replaced with the bound port.
 pub fn advertised_endpoints(settings: &BrokerSettings, bound: &[SocketAddr]) -> Vec<NodeEndpoint> {
     let security = settings.security();
     let endpoint = |(listener, bound): (&Listener, &SocketAddr)| {
         let configured = advertised(settings).find(|configured| configured.name == listener.name);
         let (host, port) = match configured {
             Some(configured) => (configured.endpoint.host.clone(), configured.endpoint.port),
-            None if settings.advertised_listeners.is_empty() => (bound.ip().to_string(), bound.port()),
+            None if settings.advertised_listeners.is_empty() => {
+                // A certificate names the host, and not the address that it resolves to.
+                let host = &listener.endpoint.host;
+                let is_name = !host.is_empty() && !host.contains(':');
+                (if is_name { host.clone() } else { bound.ip().to_string() }, bound.port())
+            }
             // This listener is not advertised, so only clients that know its address use it.
             None => return None,
         };

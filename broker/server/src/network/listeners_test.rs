@@ -14,10 +14,12 @@ fn advertised_for(settings: &BrokerSettings, bound: &str) -> Vec<String> {
 }
 
 #[test]
-fn bound_address_is_advertised_by_default() {
-    let settings = settings(&[("listeners", "PLAINTEXT://localhost:0")]);
-    assert_eq!(check(&settings), Ok(()));
-    assert_eq!(advertised_for(&settings, "127.0.0.1:4000"), ["PLAINTEXT://127.0.0.1:4000"]);
+fn host_of_the_listener_and_the_bound_port_are_advertised_by_default() {
+    for host in ["localhost", "tide.example", "127.0.0.1"] {
+        let settings = settings(&[("listeners", &format!("PLAINTEXT://{host}:0"))]);
+        assert_eq!(check(&settings), Ok(()));
+        assert_eq!(advertised_for(&settings, "127.0.0.1:4000"), [format!("PLAINTEXT://{host}:4000")]);
+    }
 }
 
 #[test]

@@ -31,17 +31,20 @@ pub(crate) struct Bootstrap {
     pub(crate) credentials: Vec<UserScramCredentialRecord>,
 }
 
-/// Durably stores the credentials and the voters, and removes what an interrupted format may have left. The
-/// metadata log's directory must exist if there are voters.
+/// Durably stores the feature levels, the credentials and the voters, and removes what an interrupted format
+/// may have left. The metadata log's directory must exist if there are voters.
 pub(crate) async fn write<D: Disk>(
     disk: &D,
+    levels: Option<Vec<(&str, i16)>>,
     users: &[ScramUser],
     voters: Option<VotersRecord>,
     now: Timestamp,
 ) -> Result<(), DiskError> {
-    let records = (!users.is_empty()).then(|| encode(users, None, now));
+    let has_records = levels.is_some() || !users.is_empty();
+    let levels = levels.as_deref().unwrap_or(features::bootstrap());
+    let records = has_records.then(|| encode(levels, users, None, now));
     replace_or_remove(disk, Path::new(""), FILE_NAME, records).await?;
-    let voters = voters.map(|voters| encode(users, Some(voters), now));
+    let voters = voters.map(|voters| encode(levels, users, Some(voters), now));
     replace_or_remove(disk, &metadata_dir(), ZERO_SNAPSHOT, voters).await
 }
 
@@ -80,8 +83,13 @@ pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Bootstrap, String> {
     Ok(Bootstrap::default())
 }
 
-fn encode(users: &[ScramUser], voters: Option<VotersRecord>, now: Timestamp) -> Bytes {
-    let features = features::bootstrap().iter().map(|&(name, feature_level)| {
+fn encode(
+    levels: &[(&str, i16)],
+    users: &[ScramUser],
+    voters: Option<VotersRecord>,
+    now: Timestamp,
+) -> Bytes {
+    let features = levels.iter().map(|&(name, feature_level)| {
         MetadataRecord::from(FeatureLevelRecord { name: name.to_owned(), feature_level })
     });
     let credentials =

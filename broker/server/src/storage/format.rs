@@ -10,6 +10,7 @@
 //! cluster are formatted with that file, and a voter with a replaced disk is formatted without it.
 
 use super::bootstrap::{self, CREDENTIAL_BYTES_MAX, CREDENTIALS_MAX};
+use super::initial_features::InitialFeatures;
 use super::initial_voters::{self, InitialControllers};
 use crate::error::StartError;
 use bytes::Bytes;
@@ -81,7 +82,20 @@ pub async fn format_with_quorum<R: Runtime>(
     users: &[ScramUser],
     initial: Option<&InitialControllers>,
 ) -> Result<Formatted, StartError> {
+    format_with_features(rt, settings, formatting, users, initial, &InitialFeatures::default()).await
+}
+
+/// As [`format_with_quorum`], with the feature levels of a new cluster.
+pub async fn format_with_features<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    formatting: Formatting,
+    users: &[ScramUser],
+    initial: Option<&InitialControllers>,
+    features: &InitialFeatures,
+) -> Result<Formatted, StartError> {
     check_users(users).map_err(StartError::Settings)?;
+    let initial = features.voters(settings, initial).map_err(StartError::Settings)?;
     let mut meta = meta_properties(rt, settings);
     // A replacement gets a new directory ID, because the old one stands for the lost votes and records.
     let initial = if formatting.replacement && settings.quorum_voters.is_empty() && has_other_nodes(settings)
@@ -133,7 +147,8 @@ pub async fn format_with_quorum<R: Runtime>(
     let voters: Vec<_> =
         voters.iter().map(|voter| initial_voters::new_voter(voter.key, &listener, &voter.endpoint)).collect();
     let voters = (!voters.is_empty()).then_some(VotersRecord { version: 0, voters });
-    let written = bootstrap::write(rt.disk(), users, voters, Timestamp(rt.wall_ms())).await;
+    let written =
+        bootstrap::write(rt.disk(), features.levels(), users, voters, Timestamp(rt.wall_ms())).await;
     written.map_err(|error| StartError::Directory(error.into()))?;
     directory.format(meta.clone()).await.map_err(|error| StartError::Directory(error.into()))?;
     Ok(Formatted::Now(meta))

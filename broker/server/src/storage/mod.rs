@@ -9,6 +9,7 @@ pub(crate) mod disk_full;
 pub(crate) mod disk_space;
 pub(crate) mod disk_stall;
 pub(crate) mod format;
+pub(crate) mod initial_features;
 pub(crate) mod initial_voters;
 pub(crate) mod journal;
 pub(crate) mod open_transactions;
