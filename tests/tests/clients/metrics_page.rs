@@ -1,11 +1,10 @@
 //! Generates `docs/reference/metrics.md` from the `/metrics` response of a running broker, and tests that the
-//! page is current. The page therefore has every metric, whichever crate defines it.
+//! page is current. A second test compares the page with the names in the source, which finds a metric that
+//! this broker does not report.
 
+use crate::share_backlog::{client, http_get, start_share_group};
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::process::Command;
-use tidemark_tests::{Broker, binary, root, run};
+use tidemark_tests::{Broker, root};
 
 const INTRODUCTION: &str = "\
 # Metrics reference
@@ -17,12 +16,21 @@ This page lists every metric of `/metrics`. Counters start at 0 when the process
 ";
 
 /// The page's sections, each with the prefix of its metrics. A metric belongs to the longest matching prefix.
-const SECTIONS: [(&str, &str); 4] = [
+const SECTIONS: [(&str, &str); 9] = [
     ("Partitions and groups, with kafka_exporter's names", "kafka_"),
+    ("Broker, with Strimzi's names", "kafka_server_"),
+    ("Partitions, with Strimzi's names", "kafka_cluster_"),
+    ("Logs, with Strimzi's names", "kafka_log_"),
+    ("Requests, with Strimzi's names", "kafka_network_"),
+    ("Controller, with Strimzi's names", "kafka_controller_"),
     ("Traffic", "tidemark_topic_"),
     ("Node", "tidemark_"),
     ("Process", "process_"),
 ];
+
+/// The labels of the families that have no sample on a broker without TLS.
+const UNSAMPLED: [(&str, &[&str]); 1] =
+    [("tidemark_tls_certificate_expiry_timestamp_seconds", &["listener"])];
 
 /// One metric family of the response.
 #[derive(Default)]
@@ -33,19 +41,12 @@ struct Family<'a> {
     labels: Option<Vec<&'a str>>,
 }
 
-/// Scrapes a broker that has a topic and a group, so that every family has a sample.
+/// Scrapes a broker that has a topic, groups and an error, so that the families have samples.
 fn scrape(broker: &Broker) -> String {
-    let client = |arguments: &[&str], input: &[u8]| {
-        run(Command::new(binary()).args(arguments).args(["-b", &broker.address()]), input)
-            .expect(arguments[0]);
-    };
-    client(&["produce", "topic"], b"1\n");
-    client(&["consume", "topic", "--group", "group", "--from-beginning", "--max-messages", "1"], b"");
-    let mut stream = TcpStream::connect(broker.address()).expect("the broker listens");
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: test\r\n\r\n").expect("a request");
-    let mut response = String::new();
-    stream.read_to_string(&mut response).expect("a response");
-    response.split_once("\r\n\r\n").expect("a body").1.to_owned()
+    client(broker, "produce topic", b"1\n");
+    client(broker, "consume topic --group group --from-beginning --max-messages 1", b"");
+    let _session = start_share_group(broker, "queue", "topic");
+    http_get(broker, "/metrics")
 }
 
 fn families(body: &str) -> BTreeMap<&str, Family<'_>> {
@@ -70,6 +71,9 @@ fn families(body: &str) -> BTreeMap<&str, Family<'_>> {
                 }
             }
         }
+    }
+    for (name, labels) in UNSAMPLED {
+        families.get_mut(name).expect("a family is declared without samples").labels = Some(labels.to_vec());
     }
     families
 }
@@ -103,4 +107,24 @@ fn generated_page_of_metrics_is_current() {
         std::fs::read_to_string(path).unwrap() == page,
         "docs/reference/metrics.md is stale: run `cargo xtask docs`"
     );
+}
+
+#[test]
+fn page_of_metrics_has_every_name_in_the_source() {
+    let page = std::fs::read_to_string(root().join("docs/reference/metrics.md")).unwrap();
+    let is_name = |text: &&str| {
+        SECTIONS.iter().any(|(_, prefix)| text.starts_with(prefix))
+            && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_')
+    };
+    let mut checked = 0;
+    for entry in std::fs::read_dir(root().join("broker/server/src/metrics")).unwrap() {
+        let path = entry.unwrap().path();
+        if !path.to_string_lossy().ends_with("_test.rs") {
+            for name in std::fs::read_to_string(&path).unwrap().split('"').filter(is_name) {
+                assert!(page.contains(&format!("| `{name}` |")), "{name} is missing: extend `scrape`");
+                checked += 1;
+            }
+        }
+    }
+    assert!(checked > 100, "only {checked} names were found");
 }

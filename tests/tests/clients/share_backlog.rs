@@ -32,11 +32,10 @@ fn text(short: &str) -> Vec<u8> {
 }
 
 /// Sends a request of version 1 whose first fields are the group and the member. Returns the response.
-fn call(broker: &Broker, api: i16, group: &str, fields: &[&[u8]]) -> Vec<u8> {
+fn call(stream: &mut TcpStream, api: i16, group: &str, fields: &[&[u8]]) -> Vec<u8> {
     // The version, the correlation id, an empty client id and no tagged fields.
     let header = [&api.to_be_bytes()[..], &[0, 1, 0, 0, 0, 1, 0, 0, 0]].concat();
     let frame = [header, text(group), text(MEMBER), fields.concat(), vec![0]].concat();
-    let mut stream = TcpStream::connect(broker.address()).expect("the broker listens");
     stream.write_all(&[&(frame.len() as u32).to_be_bytes()[..], &frame].concat()).expect("a request");
     let mut length = [0; 4];
     stream.read_exact(&mut length).expect("a response");
@@ -45,24 +44,27 @@ fn call(broker: &Broker, api: i16, group: &str, fields: &[&[u8]]) -> Vec<u8> {
     response
 }
 
-/// Creates a share group that starts at the end of a topic with one partition, and has no members.
-pub fn start_share_group(broker: &Broker, group: &str, topic: &str) {
+/// Creates a share group that starts at the end of a topic with one partition, and has no members. Returns the
+/// connection that keeps its share session open.
+pub fn start_share_group(broker: &Broker, group: &str, topic: &str) -> TcpStream {
     // An assignment ends the response: the topic ID, an array with partition 0, and three empty tag sections.
     const AFTER_ID: [u8; 8] = [2, 0, 0, 0, 0, 0, 0, 0];
+    let mut stream = TcpStream::connect(broker.address()).expect("the broker listens");
     let mut topic_id = Vec::new();
     wait_until("the partition is assigned", || {
-        let response = call(broker, SHARE_GROUP_HEARTBEAT, group, &[&[0; 4], &[0, 2], &text(topic)]);
+        let response = call(&mut stream, SHARE_GROUP_HEARTBEAT, group, &[&[0; 4], &[0, 2], &text(topic)]);
         let before = response.strip_suffix(&AFTER_ID).and_then(|before| before.last_chunk::<16>());
         topic_id = before.map_or(Vec::new(), |id| id.to_vec());
         before.is_some()
     });
     // The session epoch, the maximum wait, the minimum and maximum bytes, and the maximum and batch records.
     let limits = [0, 50, 1, 1_000, 1, 1].map(i32::to_be_bytes).concat();
-    wait_until("the first fetch has set the start offset", || {
-        call(broker, SHARE_FETCH, group, &[&limits, &[2], &topic_id, &[2, 0, 0, 0, 0, 1, 0, 0, 1]]);
-        http_get(broker, "/metrics").contains(&format!("tidemark_share_group_lag{{group=\"{group}\""))
+    call(&mut stream, SHARE_FETCH, group, &[&limits, &[2], &topic_id, &[2, 0, 0, 0, 0, 1, 0, 0, 1]]);
+    wait_until("the leader has loaded the share-partition", || {
+        http_get(broker, "/metrics").contains(&format!("tidemark_share_records_in_flight{{group=\"{group}\""))
     });
-    call(broker, SHARE_GROUP_HEARTBEAT, group, &[&(-1i32).to_be_bytes(), &[0, 0]]);
+    call(&mut stream, SHARE_GROUP_HEARTBEAT, group, &[&(-1i32).to_be_bytes(), &[0, 0]]);
+    stream
 }
 
 fn assert_backlog_shows(broker: &Broker) {
@@ -88,7 +90,7 @@ fn backlog_of_a_share_group_without_members_shows_before_and_after_a_restart() {
     let Some(mut broker) = Broker::start_own(&settings) else { return };
     client(&broker, "produce jobs", b"before\n");
     client(&broker, "groups reset offsets --topic jobs --to-earliest --execute", b"");
-    start_share_group(&broker, "workers", "jobs");
+    drop(start_share_group(&broker, "workers", "jobs"));
     client(&broker, "produce jobs", "job\n".repeat(23).as_bytes());
     assert_backlog_shows(&broker);
     broker.kill();
