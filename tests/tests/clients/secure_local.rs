@@ -196,6 +196,20 @@ fn admin_revokes_access(cluster: &SecureCluster, alice: &str) {
     fails(alice, "topics", "login failed");
 }
 
+/// Only the active controller logs a change, and only one that it has made.
+fn changes_are_audited(cluster: &SecureCluster) {
+    let count = |event: &str, change: &str| {
+        let start = format!("{event} principal=\"User:admin\" address=127.0.0.1 ");
+        cluster.output().lines().filter(|line| line.contains(&start) && line.contains(change)).count()
+    };
+    wait_until("the last change is logged", || count("replaced SCRAM credential", "user=\"alice\"") == 1);
+    assert_eq!(count("created SCRAM credential", "user=\"alice\" mechanism=SCRAM-SHA-512"), 1);
+    let denial =
+        r#"DENY acl_principal="User:alice" host="*" operation=READ pattern=LITERAL resource=TOPIC:"orders""#;
+    assert_eq!((count("created ACL", denial), count("deleted ACL", denial)), (1, 1));
+    assert!(!cluster.output().contains("user=\"mallory\" mechanism"));
+}
+
 fn stock_tools_accept_the_printed_files(cluster: &SecureCluster) {
     if let Some(mut kcat) = kcat(&cluster.brokers, &["-L", "-F", &cluster.printed_after("kcat -L -F ")]) {
         assert!(run(&mut kcat, b"").expect("kcat").text().contains("\"payroll\""));
@@ -239,6 +253,7 @@ fn serial_new_user_secures_a_cluster_and_restarts_it() {
     schemas_use_the_same_login_and_acls(&cluster, &alice);
     mistakes_are_named(&cluster);
     admin_revokes_access(&cluster, &alice);
+    changes_are_audited(&cluster);
     stock_tools_accept_the_printed_files(&cluster);
     secrets_stay_private(&cluster);
     let kept = |cluster: &SecureCluster| ["ca.pem", "admin.password"].map(|name| cluster.security_file(name));

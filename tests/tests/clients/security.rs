@@ -61,6 +61,11 @@ fn serial_java_client_uses_every_mechanism_tokens_and_reauthentication() {
         cluster.run(&mut java(root().join("tests/clients/Security.java"))).expect("Security.java").text();
     assert!(!cluster.output(1).contains(hmac.trim()), "the log has the HMAC of a delegation token");
     cluster.expect_logged(&["login failed", "the signature algorithm", "none"]);
+    for event in ["created", "renewed", "expired"] {
+        cluster.expect_logged(&[&format!(
+            "{event} delegation token principal=\"User:alice\" address=127.0.0.1"
+        )]);
+    }
     cluster.assert_no_secret_logged();
 }
 
