@@ -9,10 +9,10 @@ use crate::identity::Identity;
 use crate::settings::{ClientAuth, TlsSettings};
 use crate::store::{Files, LoadError, LoadedFiles, StoreError};
 use crate::stream::MaybeTls;
-use crate::verify::{PeerVerifier, Role};
+use crate::verify::{PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
 use rustls::server::NoServerSessionStorage;
-use rustls::{ServerConfig, ServerConnection};
+use rustls::{ConfigBuilder, ServerConfig, ServerConnection, WantsVerifier};
 use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
@@ -22,7 +22,10 @@ use std::sync::Arc;
 pub struct Acceptor(Arc<Loaded>);
 
 struct Loaded {
-    config: Arc<ServerConfig>,
+    /// Each connection completes it with its own verifier.
+    builder: ConfigBuilder<ServerConfig, WantsVerifier>,
+    trust: Option<Arc<Trust>>,
+    client_auth: ClientAuth,
     identity: Identity,
     files: LoadedFiles,
     allow_dn_changes: bool,
@@ -63,29 +66,29 @@ impl Acceptor {
         let mut files = LoadedFiles::default();
         let identity = files.identity(source, settings, clock.now()).await?;
         let identity = identity.ok_or_else(|| StoreError::NoKeystore.of("ssl.keystore.location"))?;
-        let verifier = match (settings.client_auth, &settings.truststore) {
+        let trust = match (settings.client_auth, &settings.truststore) {
             (ClientAuth::None, None) => None,
-            _ => Some(PeerVerifier::new(files.trust(source, settings).await?, settings)),
+            _ => Some(Arc::new(files.trust(source, settings).await?)),
         };
         let builder = ServerConfig::builder_with_details(settings.provider(), Arc::new(clock))
             .with_protocol_versions(&settings.versions())
             .expect("each version has a cipher suite");
+        let TlsSettings { client_auth, allow_dn_changes, allow_san_changes, .. } = *settings;
+        let loaded =
+            Loaded { builder, trust, client_auth, identity, files, allow_dn_changes, allow_san_changes };
+        Ok(Acceptor(Arc::new(loaded)))
+    }
+
+    fn config(&self, verifier: Option<Arc<PeerVerifier>>) -> Arc<ServerConfig> {
         let builder = match verifier {
-            Some(verifier) => builder.with_client_cert_verifier(Arc::new(verifier)),
-            None => builder.with_no_client_auth(),
+            Some(verifier) => self.0.builder.clone().with_client_cert_verifier(verifier),
+            None => self.0.builder.clone().with_no_client_auth(),
         };
-        let mut config = builder.with_cert_resolver(identity.resolver());
+        let mut config = builder.with_cert_resolver(self.0.identity.resolver());
         config.ignore_client_order = true;
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
-        let TlsSettings { allow_dn_changes, allow_san_changes, .. } = *settings;
-        Ok(Acceptor(Arc::new(Loaded {
-            config: Arc::new(config),
-            identity,
-            files,
-            allow_dn_changes,
-            allow_san_changes,
-        })))
+        Arc::new(config)
     }
 
     /// Runs the handshake. Returns the stream, and the subject of the client's certificate in RFC 2253 form
@@ -105,8 +108,13 @@ impl Acceptor {
         linger: impl Future<Output = ()>,
     ) -> Result<(MaybeTls<S>, Option<String>), HandshakeError> {
         let failed = |error| HandshakeError::new(Role::Client, Cause::Tls(error));
-        let connection = Box::new(ServerConnection::new(self.0.config.clone()).map_err(failed)?.into());
-        let stream = handshake::run(connection, stream, linger).await?;
+        let verifier = self.0.trust.as_ref().map(|trust| PeerVerifier::of_client(trust, self.0.client_auth));
+        let connection =
+            Box::new(ServerConnection::new(self.config(verifier.clone())).map_err(failed)?.into());
+        let stream = handshake::run(connection, stream, linger).await.map_err(|error| match verifier {
+            Some(verifier) => verifier.explain(error),
+            None => error,
+        })?;
         let subject = stream.peer_certificate().map(|leaf| Certificate::parse(&leaf)?.subject()).transpose();
         Ok((MaybeTls::Tls(Box::new(stream)), subject.map_err(|error| failed(error.into()))?))
     }
@@ -131,8 +139,9 @@ impl Acceptor {
     pub fn check_trusted_by(&self, connector: &Connector, wall_ms: i64) -> Result<(), HandshakeError> {
         let chain = self.0.identity.chain();
         let verified =
-            connector.trust().verify(Role::Server, &chain[0], &chain[1..], unix_time(wall_ms / 1000));
-        verified.map_err(|error| HandshakeError::new(Role::Server, Cause::Tls(error)))
+            connector.trust().verify(Role::Server, &chain[0], &chain[1..], None, unix_time(wall_ms / 1000));
+        verified
+            .map_err(|rejection| HandshakeError::new(Role::Server, Cause::Certificate(Box::new(rejection))))
     }
 
     /// When the certificate expires, in milliseconds since the Unix epoch.

@@ -6,7 +6,7 @@ use crate::handshake_error::{Cause, HandshakeError};
 use crate::settings::TlsSettings;
 use crate::store::{Files, LoadError, LoadedFiles};
 use crate::stream::MaybeTls;
-use crate::verify::{PeerVerifier, Role, Trust};
+use crate::verify::{Host, PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
@@ -21,8 +21,9 @@ use std::sync::Arc;
 pub struct Connector(Arc<Loaded>);
 
 struct Loaded {
-    config: Arc<ClientConfig>,
-    verifier: Arc<PeerVerifier>,
+    /// Each connection copies it, and sets its own verifier.
+    config: ClientConfig,
+    trust: Arc<Trust>,
     verify_host: bool,
     files: LoadedFiles,
 }
@@ -40,23 +41,18 @@ impl Connector {
     ) -> Result<Connector, LoadError> {
         let mut files = LoadedFiles::default();
         let identity = files.identity(source, settings, clock.now()).await?;
-        let verifier = Arc::new(PeerVerifier::new(files.trust(source, settings).await?, settings));
+        let trust = Arc::new(files.trust(source, settings).await?);
         let builder = ClientConfig::builder_with_details(settings.provider(), Arc::new(clock))
             .with_protocol_versions(&settings.versions())
             .expect("each version has a cipher suite")
             .dangerous()
-            .with_custom_certificate_verifier(verifier.clone());
+            .with_custom_certificate_verifier(PeerVerifier::of_server(&trust, None));
         let mut config = match identity {
             Some(identity) => builder.with_client_cert_resolver(identity.resolver()),
             None => builder.with_no_client_auth(),
         };
         config.resumption = Resumption::disabled();
-        Ok(Connector(Arc::new(Loaded {
-            config: Arc::new(config),
-            verifier,
-            verify_host: settings.verify_host,
-            files,
-        })))
+        Ok(Connector(Arc::new(Loaded { config, trust, verify_host: settings.verify_host, files })))
     }
 
     /// Runs the handshake, and verifies that the server is `host`. The caller must apply a timeout.
@@ -80,16 +76,18 @@ impl Connector {
         linger: impl Future<Output = ()>,
     ) -> Result<MaybeTls<S>, HandshakeError> {
         let failed = |cause| HandshakeError::new(Role::Server, cause);
-        let name = match ServerName::try_from(host.trim_matches(['[', ']']).to_owned()) {
-            Ok(name) => name,
-            Err(_) if self.0.verify_host => return Err(failed(Cause::InvalidHost(host.to_owned()))),
-            // With an address, the client sends no server name.
-            Err(_) => ServerName::from(Ipv4Addr::UNSPECIFIED),
-        };
-        let connection =
-            ClientConnection::new(self.0.config.clone(), name).map(|client| Box::new(client.into()));
+        let expected =
+            self.0.verify_host.then(|| Host::parse(host).ok_or_else(|| Cause::InvalidHost(host.to_owned())));
+        let verifier = PeerVerifier::of_server(&self.0.trust, expected.transpose().map_err(failed)?);
+        let mut config = self.0.config.clone();
+        config.dangerous().set_certificate_verifier(verifier.clone());
+        // rustls needs the name only for SNI, and sends none for an address. It cannot send `kafka.0`.
+        let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+        let connection = ClientConnection::new(Arc::new(config), name).map(|client| Box::new(client.into()));
         let connection = connection.map_err(|error| failed(Cause::Tls(error)))?;
-        Ok(MaybeTls::Tls(Box::new(handshake::run(connection, stream, linger).await?)))
+        let stream =
+            handshake::run(connection, stream, linger).await.map_err(|error| verifier.explain(error))?;
+        Ok(MaybeTls::Tls(Box::new(stream)))
     }
 
     /// Whether the contents of a store's file differ from those that were loaded.
@@ -98,7 +96,7 @@ impl Connector {
     }
 
     pub(crate) fn trust(&self) -> &Trust {
-        &self.0.verifier.trust
+        &self.0.trust
     }
 }
 

@@ -1,10 +1,12 @@
 //! Splits and builds DER elements, for the few places that need bytes which the libraries do not expose.
 
+pub(crate) const BOOLEAN: u8 = 0x01;
 pub(crate) const INTEGER: u8 = 0x02;
 pub(crate) const BIT_STRING: u8 = 0x03;
 pub(crate) const OCTET_STRING: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
+pub(crate) const SET: u8 = 0x31;
 pub(crate) const EXPLICIT_0: u8 = 0xa0;
 pub(crate) const EXPLICIT_1: u8 = 0xa1;
 
@@ -15,6 +17,51 @@ pub(crate) struct Element<'a> {
     pub contents: &'a [u8],
     /// The tag, the length and the contents.
     pub encoded: &'a [u8],
+}
+
+impl<'a> Element<'a> {
+    /// The contents, if the element has this tag.
+    pub fn of(&self, tag: u8) -> Option<&'a [u8]> {
+        (self.tag == tag).then_some(self.contents)
+    }
+
+    /// The contents, if the element is an OBJECT IDENTIFIER in its only valid encoding.
+    pub fn oid(&self) -> Option<&'a [u8]> {
+        let contents = self.of(OID)?;
+        let is_padded = contents.split_inclusive(|byte| *byte < 0x80).any(|arc| arc[0] == 0x80);
+        (*contents.last()? < 0x80 && !is_padded).then_some(contents)
+    }
+}
+
+/// The limit on the bytes of an OBJECT IDENTIFIER that is converted to text.
+pub(crate) const OID_BYTES_MAX: usize = 64;
+
+/// The contents of an OBJECT IDENTIFIER as text, such as `2.5.4.3`. One that is too large has `…` in it.
+pub(crate) fn dotted(oid: &[u8]) -> String {
+    let number = |digits: &[u8]| {
+        digits
+            .iter()
+            .try_fold(0u128, |number, digit| Some(number.checked_mul(128)? | u128::from(digit & 0x7f)))
+    };
+    let arcs = oid[..oid.len().min(OID_BYTES_MAX)].split_inclusive(|byte| *byte < 0x80).map(number);
+    let texts = arcs.enumerate().map(|(at, arc)| match arc {
+        Some(both) if at == 0 => format!("{}.{}", both.min(80) / 40, both - both.min(80) / 40 * 40),
+        Some(arc) => arc.to_string(),
+        None => "…".to_owned(),
+    });
+    texts.chain((oid.len() > OID_BYTES_MAX).then(|| "…".to_owned())).collect::<Vec<_>>().join(".")
+}
+
+/// All elements of `input`, or `None` if one is malformed.
+pub(crate) fn children(input: &[u8]) -> Option<Vec<Element<'_>>> {
+    let children: Vec<_> = elements(input).collect();
+    let bytes: usize = children.iter().map(|child| child.encoded.len()).sum();
+    (bytes == input.len() && children.iter().all(|child| child.tag & 0x1f != 0x1f)).then_some(children)
+}
+
+/// The contents of `input`, if it is exactly one element with this tag.
+pub(crate) fn only(input: &[u8], tag: u8) -> Option<&[u8]> {
+    elements(input).next().filter(|element| element.encoded.len() == input.len())?.of(tag)
 }
 
 /// The consecutive elements of `input`, up to the first that is malformed.

@@ -23,6 +23,7 @@ macro_rules! files {
 }
 
 const FILES: &[(&str, &[u8])] = files! {
+    "algorithms.pem"
     "bag-attributes.pem" "below-not-ca.pem" "ca-as-leaf.pem" "ca.pem" "client-only.pem" "cn-constrained.pem"
     "cn-only.pem" "dsa.jks" "ed25519.pem" "keytool.p12" "openssl-legacy.p12" "openssl-trust.p12"
     "openssl.p12" "other-name.pem" "pkcs1-encrypted.key" "pkcs1.key" "pkcs8-aes.key" "pkcs8-des3.key"

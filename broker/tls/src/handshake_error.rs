@@ -1,12 +1,8 @@
 //! Why a TLS handshake failed, in words that name the cause and the setting to change.
 
-use crate::clock::display;
-use crate::verify::Role;
-use rustls::{AlertDescription, CertificateError, Error};
+use crate::verify::{Rejection, Role};
+use rustls::{AlertDescription, Error, PeerMisbehaved};
 use std::{fmt, io};
-
-/// The limit on the names of a certificate that a message quotes.
-const NAMES_MAX: usize = 8;
 
 /// A failed handshake, or a fatal TLS error after it. Text from the peer is escaped.
 #[derive(Debug, thiserror::Error)]
@@ -26,12 +22,17 @@ pub(crate) enum Cause {
     /// The peer sent more than this many bytes.
     TooLarge(usize),
     InvalidHost(String),
+    Certificate(Box<Rejection>),
     Tls(Error),
 }
 
 impl HandshakeError {
     pub(crate) fn new(peer: Role, cause: Cause) -> HandshakeError {
         HandshakeError { peer, cause }
+    }
+
+    pub(crate) fn caused_by(self, rejection: Rejection) -> HandshakeError {
+        HandshakeError { cause: Cause::Certificate(Box::new(rejection)), ..self }
     }
 
     /// The TLS error that failed a read, if that was the cause.
@@ -68,9 +69,11 @@ impl fmt::Display for HandshakeError {
             (Cause::Http, _) => f.write_str("the client sent plaintext HTTP to a TLS listener; use https://"),
             (Cause::TooLarge(bytes), _) => write!(f, "the {peer}'s TLS handshake is larger than {bytes} bytes"),
             (Cause::InvalidHost(host), _) => write!(f, "{host:?} is not a host name or address that a certificate can have"),
-            (Cause::Tls(Error::InvalidCertificate(error)), _) => {
-                write!(f, "the {peer}'s certificate {}", certificate_problem(error, peer))
-            }
+            (Cause::Certificate(rejection), _) => write!(f, "the {peer}'s certificate {rejection}"),
+            (Cause::Tls(Error::PeerMisbehaved(PeerMisbehaved::ServerNameMustContainOneHostName)), _) => f.write_str(
+                "the client's server name (SNI) is not a valid DNS name, for example because its last label is a \
+                 number as in kafka.0; connect by another name or by address, and advertise that",
+            ),
             (Cause::Tls(Error::NoCertificatesPresented), Role::Client) => f.write_str(
                 "the client sent no certificate, but ssl.client.auth is required; its keystore is missing or is \
                  not from a CA in this truststore",
@@ -85,37 +88,6 @@ impl fmt::Display for HandshakeError {
             ),
             (Cause::Tls(error), _) => write!(f, "TLS with the {peer} failed: {error}"),
         }
-    }
-}
-
-fn certificate_problem(error: &CertificateError, peer: &str) -> String {
-    use CertificateError::*;
-    match error {
-        ExpiredContext { not_after, .. } => format!("or its issuer's expired on {}", display(*not_after)),
-        NotValidYetContext { not_before, .. } => format!("is not valid before {}; check the clocks", display(*not_before)),
-        UnknownIssuer => "is from an unknown CA; add the CA to the truststore (ssl.truststore.location)".to_owned(),
-        NotValidForNameContext { expected, presented } => format!(
-            "is not valid for the host {host}, only for {:?}; connect by one of those names, or reissue it with \
-             {host} as a subjectAltName",
-            &presented[..presented.len().min(NAMES_MAX)],
-            host = expected.to_str(),
-        ),
-        InvalidPurpose | InvalidPurposeContext { .. } => {
-            format!("is not for a TLS {peer}; reissue it with extendedKeyUsage=serverAuth,clientAuth")
-        }
-        BadSignature | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "has an invalid signature: it is from an unknown CA with the name of a trusted one, or a key in its \
-             chain is not supported (RSA below 2048 bits, P-521)"
-                .to_owned()
-        }
-        UnsupportedSignatureAlgorithmContext { .. } => {
-            "is signed with an unsupported algorithm, such as SHA-1 or DSA; reissue it with SHA-256 (`openssl \
-             x509 -sha256`) from a CA with an RSA, P-256 or P-384 key"
-                .to_owned()
-        }
-        BadEncoding => "is malformed".to_owned(),
-        Other(reason) => format!("is invalid: {reason}"),
-        other => format!("is invalid: {other}"),
     }
 }
 

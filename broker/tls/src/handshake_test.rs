@@ -50,6 +50,25 @@ fn a_plaintext_http_client_gets_an_http_response() {
 }
 
 #[test]
+fn a_server_name_that_ends_in_a_number_is_named_as_the_cause() {
+    let (near, mut far) = pipe(1 << 16);
+    let client = connector("");
+    let mut hello = run(async {
+        let mut hello = vec![0; 4096];
+        let read = async {
+            let bytes = far.read(&mut hello).await.unwrap();
+            drop(far);
+            bytes
+        };
+        let (_, bytes) = tokio::join!(client.connect_stream("kafka.x", near, pending()), read);
+        hello[..bytes].to_vec()
+    });
+    let at = hello.windows(7).position(|bytes| bytes == b"kafka.x").unwrap();
+    hello[at + 6] = b'0';
+    assert_contains(send(&hello).0, "server name (SNI) is not a valid DNS name");
+}
+
+#[test]
 fn a_port_check_is_a_disconnect() {
     assert!(send(&[]).0.is_disconnect());
 }

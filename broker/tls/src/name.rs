@@ -1,12 +1,14 @@
 //! Formats a distinguished name as Java's `X500Principal.getName()` does (RFC 2253). ACLs and principal
-//! mapping rules that were written for Kafka depend on this exact form.
+//! mapping rules that were written for Kafka depend on this exact form. Names are also compared as in Java.
 
-use crate::der::{self, Element};
+use crate::der::{self, Element, SEQUENCE, SET};
 use std::borrow::Cow;
 use std::fmt::Write;
+use unicode_normalization::UnicodeNormalization;
 use x509_parser::der_parser::oid::Oid;
 
 const COMMON_NAME: &str = "2.5.4.3";
+const EMAIL_ADDRESS: &str = "1.2.840.113549.1.9.1";
 
 /// The attribute types that RFC 2253 names. Others are written as an OID with a hexadecimal value.
 const KEYWORDS: [(&str, &str); 9] = [
@@ -27,9 +29,32 @@ pub(crate) fn rfc2253(name: &[u8]) -> Option<String> {
     Some(parse(name)?.iter().rev().map(join).collect::<Vec<_>>().join(","))
 }
 
-/// The most specific common name, which is the last in the encoding.
+/// The most specific common name: the first one in the last relative distinguished name that has any.
 pub(crate) fn common_name(name: &[u8]) -> Option<String> {
-    parse(name)?.iter().flatten().rfind(|attribute| attribute.oid == COMMON_NAME)?.text()
+    let rdns = parse(name)?;
+    rdns.iter().rev().flatten().find(|attribute| attribute.oid == COMMON_NAME)?.any_text()
+}
+
+/// The values of all emailAddress attributes.
+pub(crate) fn email_addresses(name: &[u8]) -> Vec<String> {
+    let attributes = parse(name).into_iter().flatten().flatten();
+    let addresses = attributes.filter(|attribute| attribute.oid == EMAIL_ADDRESS);
+    let lossy = |address: &Attribute| String::from_utf8_lossy(address.value.contents).into_owned();
+    addresses.map(|address| address.any_text().unwrap_or_else(|| lossy(&address))).collect()
+}
+
+/// The sorted attributes of each relative distinguished name, in the order of the encoding. Two names are
+/// equal here if they are in Java.
+pub(crate) type CanonicalName = Vec<Vec<String>>;
+
+/// The canonical form of a DER-encoded name, or `None` if it is malformed.
+pub(crate) fn canonical(name: &[u8]) -> Option<CanonicalName> {
+    let sorted = |rdn: &Vec<Attribute>| {
+        let mut attributes: Vec<_> = rdn.iter().map(Attribute::canonical).collect();
+        attributes.sort();
+        attributes
+    };
+    Some(parse(name)?.iter().map(sorted).collect())
 }
 
 struct Attribute<'a> {
@@ -37,24 +62,41 @@ struct Attribute<'a> {
     value: Element<'a>,
 }
 
-/// The attributes of each relative distinguished name, in the order of the encoding.
+/// The attributes of each relative distinguished name, in the order of the encoding. A name that is only
+/// partly readable must not become a principal.
 fn parse(name: &[u8]) -> Option<Vec<Vec<Attribute<'_>>>> {
     fn attribute(pair: Element<'_>) -> Option<Attribute<'_>> {
-        let [oid, value] = children(pair)?[..] else { return None };
-        Some(Attribute { oid: Oid::new(Cow::Borrowed(oid.contents)).to_id_string(), value })
+        let [oid, value] = der::children(pair.of(SEQUENCE)?)?[..] else { return None };
+        let oid = oid.oid().filter(|oid| oid.len() <= der::OID_BYTES_MAX)?;
+        Some(Attribute { oid: Oid::new(Cow::Borrowed(oid)).to_id_string(), value })
     }
-    let rdns = children(der::elements(name).next()?)?;
-    rdns.into_iter().map(|rdn| children(rdn)?.into_iter().map(attribute).collect()).collect()
-}
-
-/// All elements within `parent`. A name that is only partly readable must not become a principal.
-fn children(parent: Element<'_>) -> Option<Vec<Element<'_>>> {
-    let children: Vec<_> = der::elements(parent.contents).collect();
-    let bytes: usize = children.iter().map(|child| child.encoded.len()).sum();
-    (bytes == parent.contents.len()).then_some(children)
+    let rdns = der::children(der::only(name, SEQUENCE)?)?;
+    rdns.into_iter().map(|rdn| der::children(rdn.of(SET)?)?.into_iter().map(attribute).collect()).collect()
 }
 
 impl Attribute<'_> {
+    /// A PrintableString or UTF8String of a type with a keyword is compared without regard to case, repeated
+    /// spaces and Unicode compatibility forms. Any other value is compared by its encoding.
+    fn canonical(&self) -> String {
+        let has_keyword = KEYWORDS.iter().any(|(oid, _)| *oid == self.oid);
+        let text = match self.value.tag {
+            0x0c if has_keyword => String::from_utf8_lossy(self.value.contents).into_owned(),
+            0x13 if has_keyword => self.value.contents.iter().copied().map(char::from).collect(),
+            _ => return format!("{}#{:x?}", self.oid, self.value.encoded),
+        };
+        let words: Vec<_> =
+            text.trim_matches(|c| c <= ' ').split(' ').filter(|word| !word.is_empty()).collect();
+        format!("{}={}", self.oid, words.join(" ").to_uppercase().to_lowercase().nfkd().collect::<String>())
+    }
+
+    /// The value, if it is a valid string or a UniversalString, which a principal has in hexadecimal.
+    fn any_text(&self) -> Option<String> {
+        let (0x1c, (units, [])) = (self.value.tag, self.value.contents.as_chunks()) else {
+            return self.text();
+        };
+        units.iter().map(|unit| char::from_u32(u32::from_be_bytes(*unit))).collect()
+    }
+
     fn format(&self) -> String {
         let keyword = KEYWORDS.iter().find(|(oid, _)| *oid == self.oid).map(|(_, keyword)| *keyword);
         if let (Some(keyword), Some(text)) = (keyword, self.text()) {

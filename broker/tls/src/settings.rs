@@ -151,8 +151,8 @@ impl TlsSettings {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if !self.ignored.is_empty() {
-            warnings
-                .push(format!("ignoring unsupported TLS protocols and cipher suites: {:?}", self.ignored));
+            let ignored: Vec<_> = self.ignored.iter().map(|name| quotable(name)).collect();
+            warnings.push(format!("ignoring unsupported TLS protocols and cipher suites: {ignored:?}"));
         }
         if self.client_auth != ClientAuth::None && self.truststore.is_none() {
             let warning = "ssl.client.auth is set without a truststore, so a certificate from any public CA is accepted";
@@ -174,6 +174,13 @@ impl TlsSettings {
 }
 
 struct Values<'a>(&'a dyn Fn(&str) -> Option<String>);
+
+/// A value for a message. A stray line continuation appends the next setting, which may be a key, so only a
+/// short word is quoted.
+fn quotable(value: &str) -> &str {
+    let is_word = value.len() <= 50 && !value.contains('=');
+    if is_word { value } else { "[hidden]" }
+}
 
 fn invalid<T>(setting: &'static str, reason: impl Into<String>) -> Result<T, SettingsError> {
     Err(SettingsError { setting, reason: reason.into() })
@@ -205,7 +212,7 @@ impl Values<'_> {
             None if value.trim().is_empty() => Ok(choices[0].1),
             None => {
                 let names: Vec<_> = choices.iter().map(|(name, _)| name).collect();
-                invalid(setting, format!("{value:?} is not one of {names:?}"))
+                invalid(setting, format!("{:?} is not one of {names:?}", quotable(&value)))
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Tests of parsing the TLS settings.
 
 use super::*;
-use crate::fixtures::{assert_contains, lookup, settings};
+use crate::fixtures::*;
 
 #[test]
 fn host_verification_is_off_only_if_the_setting_says_so() {
@@ -45,4 +45,25 @@ fn secrets_are_not_printed() {
     let parsed = settings("keystore.key=a-secret;key.password=a-secret");
     let error = TlsSettings::parse(lookup("keystore.location=-----BEGIN a-secret")).unwrap_err();
     assert!(!format!("{parsed:?} {error:?}").contains("-secret"));
+}
+
+#[test]
+fn a_key_in_the_wrong_setting_is_not_printed() {
+    let lines: Vec<_> = text("pkcs8.key").lines().collect();
+    let (pem, digits) = (lines.join(" "), lines[1..lines.len() - 1].concat());
+    for pairs in [
+        format!("client.auth=requiredssl.keystore.key={pem}"),
+        format!("enabled.protocols=TLSv1.3,TLSv1.2ssl.keystore.key={pem}"),
+        format!("keystore.location={digits}"),
+        format!("keystore.location={}", &pem["-----BEGIN".len()..]),
+        format!("keystore.key={digits}"),
+        format!("keystore.key={}", pem.replace("PRIVATE KEY", "CERTIFICATE")),
+        format!("keystore.key={}", pem.replace("-----END", "")),
+    ] {
+        let message = match TlsSettings::parse(lookup(&pairs)) {
+            Ok(parsed) => format!("{:?} {}", parsed.warnings(), try_acceptor(&pairs, &[]).unwrap_err()),
+            Err(error) => error.to_string(),
+        };
+        assert!(!message.contains(&lines[2][..16]), "{message}");
+    }
 }

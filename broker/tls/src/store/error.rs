@@ -14,10 +14,26 @@ pub struct LoadError {
 impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.path {
+            Some(path) if may_be_key(path) => {
+                write!(
+                    f,
+                    "{} (hidden, because it looks like a key and not a path): {}",
+                    self.setting, self.cause
+                )
+            }
             Some(path) => write!(f, "{} ({}): {}", self.setting, path.escape_debug(), self.cause),
             None => write!(f, "{}: {}", self.setting, self.cause),
         }
     }
+}
+
+/// Whether a path is the base64 text of a key or store. The shortest key has 64 characters.
+fn may_be_key(path: &str) -> bool {
+    let is_base64 =
+        |byte: u8| byte.is_ascii_alphanumeric() || byte.is_ascii_whitespace() || b"+/=\\".contains(&byte);
+    // A JKS store begins with these characters.
+    let is_absolute = path.starts_with('/') && !path.starts_with("/u3+7Q");
+    path.contains("PRIVATE KEY") || (path.len() >= 64 && !is_absolute && path.bytes().all(is_base64))
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -1,51 +1,77 @@
 //! Connects [`Trust`] to rustls, and verifies the peer's signature of the handshake.
 
-use super::{Role, Trust, host, v1};
-use crate::certificate::Certificate;
-use crate::der;
-use crate::settings::{ClientAuth, TlsSettings};
+use super::parsed::Parsed;
+use super::rejection::{Defect, Rejection};
+use super::signature::{Key, SCHEMES};
+use super::{Host, Role, Trust, quoted_subject};
+use crate::handshake_error::HandshakeError;
+use crate::settings::ClientAuth;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{verify_tls12_signature, verify_tls13_signature, verify_tls13_signature_with_raw_key};
-use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerMisbehaved, SignatureScheme,
-};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, PeerMisbehaved, SignatureScheme};
+use std::fmt;
+use std::sync::Arc;
+use sync::Locked;
 
 type Signed = Result<HandshakeSignatureValid, Error>;
 
-/// Verifies servers for a client, or clients for a listener.
-#[derive(Debug)]
+/// Verifies the peer of one connection.
 pub(crate) struct PeerVerifier {
-    pub trust: Trust,
-    verify_host: bool,
+    trust: Arc<Trust>,
+    /// The host that a server's certificate must name.
+    host: Option<Host>,
     client_auth: ClientAuth,
+    /// The errors of rustls that select a specific alert have no field for a certificate or a cause.
+    rejection: Locked<Option<Rejection>>,
 }
 
 impl PeerVerifier {
-    pub fn new(trust: Trust, settings: &TlsSettings) -> PeerVerifier {
-        PeerVerifier { trust, verify_host: settings.verify_host, client_auth: settings.client_auth }
+    pub fn of_server(trust: &Arc<Trust>, host: Option<Host>) -> Arc<PeerVerifier> {
+        let (trust, rejection) = (trust.clone(), Locked::new(None));
+        Arc::new(PeerVerifier { trust, host, client_auth: ClientAuth::None, rejection })
     }
 
-    fn tls12(&self, message: &[u8], leaf: &CertificateDer, signed: &DigitallySignedStruct) -> Signed {
-        let certificate = Certificate::parse(leaf)?;
-        if !certificate.is_v1() {
-            return verify_tls12_signature(message, leaf, signed, &self.trust.algorithms);
+    pub fn of_client(trust: &Arc<Trust>, client_auth: ClientAuth) -> Arc<PeerVerifier> {
+        Arc::new(PeerVerifier { trust: trust.clone(), host: None, client_auth, rejection: Locked::new(None) })
+    }
+
+    /// Replaces the error of a failed handshake with the rejection that caused it, if there was one.
+    pub fn explain(&self, error: HandshakeError) -> HandshakeError {
+        match self.rejection.with(Option::take) {
+            Some(rejection) => error.caused_by(rejection),
+            None => error,
         }
-        let mapped = self.trust.algorithms.mapping.iter().find(|(scheme, _)| *scheme == signed.scheme);
-        let (_, algorithms) = mapped.ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
-        let key = der::nth(certificate.x509.public_key().raw, 0).ok_or(CertificateError::BadEncoding)?;
-        v1::verify_signature(algorithms, key, message, signed.signature())?;
+    }
+
+    fn reject(&self, rejection: Rejection) -> Error {
+        self.rejection.with(|stored| stored.insert(rejection).alert())
+    }
+
+    fn verify_signature(
+        &self,
+        message: &[u8],
+        leaf: &[u8],
+        signed: &DigitallySignedStruct,
+        is_tls13: bool,
+    ) -> Signed {
+        let reject = |defect| self.reject(Rejection { peer: quoted_subject(leaf), other: None, defect });
+        let certificate = Parsed::new(leaf).map_err(reject)?;
+        let key = Key::parse(&certificate.key).map_err(reject)?;
+        let offered = SCHEMES.iter().find(|(scheme, _)| *scheme == signed.scheme);
+        let (_, algorithm) = offered
+            .filter(|(_, algorithm)| !is_tls13 || key.suits_tls13(*algorithm))
+            .ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
+        if !key.verifies(*algorithm, message, signed.signature()) {
+            return Err(reject(Defect::BadHandshakeSignature));
+        }
         Ok(HandshakeSignatureValid::assertion())
     }
+}
 
-    fn tls13(&self, message: &[u8], leaf: &CertificateDer, signed: &DigitallySignedStruct) -> Signed {
-        let certificate = Certificate::parse(leaf)?;
-        if !certificate.is_v1() {
-            return verify_tls13_signature(message, leaf, signed, &self.trust.algorithms);
-        }
-        let key = SubjectPublicKeyInfoDer::from(certificate.x509.public_key().raw);
-        verify_tls13_signature_with_raw_key(message, &key, signed, &self.trust.algorithms)
+impl fmt::Debug for PeerVerifier {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PeerVerifier").field("host", &self.host).finish_non_exhaustive()
     }
 }
 
@@ -54,15 +80,12 @@ impl ServerCertVerifier for PeerVerifier {
         &self,
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        host: &ServerName<'_>,
+        _server_name: &ServerName<'_>,
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.trust.verify(Role::Server, leaf, intermediates, now)?;
-        if self.verify_host {
-            host::verify(&self.trust, leaf, intermediates, host)?;
-        }
-        Ok(ServerCertVerified::assertion())
+        let verified = self.trust.verify(Role::Server, leaf, intermediates, self.host.as_ref(), now);
+        verified.map(|()| ServerCertVerified::assertion()).map_err(|rejection| self.reject(rejection))
     }
 
     fn verify_tls12_signature(
@@ -71,7 +94,7 @@ impl ServerCertVerifier for PeerVerifier {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Signed {
-        self.tls12(message, leaf, signed)
+        self.verify_signature(message, leaf, signed, false)
     }
 
     fn verify_tls13_signature(
@@ -80,11 +103,11 @@ impl ServerCertVerifier for PeerVerifier {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Signed {
-        self.tls13(message, leaf, signed)
+        self.verify_signature(message, leaf, signed, true)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.trust.algorithms.supported_schemes()
+        SCHEMES.map(|(scheme, _)| scheme).to_vec()
     }
 }
 
@@ -107,7 +130,8 @@ impl ClientCertVerifier for PeerVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.trust.verify(Role::Client, leaf, intermediates, now).map(|()| ClientCertVerified::assertion())
+        let verified = self.trust.verify(Role::Client, leaf, intermediates, None, now);
+        verified.map(|()| ClientCertVerified::assertion()).map_err(|rejection| self.reject(rejection))
     }
 
     fn verify_tls12_signature(
@@ -116,7 +140,7 @@ impl ClientCertVerifier for PeerVerifier {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Signed {
-        self.tls12(message, leaf, signed)
+        self.verify_signature(message, leaf, signed, false)
     }
 
     fn verify_tls13_signature(
@@ -125,10 +149,10 @@ impl ClientCertVerifier for PeerVerifier {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Signed {
-        self.tls13(message, leaf, signed)
+        self.verify_signature(message, leaf, signed, true)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.trust.algorithms.supported_schemes()
+        SCHEMES.map(|(scheme, _)| scheme).to_vec()
     }
 }

@@ -1,0 +1,151 @@
+//! Why a peer's chain is rejected: the certificate, the cause and the remedy.
+
+use super::Role;
+use crate::clock::display;
+use rustls::CertificateError;
+use rustls::pki_types::UnixTime;
+use std::fmt;
+
+/// The limit on the characters of one name that a message quotes.
+const QUOTED_CHARS_MAX: usize = 200;
+
+/// Text from a certificate in a form that is safe to log: shortened, escaped and in quotes.
+pub(super) fn quote(text: &str) -> String {
+    format!("{:?}", text.chars().take(QUOTED_CHARS_MAX).collect::<String>())
+}
+
+/// What is wrong with one certificate. Each message continues a sentence about it, and each string is
+/// already safe to log.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Defect {
+    #[error("is malformed: {0}")]
+    Malformed(&'static str),
+    #[error("has a malformed {0} extension")]
+    MalformedExtension(&'static str),
+    #[error("comes with more than {0} certificates; remove the unused ones from the keystore")]
+    TooManyCertificates(usize),
+    #[error("needs too many {0} to verify; remove the unused certificates from the keystore")]
+    TooMuchWork(&'static str),
+    #[error("is from an unknown CA, {0}; add the CA to the truststore (ssl.truststore.location)")]
+    UnknownIssuer(String),
+    #[error(
+        "is from an unknown CA with the name of a trusted one: its authorityKeyIdentifier has another key or \
+         serial number than the truststore's {0}"
+    )]
+    OtherIssuer(String),
+    #[error("has an invalid signature: it is from an unknown CA with the name {0}, or it was changed")]
+    BadSignature(String),
+    #[error("has a key that does not match the invalid signature of the handshake")]
+    BadHandshakeSignature,
+    #[error(
+        "is signed with {0}, which is not supported; reissue it with SHA-256 (`openssl x509 -sha256`) from a CA \
+         with an RSA or P-256 key"
+    )]
+    UnsupportedSignature(String),
+    #[error("has {0}, which is not supported; reissue it with a P-256 key or an RSA key of 2048 bits")]
+    UnsupportedKey(String),
+    #[error("expired on {}", display(*.0))]
+    Expired(UnixTime),
+    #[error("is not valid before {}; check the clocks", display(*.0))]
+    NotYetValid(UnixTime),
+    #[error("is not a CA; reissue it with basicConstraints=CA:TRUE")]
+    NotCa,
+    #[error("is X.509 v1, so it is not a CA; reissue it with basicConstraints=CA:TRUE")]
+    V1Issuer,
+    #[error("may not issue certificates: its keyUsage lacks keyCertSign")]
+    NoCertSign,
+    /// A trusted certificate that is not a CA has signed one in a chain that is out of order.
+    #[error("{0}")]
+    TrustedNonCa(Box<Defect>),
+    #[error("has more CAs below it than the path length in its basicConstraints allows")]
+    PathLength,
+    #[error("is on a path that cannot be built from certificates out of order ({0}); send them in order")]
+    Unordered(&'static str),
+    #[error("has the unknown critical extension {0}; reissue it with that extension not critical")]
+    CriticalExtension(String),
+    #[error("is not for a TLS {role}: its {extension} lacks {needed}")]
+    Purpose { role: Role, extension: &'static str, needed: &'static str },
+    #[error("has the name {name}, which the name constraints of {ca} do not allow")]
+    NameOutsideConstraints {
+        name: String,
+        ca: String,
+        /// Whether Java overlooks it, because it loses or ignores the constraint.
+        java_admits: bool,
+    },
+    #[error(
+        "is rejected as in Java, which fails to combine the name constraints of several CAs in this chain; give \
+         those CAs the same constraints"
+    )]
+    NestedConstraints,
+    #[error("has name constraints with a minimum or maximum, which are not supported")]
+    ConstraintDistance,
+    #[error("violates the certificate policies of its chain: {0}")]
+    Policy(&'static str),
+    #[error(
+        "is not valid for the host {host}, only for [{}]; connect by one of those names, or reissue it with \
+         {host} as a subjectAltName",
+        .presented.join(", ")
+    )]
+    Host { host: String, presented: Vec<String> },
+}
+
+impl Defect {
+    /// Whether Java may admit a chain with this defect. `docs/operate/tls.md` lists these.
+    pub fn is_stricter_than_java(&self) -> bool {
+        use Defect::*;
+        matches!(
+            self,
+            MalformedExtension(_)
+                | TooMuchWork(_)
+                | UnsupportedSignature(_)
+                | UnsupportedKey(_)
+                | V1Issuer
+                | TrustedNonCa(_)
+                | NameOutsideConstraints { java_admits: true, .. }
+        )
+    }
+}
+
+/// A defect, and the certificate that has it.
+#[derive(Clone, Debug)]
+pub(crate) struct Rejection {
+    /// The quoted subject of the peer's own certificate, if that is readable.
+    pub peer: Option<String>,
+    /// The quoted subject of the certificate with the defect, if that is another one.
+    pub other: Option<String>,
+    pub defect: Defect,
+}
+
+impl Rejection {
+    /// The error from which rustls chooses the alert for the peer.
+    pub fn alert(&self) -> rustls::Error {
+        rustls::Error::from(match self.defect {
+            Defect::UnknownIssuer(_) | Defect::OtherIssuer(_) => CertificateError::UnknownIssuer,
+            Defect::Expired(_) => CertificateError::Expired,
+            Defect::NotYetValid(_) => CertificateError::NotValidYet,
+            Defect::BadSignature(_) | Defect::BadHandshakeSignature => CertificateError::BadSignature,
+            Defect::Purpose { .. } => CertificateError::InvalidPurpose,
+            Defect::Host { .. } => CertificateError::NotValidForName,
+            _ => CertificateError::BadEncoding,
+        })
+    }
+}
+
+impl From<Defect> for Rejection {
+    fn from(defect: Defect) -> Rejection {
+        Rejection { peer: None, other: None, defect }
+    }
+}
+
+/// Continues "the client's certificate".
+impl fmt::Display for Rejection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(peer) = &self.peer {
+            write!(f, "{peer} ")?;
+        }
+        if let Some(other) = &self.other {
+            write!(f, "is invalid, because {other} in its chain ")?;
+        }
+        self.defect.fmt(f)
+    }
+}
