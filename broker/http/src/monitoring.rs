@@ -54,8 +54,8 @@ pub(crate) fn is_responsible(method: &[u8], path: &[u8]) -> bool {
     route(method, path).err().is_none_or(|text| text.status != StatusCode::NOT_FOUND)
 }
 
-/// Whether the first bytes of a connection begin a probe, or `None` if that depends on the next byte. For such a
-/// request, the node sends a short response and closes the connection.
+/// Whether the first bytes of a connection begin a probe, or `None` if that depends on the next byte. For
+/// such a request, the node sends a short response and closes the connection.
 pub fn is_probe(start: &[u8]) -> Option<bool> {
     let paths = PAGES.iter().filter(|(page, ..)| *page != Page::Metrics).map(|(_, path, _)| path);
     let forms = [("GET", ' '), ("GET", '?'), ("HEAD", ' '), ("HEAD", '?')];

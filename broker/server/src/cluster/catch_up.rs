@@ -20,8 +20,8 @@ impl CatchUp {
         self.behind = None;
     }
 
-    /// How many replicas of the broker `me` are catching up. A partition without a leader does not count while
-    /// it has none, because the broker cannot fetch it, and its leader may be waiting to be started.
+    /// How many replicas of the broker `me` are catching up. A partition without a leader does not count
+    /// while it has none, because the broker cannot fetch it, and its leader may be waiting to be started.
     pub fn remaining(&mut self, image: &ClusterImage, me: BrokerId) -> usize {
         let behind = self.behind.get_or_insert_with(|| {
             let keys =

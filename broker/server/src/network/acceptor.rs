@@ -1,8 +1,8 @@
 //! Accepts connections on the listeners of one type (broker or controller).
 //!
 //! `admission` applies the connection limits. A listener never stops accepting at a limit, because a probe
-//! would wait behind the clients in the kernel's queue. It passes such connections to `over_limit`, and admits
-//! those that wait in the order of their first requests.
+//! would wait behind the clients in the kernel's queue. It passes such connections to `over_limit`, and
+//! admits those that wait in the order of their first requests.
 
 use super::admission::{Admission, ConnectionCount, Verdict};
 use super::connection::{self, Accepted, Port};

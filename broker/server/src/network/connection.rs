@@ -152,8 +152,8 @@ async fn serve<R: Runtime>(
     }
 }
 
-/// Serves Kafka requests until the connection ends. `ahead` has been read from the stream already. Returns the
-/// connection if it continues with HTTP.
+/// Serves Kafka requests until the connection ends. `ahead` has been read from the stream already. Returns
+/// the connection if it continues with HTTP.
 pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     rt: &R,
     (stream, ahead): (S, Vec<u8>),

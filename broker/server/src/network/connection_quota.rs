@@ -6,8 +6,8 @@ use crate::quotas::buckets::BucketKey;
 use model::time::Duration;
 use std::net::IpAddr;
 
-/// Maximum time for which a rate delays the next connection, as in Kafka. An operator who set the rate to 0 can
-/// still connect and change it.
+/// Maximum time for which a rate delays the next connection, as in Kafka. An operator who set the rate to 0
+/// can still connect and change it.
 const ACCEPT_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Charges one new connection to an address. If the address is over its rate, returns the throttle time

@@ -1,8 +1,8 @@
 //! A connection that has arrived while its listener or its address is at a connection limit.
 //!
-//! A probe must get its response even then, or a supervisor would restart a working node. So such a connection
-//! has one of a few extra places, in which it completes the TLS handshake and sends its first bytes. A probe is
-//! served there. Any other connection keeps the place until it is admitted or closed.
+//! A probe must get its response even then, or a supervisor would restart a working node. So such a
+//! connection has one of a few extra places, in which it completes the TLS handshake and sends its first
+//! bytes. A probe is served there. Any other connection keeps the place until it is admitted or closed.
 //!
 //! The places follow the rules of `login::pending`: a new connection replaces the oldest one of the address
 //! that has the most. The handshakes share the CPU limit of all logins.

@@ -49,8 +49,8 @@ impl FdBudget {
         FdBudget { limit, connections_max, controllers_max, over_limit_max, segment_files_max }
     }
 
-    /// The number of connections that each of `listeners` may have beyond the connection limits. A probe needs
-    /// a place beside a waiting client, so with a very low limit the reserve pays for two.
+    /// The number of connections that each of `listeners` may have beyond the connection limits. A probe
+    /// needs a place beside a waiting client, so with a very low limit the reserve pays for two.
     pub fn over_limit_per_listener(&self, listeners: usize) -> usize {
         (self.over_limit_max as usize / listeners).max(2)
     }
