@@ -158,8 +158,7 @@ fn subject_with_another_schema_under_the_same_id_does_not_count_for_it() {
     }
     let resolved = f.send(Request::Resolve(Selector::Id { id: 1, subject: None }));
     assert!(matches!(resolved, Ok(Response::Resolved(it)) if it.subjects == ["hidden"]));
-    let subjects = Request::SubjectsOfId { id: 1, subject: None, deleted: true, page: Page::default() };
-    assert_eq!(f.send(subjects), Ok(Response::Names(vec!["hidden".to_owned()])));
+    assert_eq!(f.registry.subjects_with_schema(1, None, &|_, _| true), ["hidden"]);
 }
 
 #[test]

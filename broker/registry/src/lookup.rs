@@ -146,7 +146,16 @@ impl Registry {
             Error::SchemaNotFound(_) => Error::SchemaNotFound(None),
             other => other,
         })?;
-        Ok(self.holders(found, &|entry| (deleted || !entry.deleted) && has_schema(entry, found), authorize))
+        Ok(self.holders(found, &|entry| deleted || !entry.deleted, authorize))
+    }
+
+    /// The subjects that have the schema with the id, and that the client may read. A cache may serve the
+    /// schema to a client that may read one of them.
+    #[doc(hidden)]
+    pub fn subjects_with_schema(&self, id: i32, subject: Option<&str>, authorize: Authorize) -> Vec<String> {
+        let Ok(found) = self.by_id(id, subject, authorize) else { return Vec::new() };
+        let holders = self.holders(found, &|entry| has_schema(entry, found), authorize);
+        holders.into_iter().map(|at| at.subject).collect()
     }
 
     /// In each subject that the client may read, the highest version with the id of `of` that `counts`.

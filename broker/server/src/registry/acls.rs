@@ -62,9 +62,9 @@ impl Rights {
         registry.referenced_subjects(selector, &|resource, action| self.allows(resource, action))
     }
 
-    /// Passes a read that the client did not ask for to the registry. The audit log records nothing.
-    pub fn handle_unaudited(&self, registry: &mut Registry, request: Request, now_ms: i64) -> Step {
-        registry.handle(request, &|resource, action| self.allows(resource, action), now_ms)
+    /// Those subjects of the schema with this id that the caller may read. The audit log records nothing.
+    pub fn subjects_with_schema(&self, registry: &Registry, id: i32, subject: Option<&str>) -> Vec<String> {
+        registry.subjects_with_schema(id, subject, &|resource, action| self.allows(resource, action))
     }
 
     fn allows(&self, resource: Resource<'_>, action: Action) -> bool {

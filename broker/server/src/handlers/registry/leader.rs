@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::registry::{
     Caller, Command, Failure, Generation, Query, Reply, Rights, Served, TopicView, Work, check_topic,
 };
-use ::registry::{Outcome, Page, Registry, Request, Response, Step, TOPIC};
+use ::registry::{Outcome, Registry, Request, Response, Step, TOPIC};
 use protocol::ErrorCode;
 
 pub(super) async fn serve(
@@ -70,10 +70,7 @@ pub(super) async fn evaluate(
     let Query::Request(request) = query else {
         return (Served { result: Ok(Response::Empty), generation, subjects: Vec::new() }, false);
     };
-    let subjects = match &request {
-        Request::Resolve(selector) => rights.referenced_subjects(&registry, selector),
-        _ => subjects_of_id(&mut registry, &rights, &request, now_ms),
-    };
+    let subjects = subjects_for_cache(&registry, &rights, &request);
     let first_step = move || (rights.handle(&mut registry, request, now_ms), registry);
     let (mut step, mut registry) =
         if is_point_read { first_step() } else { context.registry.compute(Work::Read, first_step).await };
@@ -90,15 +87,16 @@ pub(super) async fn evaluate(
     }
 }
 
-/// For a schema by id, those of its subjects that the caller may read.
-fn subjects_of_id(registry: &mut Registry, rights: &Rights, request: &Request, now_ms: i64) -> Vec<String> {
+/// The subjects whose ACLs decide whether a cache may serve the response to another client.
+fn subjects_for_cache(registry: &Registry, rights: &Rights, request: &Request) -> Vec<String> {
     /// A client that may read only other subjects of the schema is not served from the cache.
     const SUBJECTS_MAX: usize = 16;
-    let Request::SchemaById { id, subject, .. } = request else { return Vec::new() };
-    let page = Page { offset: 0, limit: Some(SUBJECTS_MAX) };
-    let request = Request::SubjectsOfId { id: *id, subject: subject.clone(), deleted: true, page };
-    match rights.handle_unaudited(registry, request, now_ms) {
-        Step::Done(Outcome { response: Ok(Response::Names(subjects)), .. }) => subjects,
+    match request {
+        Request::Resolve(selector) => rights.referenced_subjects(registry, selector),
+        Request::SchemaById { id, subject, .. } => {
+            let subjects = rights.subjects_with_schema(registry, *id, subject.as_deref());
+            subjects.into_iter().take(SUBJECTS_MAX).collect()
+        }
         _ => Vec::new(),
     }
 }
