@@ -31,7 +31,7 @@ use model::config::{self, BrokerSettings, JAAS_FILE};
 use model::{ClusterId, CollectByInsert};
 pub use notices::closest_name;
 use providers::References;
-use redaction::Redaction;
+pub use redaction::Redaction;
 use std::path::Path;
 use std::sync::Arc;
 use tracing::{info, warn};

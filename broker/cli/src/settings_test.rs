@@ -167,10 +167,12 @@ fn value_that_contains_another_setting_is_refused() {
         "broker.rack=a\\\nauthorizer.class.name=b",
         "ssl.key.password=a\\\n  ssl.client.auth : required",
         "sasl.jaas.config=Module required; \\\nlisteners=SSL://:1",
+        "ssl.cipher.suites=TLS_AES_128_GCM_SHA256,\\\nhunter2",
         "log.dirs=data ssl.key.password=b",
     ] {
         assert!(refusal(text, &[]).contains("contains another setting"), "{text}");
     }
+    assert!(loaded("ssl.enabled.protocols=TLSv1.2,\\\n  TLSv1.3", false, &[], &[]).is_ok());
     let continued = "sasl.jaas.config=Module required \\\n ssl.truststore.location=\"a\";\n\
                      super.users=User:CN=a.b,OU=c;\\\n User:d";
     let message = loaded(continued, false, &[], &[]).unwrap().startup_message();

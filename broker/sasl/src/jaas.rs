@@ -94,7 +94,13 @@ impl JaasConfig {
         let supported =
             |entry: &Entry| LoginModule::ALL.iter().any(|module| module.class_name() == entry.class_name);
         match entries.iter().find(|entry| !supported(entry)) {
-            Some(entry) => Err(JaasError::UnsupportedModule(entry.class_name.escape_debug().to_string())),
+            Some(Entry { class_name, .. }) => {
+                // After a misplaced quote or semicolon, a part of a password may stand in this position.
+                let is_in_name = |c: char| c.is_ascii_alphanumeric() || "._$".contains(c);
+                let is_class = class_name.chars().all(is_in_name)
+                    && (class_name.ends_with("Module") || class_name.matches('.').count() > 1);
+                Err(JaasError::UnsupportedModule(if is_class { class_name } else { "[hidden]" }.to_owned()))
+            }
             None => Ok(JaasConfig { entries }),
         }
     }

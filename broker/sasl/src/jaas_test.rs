@@ -110,3 +110,9 @@ fn invalid_files_are_rejected() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn error_does_not_show_a_module_that_is_not_a_class_name() {
+    let error = JaasConfig::parse("hunter2 required;").unwrap_err().to_string();
+    assert!(error.starts_with("the login module [hidden] is not supported"), "{error}");
+}

@@ -4,7 +4,7 @@ use super::progress::REPORT_AFTER;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
-use crate::settings::ClientProperties;
+use crate::settings::{ClientProperties, Redaction};
 use clap::Args;
 use client::admin::{Admin, AdminError};
 use client::{CallError, ClusterConfig, Ending, Endpoint, Security};
@@ -61,21 +61,22 @@ impl Bootstrap {
         command: impl FnOnce(TokioRuntime, Target) -> F,
     ) -> Result<(), Exit> {
         run(arguments, |rt| async move {
-            let target = self.target(&rt, client_id).await?;
+            let (target, redaction) = self.target(&rt, client_id).await?;
             let security = target.security.clone();
-            command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
+            let done = command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
                 (Exit::Client(why), Some(cause)) if !why.contains(&cause.to_string()) => {
                     Exit::Client(format!("{why}; {cause}"))
                 }
                 (exit, _) => exit,
-            })
+            });
+            done.map_err(|exit| redaction.exit(exit))
         })
     }
 
-    async fn target(&self, rt: &TokioRuntime, client_id: &str) -> Result<Target, Exit> {
+    async fn target(&self, rt: &TokioRuntime, client_id: &str) -> Result<(Target, Redaction), Exit> {
         let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
         let (mut client_id, mut security) = (client_id.to_owned(), Security::default());
-        let mut registry_properties = BTreeMap::new();
+        let (mut registry_properties, mut redaction) = (BTreeMap::new(), Redaction::default());
         if let Some(properties) =
             ClientProperties::read(self.command_config.as_deref()).map_err(Exit::Usage)?
         {
@@ -89,11 +90,12 @@ impl Bootstrap {
             client_id = properties.get("client.id").map_or(client_id, str::to_owned);
             security = properties.security(rt).await.map_err(invalid)?;
             registry_properties = properties.schema_registry();
+            redaction = properties.redaction;
         }
         let brokers = brokers.unwrap_or_else(|| vec![DEFAULT_BROKER.parse().expect("the endpoint is valid")]);
         let cluster =
             ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, &client_id) };
-        Ok(Target { cluster, security, registry_properties })
+        Ok((Target { cluster, security, registry_properties }, redaction))
     }
 }
 

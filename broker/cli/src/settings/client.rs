@@ -46,7 +46,8 @@ pub struct ClientProperties {
     /// The JAAS file that `KAFKA_OPTS` names.
     jaas_file: Option<String>,
     origin: String,
-    redaction: Redaction,
+    /// The text that messages must not show.
+    pub redaction: Redaction,
 }
 
 impl ClientProperties {

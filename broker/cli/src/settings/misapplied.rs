@@ -85,7 +85,9 @@ impl Node<'_> {
         let lower = name.to_ascii_lowercase();
         let words: Vec<&str> = lower.split(['.', '_', '-']).filter(|word| !word.is_empty()).collect();
         // If the name ends in a known one, only the words before that can be wrong.
-        let known = (0..words.len()).find(|at| is_known(&words[*at..].join(".")));
+        let is_config =
+            |words: &[&str]| !words.starts_with(&["listener", "name"]) && is_known(&words.join("."));
+        let known = (0..words.len()).find(|at| is_config(&words[*at..]));
         known.map_or(0..words.len(), |at| at..at + 1).find_map(|at| {
             let (head, tail) = words.split_at(at);
             let (target, mechanism) = self.target(head)?;

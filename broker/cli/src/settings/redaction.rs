@@ -67,7 +67,7 @@ impl Redaction {
         for (replacement, text) in [(&shown, value)].into_iter().chain(members) {
             let is_common =
                 SaslMechanism::from_name(text).is_some() || SecurityProtocol::from_name(text).is_some();
-            if text.len() > 3 && !is_common && Some(text) != first {
+            if text.len() > 3 && !is_common && text != "DEFAULT" && Some(text) != first {
                 let quoted = format!("{text:?}");
                 self.texts.push((replacement.clone(), quoted[1..quoted.len() - 1].to_owned()));
                 self.texts.push((replacement.clone(), text.to_owned()));
@@ -128,6 +128,7 @@ impl Redaction {
     pub fn exit(&self, exit: Exit) -> Exit {
         match exit {
             Exit::Usage(why) => Exit::Usage(self.text(&why)),
+            Exit::Client(why) => Exit::Client(self.text(&why)),
             Exit::Address(why) => Exit::Address(self.text(&why)),
             Exit::Directory { path, why } => {
                 Exit::Directory { path: self.text(&path.to_string_lossy()).into(), why: self.text(&why) }
@@ -152,6 +153,15 @@ pub fn joined_settings(properties: &[Property]) -> impl Iterator<Item = String> 
 }
 
 fn contains_setting(Property { name, value, is_continued, .. }: &Property) -> bool {
+    // A warning would quote an unknown member of these lists.
+    if name.ends_with("ssl.cipher.suites") || name.ends_with("ssl.enabled.protocols") {
+        let is_in_name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || "._-".contains(c);
+        let words = value.replace("anon", "").replace("Hello", "").replace('v', "");
+        let has_other_text = words.split(',').any(|member| !member.trim().chars().all(is_in_name));
+        if *is_continued && has_other_text && !value.contains("${") {
+            return true;
+        }
+    }
     if !is_continued && (is_secret(name) || !is_known(name)) {
         return false;
     }

@@ -104,9 +104,6 @@ impl BrokerSettings {
     /// has another static value.
     #[doc(hidden)]
     pub fn ignores_restriction(&self, name: &str, text: &str) -> bool {
-        if !is_ignored(Scope::Broker, name, text) {
-            return false;
-        }
         if let Some(checked) = check_class(name, text) {
             return checked.is_err();
         }
@@ -126,7 +123,7 @@ impl BrokerSettings {
             "listener.security.protocol.map" => own.any(|listener| {
                 member(&listener).is_some_and(|it| !it.eq_ignore_ascii_case(listener.protocol.name()))
             }),
-            _ => own.any(|listener| differs(&listener, name, text)),
+            _ => is_ignored(Scope::Broker, name, text) && own.any(|listener| differs(&listener, name, text)),
         }
     }
 }
