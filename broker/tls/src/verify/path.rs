@@ -114,8 +114,8 @@ impl<'a> Validation<'a> {
         None
     }
 
-    /// Nothing else about a trusted CA is checked: not its validity, and not its constraints. A v1 root cannot
-    /// say that it is a CA. Any other trusted v1 certificate is a peer's own, and must not issue more.
+    /// Nothing else about a trusted CA is checked: not its validity, and not its constraints. A v1 root
+    /// cannot say that it is a CA. Any other trusted v1 certificate is a peer's own, and must not issue more.
     fn check_anchor(&self, anchor: &Parsed) -> Result<(), Rejection> {
         if !anchor.is_v3 && anchor.is_self_issued() {
             return Ok(());
@@ -123,8 +123,8 @@ impl<'a> Validation<'a> {
         anchor.check_ca().map(drop).map_err(|defect| self.reject(anchor, defect))
     }
 
-    /// Java's search fails if its first path ends at a certificate that is not a CA, and the order of its paths
-    /// is not defined. So there must be no such path.
+    /// Java's search fails if its first path ends at a certificate that is not a CA, and the order of its
+    /// paths is not defined. So there must be no such path.
     fn check_trusted_signers(&mut self) -> Result<(), Rejection> {
         for certificate in self.chain {
             for anchor in self.trusted_issuers(certificate).filter(|anchor| anchor.is_v3) {
