@@ -44,8 +44,8 @@ fn call(stream: &mut TcpStream, api: i16, group: &str, fields: &[&[u8]]) -> Vec<
     response
 }
 
-/// Creates a share group that starts at the end of a topic with one partition, and has no members. Returns the
-/// connection that keeps its share session open.
+/// Creates a share group that starts at the end of a topic with one partition, and has no members. Returns
+/// the connection that keeps its share session open.
 pub fn start_share_group(broker: &Broker, group: &str, topic: &str) -> TcpStream {
     // An assignment ends the response: the topic ID, an array with partition 0, and three empty tag sections.
     const AFTER_ID: [u8; 8] = [2, 0, 0, 0, 0, 0, 0, 0];

@@ -18,7 +18,8 @@ pub(super) fn merge(brokers: &[Vec<Sample>]) -> History {
         // A wall clock that was set back repeats a time. The later sample counts.
         let by_time: BTreeMap<i64, &Sample> = samples.iter().map(|it| (it.time_ms, it)).collect_by_insert();
         for (time_ms, sample) in by_time.range(window.clone()) {
-            add(sums.entry(*time_ms).or_default(), sample);
+            let empty = || (HistoryPoint { lag: Some(0), ..HistoryPoint::default() }, Buckets::default());
+            add(sums.entry(*time_ms).or_insert_with(empty), sample);
         }
     }
     let points = sums.into_iter().map(|(time_ms, (point, produce))| HistoryPoint {
@@ -36,7 +37,8 @@ fn add((point, produce): &mut (HistoryPoint, Buckets), sample: &Sample) {
     point.bytes_out_per_second += per_second(sample.counts.bytes_out);
     point.records_in_per_second += per_second(sample.counts.records_in);
     point.requests_per_second += per_second(sample.counts.requests);
-    point.lag = point.lag.into_iter().chain(sample.lag).reduce(u64::saturating_add);
+    // The sum is unknown if one broker's lag is.
+    point.lag = point.lag.zip(sample.lag).map(|(sum, lag)| sum.saturating_add(lag));
     for (sum, count) in produce.iter_mut().zip(sample.counts.produce) {
         *sum = sum.saturating_add(count);
     }

@@ -30,6 +30,11 @@ fn brokers_are_added_up_to_the_interval_that_all_have_finished() {
 }
 
 #[test]
+fn lag_is_unknown_if_that_of_one_broker_is() {
+    assert_eq!(outline(&[vec![sample(1, 0, Some(0))], vec![sample(1, 0, None)]]), [(1, 0.0, None)]);
+}
+
+#[test]
 fn wrong_clock_neither_doubles_a_sample_nor_stops_the_history() {
     let set_back =
         vec![sample(8, 100, None), sample(9, 100, None), sample(8, 300, None), sample(9, 300, None)];
