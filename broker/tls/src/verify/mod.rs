@@ -108,7 +108,7 @@ impl Trust {
                 leaf.check_validity(now)?;
                 Path { has_name_constraints: false }
             } else {
-                let path = Validation::run(&self.certificates, &chain, now)?;
+                let path = Validation::run(&self.certificates, &chain, now, host.is_some())?;
                 check_purpose(leaf, role)?;
                 path
             };

@@ -66,7 +66,7 @@ impl<'a> Constraints<'a> {
         if self.is_empty() {
             return Ok(());
         }
-        let (names, ignored_by_java) = (names_of(certificate), ignored_names_of(certificate));
+        let (names, ignored_by_java) = (names_of(certificate, true), ignored_names_of(certificate));
         let sizes = self.each.iter().flat_map(|(_, each)| [&each.permitted, &each.excluded]).flatten();
         comparisons.charge(2 * (names.len() + ignored_by_java.len()) * sizes.map(Vec::len).sum::<usize>())?;
         let java_admits = self.combined.as_ref().is_none_or(|Combined { permitted, excluded }| {
@@ -86,9 +86,34 @@ impl<'a> Constraints<'a> {
     }
 }
 
-/// The subject and the alternative names. The common name counts as an address or a DNS name if there is no
-/// alternative name of that form. The subject's email addresses count if there is no alternative name at all.
-fn names_of(certificate: &Parsed) -> Vec<GeneralName> {
+/// Checks the names of `certificate` against the constraints of the trusted CA above it. Java ignores those,
+/// but an operator who trusts a limited CA relies on them.
+pub(super) fn check_below_trusted(
+    ca: &Parsed,
+    certificate: &Parsed,
+    with_common_name: bool,
+    comparisons: &mut Comparisons,
+) -> Result<(), Defect> {
+    let Some(NameConstraints { permitted, excluded, .. }) = &ca.extensions.name_constraints else {
+        return Ok(());
+    };
+    let (permitted, excluded) = (permitted.iter().flatten(), excluded.iter().flatten());
+    let names = [&names_of(certificate, with_common_name), ignored_names_of(certificate)].concat();
+    comparisons.charge(names.len() * (permitted.clone().count() + excluded.clone().count()))?;
+    match names.iter().find(|name| !allows(permitted.clone(), excluded.clone(), name)) {
+        Some(name) => Err(Defect::NameOutsideConstraints {
+            name: name.quoted(),
+            ca: ca.quoted_subject(),
+            java_admits: true,
+        }),
+        None => Ok(()),
+    }
+}
+
+/// The subject and the alternative names. If requested, the common name counts as an address or a DNS name if
+/// there is no alternative name of that form. The subject's email addresses count if there is no alternative
+/// name at all.
+fn names_of(certificate: &Parsed, with_common_name: bool) -> Vec<GeneralName> {
     let (subject, alternative) = (&certificate.subject_der, &certificate.extensions.alternative_names);
     let mut names = match alternative.is_valid {
         true => alternative.names.clone(),
@@ -100,6 +125,7 @@ fn names_of(certificate: &Parsed) -> Vec<GeneralName> {
         addresses.filter(|ip| *ip != ip.to_canonical()).map(|ip| ip.to_canonical()).collect();
     names.extend(mapped.into_iter().map(GeneralName::ip));
     if let Some(common) = name::common_name(subject).and_then(|text| GeneralName::of_common_name(&text))
+        && with_common_name
         && !names.iter().any(|name| name.has_form_of(&common))
     {
         names.push(common);

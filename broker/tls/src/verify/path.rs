@@ -3,7 +3,7 @@
 //! As in Java, a chain that is in order and reaches the truststore is the only path that is tried. For any
 //! other chain there is a search.
 
-use super::name_constraints::{Comparisons, Constraints};
+use super::name_constraints::{Comparisons, Constraints, check_below_trusted};
 use super::parsed::Parsed;
 use super::policy::Policies;
 use super::rejection::{Defect, Rejection};
@@ -32,6 +32,8 @@ pub(super) struct Validation<'a> {
     /// Not empty. The first is the peer's own certificate.
     chain: &'a [Parsed],
     now: UnixTime,
+    /// Whether the peer's common name may be compared with a host name.
+    verifies_host: bool,
     /// A certificate, a possible issuer, and whether the signature is valid.
     signatures: Vec<(&'a Parsed, &'a Parsed, bool)>,
     comparisons: Comparisons,
@@ -41,10 +43,23 @@ pub(super) struct Validation<'a> {
 }
 
 impl<'a> Validation<'a> {
-    pub fn run(trusted: &'a [Parsed], chain: &'a [Parsed], now: UnixTime) -> Result<Path, Rejection> {
+    pub fn run(
+        trusted: &'a [Parsed],
+        chain: &'a [Parsed],
+        now: UnixTime,
+        verifies_host: bool,
+    ) -> Result<Path, Rejection> {
         let (signatures, comparisons) = (Vec::new(), Comparisons::default());
-        let mut validation =
-            Validation { trusted, chain, now, signatures, comparisons, candidates: 0, rejection: None };
+        let mut validation = Validation {
+            trusted,
+            chain,
+            now,
+            verifies_host,
+            signatures,
+            comparisons,
+            candidates: 0,
+            rejection: None,
+        };
         let found = match validation.ordered_path() {
             Some(path) => validation.try_anchors(&path.iter().collect::<Vec<_>>()),
             None => {
@@ -114,8 +129,8 @@ impl<'a> Validation<'a> {
         None
     }
 
-    /// Nothing else about a trusted CA is checked: not its validity, and not its constraints. A v1 root
-    /// cannot say that it is a CA. Any other trusted v1 certificate is a peer's own, and must not issue more.
+    /// The validity and the path length of a trusted CA are not checked. A v1 root cannot say that it is a
+    /// CA. Any other trusted v1 certificate is a peer's own, and must not issue more.
     fn check_anchor(&self, anchor: &Parsed) -> Result<(), Rejection> {
         if !anchor.is_v3 && anchor.is_self_issued() {
             return Ok(());
@@ -268,6 +283,13 @@ impl<'a> Validation<'a> {
             };
             check().map_err(|defect| self.reject(certificate, defect))?;
         }
+        for (at, &certificate) in path.iter().enumerate().filter(|(at, it)| *at == 0 || !it.is_self_issued())
+        {
+            // A client's common name is usually a user's name, which a root's DNS constraint does not mean.
+            check_below_trusted(anchor, certificate, at == 0 && self.verifies_host, &mut self.comparisons)
+                .map_err(|defect| self.reject(certificate, defect))?;
+        }
+        has_name_constraints |= anchor.extensions.name_constraints.is_some();
         Ok(Path { has_name_constraints })
     }
 

@@ -86,8 +86,21 @@ fn the_constraints_of_each_ca_apply_even_if_java_loses_them() {
 }
 
 #[test]
-fn the_constraints_and_the_validity_of_a_trusted_ca_do_not_apply() {
-    admitted(Case::new(&[Draft { years: EXPIRED, ..team() }, leaf("CN=broker.prod.example")]));
+fn the_validity_of_a_trusted_ca_does_not_apply() {
+    admitted(Case::new(&[Draft { years: EXPIRED, ..team() }, leaf("CN=app.team.example")]));
+}
+
+#[test]
+fn the_constraints_of_a_trusted_ca_apply_except_to_the_common_name_of_a_client() {
+    let named = |name| Case::new(&[team(), leaf("CN=alice").names(&[name])]);
+    admitted(named("DNS:a.team.example"));
+    rejected(named("DNS:broker.prod.example"), r#"the name constraints of "CN=team""#);
+    admitted(Case::new(&[team(), leaf("CN=alice")]));
+    admitted(Case::new(&[team(), leaf("CN=a.team.example")]).server("a.team.example"));
+    rejected(Case::new(&[team(), leaf("CN=prod.example")]).server("prod.example"), "name constraints");
+    let team = ca("CN=team").constraints(&["dir:O=Acme/OU=Team"], &[]);
+    admitted(Case::new(&[team.clone(), leaf("O=Acme/OU=Team/CN=app")]));
+    rejected(Case::new(&[team, leaf("O=Acme/CN=broker")]), "name constraints");
 }
 
 #[test]
