@@ -368,7 +368,7 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
     ("tidemark.http.allowed.hosts", "More names by which HTTP clients may address this node: host names, *.domain or *."),
     ("tidemark.http.console.enable", "Whether broker listeners serve the web console."),
-    ("tidemark.http.enable", "Whether broker listeners serve HTTP besides /health, /ready and /metrics."),
+    ("tidemark.http.enable", "Whether broker listeners serve HTTP besides the probes and /metrics."),
     ("tidemark.http.listeners", "More ports for HTTP, as NAME://host:port. Each has the security of the Kafka listener NAME."),
     ("tidemark.http.max.request.bytes", "The maximum size of the body of an HTTP request, in bytes."),
     ("tidemark.http.memory.bytes", "Memory for the bodies of HTTP requests. Responses that clients have not read yet have a separate \
