@@ -188,6 +188,18 @@ class Chart(unittest.TestCase):
         page = client.wait_for(*scrape, f"{endpoint['scheme']}://{name}:9092{endpoint['path']}")
         self.assertIn("tidemark_active_controller", page)
 
+    def test_the_only_controller_does_not_format_a_lost_volume_while_a_broker_has_data(self):
+        pods = self.install("replicas=2", "controllers=1")
+        for pod in reversed(pods):
+            pod.start(self.container["command"])
+        for pod in pods:
+            self.probe(pod, "readinessProbe")
+        pods[0].kill()
+        shutil.rmtree(self.network.volume("data-tidemark-0") / "log")
+        self.assertRaisesRegex(
+            AssertionError, "exited with 2(?s:.*)broker 1 has data", pods[0].run, *self.container["command"]
+        )
+
     def test_node_ports_are_advertised_with_the_hosts_or_the_machine(self):
         values = "replicas=2,controllers=1,external.enabled=true,external.allowInsecure=true,external.type=NodePort"
         for hosts, expected in [("{a.example,b.example}", "b.example:30902"), ("null", "10.77.0.2:30902")]:

@@ -51,6 +51,30 @@ node() {
     --set "advertised.listeners=$advertised" ${rack:+--set "broker.rack=$rack"}
 }
 
+responds() {
+  tidemark probe health -b "${POD_NAME%-*}-$1.$POD_DOMAIN:9093" \
+    --command-config /etc/tidemark/config/client.properties >/dev/null 2>&1
+}
+
+# The only controller has no voter to fetch the metadata from, so on an empty volume it would make the brokers
+# forget all topics. A new broker waits for the controller. So a broker that runs before it has data.
+brokers=/etc/tidemark/config/brokers-of-only-controller
+if [ ! -f $data/log/meta.properties ] && [ -f $brokers ]; then
+  if [ "$id" = 0 ]; then
+    deadline=$(($(date +%s) + 10))
+    while [ "$(date +%s)" -lt "$deadline" ]; do
+      for other in $(seq $(($(cat $brokers) - 1))); do
+        ! responds "$other" || fail "the only controller's volume is empty, but broker $other has data:" \
+          "restore the volume, or delete all volumes to start a new cluster"
+      done
+      sleep 1
+    done
+  else
+    echo "the volume is empty: waiting for the controller"
+    until responds 0; do sleep 1; done
+  fi
+fi
+
 if [ ! -f $data/log/meta.properties ]; then
   set -- format --cluster-id="$FORMAT_CLUSTER_ID"
   if [ -n "${ADMIN_PASSWORD:-}" ]; then set -- "$@" --add-scram "SCRAM-SHA-512=[name=admin,password=$ADMIN_PASSWORD]"; fi

@@ -10,6 +10,10 @@ data:
   # Ends the wait in before-stop.sh.
   stopped: ""
   {{- end }}
+  {{- if and (eq (int .Values.controllers) 1) (gt (int .Values.replicas) 1) }}
+  # For start.sh. It is outside the checksum, so scaling restarts no pod.
+  brokers-of-only-controller: "{{ int .Values.replicas }}"
+  {{- end }}
 
 {{- define "tidemark.files" -}}
 server.properties: |
