@@ -286,8 +286,13 @@ impl<'a> Validation<'a> {
         for (at, &certificate) in path.iter().enumerate().filter(|(at, it)| *at == 0 || !it.is_self_issued())
         {
             // A client's common name is usually a user's name, which a root's DNS constraint does not mean.
-            check_below_trusted(anchor, certificate, at == 0 && self.verifies_host, &mut self.comparisons)
-                .map_err(|defect| self.reject(certificate, defect))?;
+            check_below_trusted(
+                anchor,
+                certificate,
+                at == 0 && (self.verifies_host || !anchor.is_self_issued()),
+                &mut self.comparisons,
+            )
+            .map_err(|defect| self.reject(certificate, defect))?;
         }
         has_name_constraints |= anchor.extensions.name_constraints.is_some();
         Ok(Path { has_name_constraints })

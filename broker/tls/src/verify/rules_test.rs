@@ -91,11 +91,14 @@ fn the_validity_of_a_trusted_ca_does_not_apply() {
 }
 
 #[test]
-fn the_constraints_of_a_trusted_ca_apply_except_to_the_common_name_of_a_client() {
+fn the_constraints_of_a_trusted_ca_apply_except_those_of_a_root_to_the_common_name_of_a_client() {
     let named = |name| Case::new(&[team(), leaf("CN=alice").names(&[name])]);
     admitted(named("DNS:a.team.example"));
     rejected(named("DNS:broker.prod.example"), r#"the name constraints of "CN=team""#);
     admitted(Case::new(&[team(), leaf("CN=alice")]));
+    let mut with_sub_ca = below_root(&[team(), leaf("CN=broker.prod.example")]);
+    with_sub_ca.truststore.push(with_sub_ca.chain[1].clone());
+    rejected(with_sub_ca, r#"the name constraints of "CN=team""#);
     admitted(Case::new(&[team(), leaf("CN=a.team.example")]).server("a.team.example"));
     rejected(Case::new(&[team(), leaf("CN=prod.example")]).server("prod.example"), "name constraints");
     let team = ca("CN=team").constraints(&["dir:O=Acme/OU=Team"], &[]);
