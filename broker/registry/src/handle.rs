@@ -146,10 +146,10 @@ impl Registry {
                 Task::Compatibility { subject, version, input: *schema, normalize, verbose }.into()
             }
             Request::DeleteVersion { subject, version, permanent } => {
-                self.delete_version(&deletable_subject(&subject, authorize)?, version, permanent)?
+                self.delete_version(&open(&subject, Action::Delete)?, version, permanent)?
             }
             Request::DeleteSubject { subject, permanent } => {
-                self.delete_subject(&deletable_subject(&subject, authorize)?, permanent)?
+                self.delete_subject(&open(&subject, Action::Delete)?, permanent)?
             }
             Request::GetConfig { subject, default_to_global } => {
                 let scope = scope(subject, Action::Read)?;
@@ -200,13 +200,14 @@ impl Registry {
         Ok(target)
     }
 
-    /// An alias redirects the reads and registrations of other clients, which may have more rights. So the
-    /// client that sets it must be allowed to do the same with the target, and to configure it.
+    /// An alias redirects the reads, registrations and deletes of other clients, which may have more rights.
+    /// So the client that sets it must be allowed to do the same with the target, and to configure it.
     fn admit_alias(&self, scope: &str, alias: &str, authorize: Authorize) -> Result<(), Error> {
         let target = subject::relative_to(scope, alias);
         let target = self.authorized_scope(Some(target), Action::Configure, authorize)?;
-        require(authorize, Resource::Subject(&target), Action::Read)?;
-        require(authorize, Resource::Subject(&target), Action::Write)?;
+        for action in [Action::Read, Action::Write, Action::Delete] {
+            require(authorize, Resource::Subject(&target), action)?;
+        }
         if self.is_in_new_context(&target) {
             require(authorize, Resource::Registry, Action::Write)?;
         }
@@ -255,13 +256,6 @@ impl Registry {
         schema.rule_set.iter().try_for_each(|rules| rules.validate())?;
         subject::validate(subject)
     }
-}
-
-/// The subject, if the client may delete it. A delete never follows an alias: the client may not know of the
-/// alias, and one that another registry has stored was set without any right on its target.
-fn deletable_subject(subject: &str, authorize: Authorize) -> Result<String, Error> {
-    let subject = normalize(subject);
-    require(authorize, Resource::Subject(&subject), Action::Delete).map(|()| subject)
 }
 
 #[cfg(test)]

@@ -74,12 +74,12 @@ fn other_subjects_cannot_be_reached_indirectly() {
 }
 
 #[test]
-fn alias_needs_the_rights_to_read_register_and_configure_its_target() {
+fn alias_needs_every_right_on_its_target() {
     let mut f = fixture();
     for alias in ["hidden", ":.:hidden", ":.c:mine", ":.c:", ":.:"] {
         assert_eq!(restricted(&mut f, set_config("mine", json!({"alias": alias}))), Err(40301), "{alias}");
     }
-    for lacking in [Action::Read, Action::Write, Action::Configure] {
+    for lacking in [Action::Read, Action::Write, Action::Delete, Action::Configure] {
         let rights =
             |resource: Resource, action| (resource, action) != (Resource::Subject("hidden"), lacking);
         assert_eq!(f.send_as(&rights, set_config("mine", json!({"alias": "hidden"}))), Err(40301));
@@ -93,14 +93,17 @@ fn alias_needs_the_rights_to_read_register_and_configure_its_target() {
 }
 
 #[test]
-fn delete_does_not_follow_an_alias() {
+fn delete_through_an_alias_needs_the_right_for_both_names() {
     let mut f = fixture();
     f.configure("mine", json!({"alias": "hidden"}));
-    f.configure("empty", json!({"alias": "hidden"}));
-    assert_eq!((f.delete("empty", false), f.delete_version("empty", 1, false)), (Err(40401), Err(40401)));
-    assert_eq!(f.delete_version("mine", 2, false), Err(40402));
-    f.delete_permanently("mine");
-    assert_eq!((f.versions("mine"), f.versions("hidden")), (vec![], vec![1, 2]));
+    let delete = || Request::DeleteSubject { subject: "mine".into(), permanent: false };
+    for denied in ["mine", "hidden"] {
+        let rights =
+            |resource: Resource, action| (resource, action) != (Resource::Subject(denied), Action::Delete);
+        assert_eq!(f.send_as(&rights, delete()), Err(40301), "{denied}");
+    }
+    assert_eq!(f.delete_version("mine", 2, false), Ok(()));
+    assert_eq!(f.versions("hidden"), [1, -2]);
 }
 
 #[test]
