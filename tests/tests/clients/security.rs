@@ -229,6 +229,21 @@ fn secured_listener_at_its_limit_serves_probes_and_then_waiting_clients() {
     }
 }
 
+#[test]
+fn address_over_its_limit_gets_only_a_few_handshakes() {
+    let Some(cluster) = SecuredCluster::start(1) else { return };
+    broker_configs(&cluster, &["--alter", "--add-config", "max.connections.per.ip=1"])
+        .expect("setting the limit");
+    let address = cluster.address(1, "SSL");
+    let _held = std::net::TcpStream::connect(&address).expect("connecting");
+    let mut curl = Command::new("curl");
+    curl.args("--silent --noproxy * --cacert ca.crt --cert alice.crt --key alice.key --parallel".split(' '));
+    let probes =
+        cluster.run(curl.args(["--parallel-immediate", &format!("https://{address}/health?[1-100]")]));
+    let served = probes.text().matches("alive").count();
+    assert!((1..60).contains(&served), "{served} of 100 probes were served");
+}
+
 /// Node 1 takes all requests. Each node leads one partition, and checks the ACLs of its own.
 #[test]
 fn serial_rest_runs_as_its_client_on_every_node() {

@@ -5,11 +5,13 @@
 //! bytes. A probe is served there. Any other connection keeps the place until it is admitted or closed.
 //!
 //! The places follow the rules of `login::pending`: a new connection replaces the oldest one of the address
-//! that has the most. The handshakes share the CPU limit of all logins.
+//! that has the most. The handshakes share the CPU limit of all logins, and an address that is over its own
+//! limits gets only a few.
 
 use super::acceptor::Shared;
 use super::admission::Verdict;
 use super::connection::{self, Accepted};
+use super::connection_quota;
 use super::http::{HttpConnection, duplex};
 use super::login::pending::PendingLogin;
 use super::login::{self, LoginClient};
@@ -51,7 +53,19 @@ pub(super) async fn serve<R: Runtime>(
 ) {
     let Shared { rt, context, http, port, .. } = &shared;
     let ip = peer.ip().to_canonical();
-    let mut client = port.secured_listener(context).map(|listener| LoginClient::new(listener, peer, &place));
+    let secured = port.secured_listener(context);
+    if let (Otherwise::Close(at), Some(listener)) = (&otherwise, &secured)
+        && listener.protocol.uses_tls()
+        && !connection_quota::allows_probe_handshake(context, &listener.name, ip).await
+    {
+        let delay = async {
+            rt.sleep_until(*at).await;
+            None::<()>
+        };
+        in_place(&shared, &place, peer, delay).await;
+        return;
+    }
+    let mut client = secured.map(|listener| LoginClient::new(listener, peer, &place));
     let deadline = match otherwise {
         Otherwise::Wait(_) => rt.now() + START_TIMEOUT,
         Otherwise::Close(at) => at.max(rt.now() + PROBE_TIMEOUT),
