@@ -64,6 +64,9 @@ fn tls_listener_gets_the_mounted_stores_and_requires_a_certificate() {
         settings.security().listener("SSL").get(config).unwrap_or_default().to_owned()
     };
     assert_eq!(get(&[], "ssl.client.auth"), "required");
+    let harmless =
+        [("KAFKA_TLS_SERVICE_HOST", "10.0.0.1"), ("KAFKA_TLS_PORT", "1"), ("KAFKA_TLS_DEBUG", "false")];
+    assert_eq!(get(&harmless, "ssl.client.auth"), "required");
     assert_eq!(get(&[("KAFKA_TLS_CLIENT_AUTH", "none")], "ssl.client.auth"), "none");
     assert_eq!(get(&[("KAFKA_TLS_SSL_CLIENT_AUTH", "requested")], "ssl.client.auth"), "requested");
     assert!(get(&[], "ssl.keystore.location").ends_with("certs/kafka.keystore.jks"));

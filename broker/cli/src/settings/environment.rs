@@ -119,9 +119,10 @@ impl Environment {
         (!path.is_empty()).then(|| path.to_owned())
     }
 
-    /// The settings for the truststore and the proxies that `KAFKA_OPTS` names.
+    /// The settings for the truststore and the proxies that the JVM's variables name.
     pub fn system_settings(&self) -> Vec<(String, String)> {
-        system_properties::settings(&self.jvm_options().collect::<Vec<_>>())
+        let values = super::java_security::VARIABLES.map(|variable| self.lossy(variable));
+        system_properties::settings(&values.iter().flat_map(|it| it.split_whitespace()).collect::<Vec<_>>())
     }
 
     fn jvm_options(&self) -> impl Iterator<Item = &str> {

@@ -5,15 +5,15 @@ use super::file;
 use super::listeners::{Given, declared, value};
 use std::path::Path;
 
-/// The variables whose options reach Kafka's JVM.
-const VARIABLES: [&str; 8] = [
-    "EXTRA_ARGS",
+/// The variables whose options reach Kafka's JVM. A later one overrides an earlier one.
+pub(super) const VARIABLES: [&str; 8] = [
     "JAVA_TOOL_OPTIONS",
     "JDK_JAVA_OPTIONS",
     "KAFKA_HEAP_OPTS",
-    "KAFKA_JMX_OPTS",
     "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_JMX_OPTS",
     "KAFKA_OPTS",
+    "EXTRA_ARGS",
     "_JAVA_OPTIONS",
 ];
 
@@ -26,9 +26,9 @@ const USE_SETTINGS: &str = "restrict TLS with ssl.enabled.protocols and ssl.ciph
 
 /// Entries of Java's lists of disabled algorithms that Tidemark never accepts, in lower case and without
 /// spaces.
-const NEVER_ACCEPTED: &str = "3des_ede_cbc anon des desede dh dhkeysize<1024 dhkeysize<2048 dsa dsakeysize<1024 \
-    dsakeysize<2048 dtlsv1.0 ecdh eckeysize<224 eckeysize<256 md2 md5 md5withrsa null rc4 rsakeysize<1024 \
-    rsakeysize<2048 sha1 sha1jdkca&usagetlsserver sslv2hello sslv3 tls_rsa_* tlsv1 tlsv1.1";
+const NEVER_ACCEPTED: &str = "3des_ede_cbc anon des desede dh dhkeysize<1024 dhkeysize<2048 diffiehellman dsa \
+    dsakeysize<1024 dsakeysize<2048 dtlsv1.0 ecdh eckeysize<224 eckeysize<256 md2 md5 md5withrsa null rc4 rsakeysize<1024 \
+    rsakeysize<2048 sslv2hello sslv3 tls_rsa_* tlsv1 tlsv1.1";
 
 /// An error for each such option, if the node uses TLS.
 pub fn errors(given: &Given, environment: &Environment) -> Vec<String> {
@@ -83,6 +83,7 @@ fn remedy(given: &Given, name: &str, text: &str) -> Option<&'static str> {
         "jdk.certpath.disabledAlgorithms" | "jdk.tls.disabledAlgorithms" => {
             let is_off = |entry: &&str| {
                 NEVER_ACCEPTED.split(' ').any(|it| it == *entry)
+                    || entry.starts_with("sha1")
                     || entry.starts_with("tlsv1.") && !enabled.contains(entry)
             };
             (!entries.iter().all(is_off), USE_SETTINGS)

@@ -32,8 +32,19 @@ fn option_that_the_node_already_meets_is_accepted() {
     for options in [
         "-Dcom.sun.net.ssl.checkRevocation=false -Dcom.redhat.fips=false -Djdk.tls.ephemeralDHKeySize=2048",
         "-Djdk.tls.disabledAlgorithms=SSLv3, TLSv1, TLSv1.2, RC4, DH keySize < 1024 -Xmx1G",
+        "-Djdk.certpath.disabledAlgorithms=SHA1 usage SignedJAR & denyAfter 2019-01-01, DiffieHellman",
         "-Djdk.tls.server.protocols=TLSv1.3",
     ] {
         assert!(loaded(&text, false, &[("KAFKA_OPTS", options)], &[]).is_ok(), "{options}");
+    }
+}
+
+#[test]
+fn default_truststore_is_read_from_every_variable_of_the_jvm() {
+    for variable in super::VARIABLES {
+        let environment: super::Environment =
+            [(variable, "-Djavax.net.ssl.trustStore=/ca.jks")].into_iter().collect();
+        let location = ("tidemark.default.truststore.location".to_owned(), "/ca.jks".to_owned());
+        assert_eq!(environment.system_settings(), [location], "{variable}");
     }
 }

@@ -51,6 +51,7 @@ pub static RESTRICTIONS: &[Restriction] = &[
     row("controller.quorum.bootstrap.servers", Restricts::Node, &[]),
     row("controller.quorum.voters", Restricts::Node, &[]),
     row("create.topic.policy.class.name", Restricts::Node, &["create.topic.policy.class"]),
+    row("delete.topic.enable", Restricts::Node, &[]),
     row("listener.security.protocol.map", Restricts::Node, &["listener.security.protocol", "security.protocol.map"]),
     row("listeners", Restricts::Node, &[]),
     row("principal.builder.class", Restricts::Listener, &[]),
@@ -70,6 +71,8 @@ pub static RESTRICTIONS: &[Restriction] = &[
     row("ssl.principal.mapping.rules", Restricts::Tls, &[]),
     row("ssl.truststore.certificates", Restricts::Tls, &["ssl.ca.pem"]),
     row("ssl.truststore.location", Restricts::Tls, &["ssl.ca.location", "ssl.truststore.file", "ssl.truststore.path"]),
+    row("tidemark.http.console.enable", Restricts::Node, &[]),
+    row("tidemark.http.enable", Restricts::Node, &[]),
     row("tidemark.http.metrics.acl.enable", Restricts::Node, &[]),
 ];
 

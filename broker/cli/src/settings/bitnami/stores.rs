@@ -21,7 +21,11 @@ fn client_auth_variable(listener: &str) -> String {
 /// Adds the stores and `ssl.client.auth` of the TLS listeners.
 pub(super) fn add(image: &Image<'_>, given: &mut Given, problems: &mut Problems) {
     let variables = image.set(is_own);
-    let restricting = variables.iter().copied().filter(|it| *it != TYPE && image.get(it) != Some("none"));
+    let is_off = |text: &str| ["none", "false", "no"].iter().any(|off| text.eq_ignore_ascii_case(off));
+    // Kubernetes sets these for a service with a name such as `kafka-tls`.
+    let is_of_service = |variable: &str| variable.contains("_PORT") || variable.ends_with("_SERVICE_HOST");
+    let restricting = (variables.iter().copied())
+        .filter(|it| *it != TYPE && !is_of_service(it) && !image.get(it).is_some_and(is_off));
     let listeners: Vec<&Declared> = image.listeners.iter().filter(|it| it.protocol.uses_tls()).collect();
     if listeners.is_empty() {
         return image.unused(given, &restricting.collect::<Vec<_>>(), "TLS", problems);
@@ -48,7 +52,15 @@ pub(super) fn add(image: &Image<'_>, given: &mut Given, problems: &mut Problems)
     set_client_auth(image, given, CLIENT_AUTH, "ssl.client.auth".to_owned(), problems);
     for listener in listeners {
         let (variable, setting) = (client_auth_variable(&listener.name), listener.setting("ssl.client.auth"));
-        set_client_auth(image, given, &variable, setting, problems);
+        set_client_auth(image, given, &variable, setting.clone(), problems);
+        if listener.protocol.uses_sasl()
+            && image.get(CLIENT_AUTH) == Some("required")
+            && !given.contains_key(&setting)
+        {
+            problems.warnings.push(format!(
+                "as in Kafka, {CLIENT_AUTH} does not apply to a SASL_SSL listener: set {variable} to require certificates there"
+            ));
+        }
         if let Err(why) = add_stores(image, given, listener, &extension)
             && !problems.errors.contains(&why)
         {
