@@ -111,7 +111,7 @@ class Compose(unittest.TestCase):
         pages = ["docs/reference/metrics.md", "docs/operate/monitoring.md"]
         documented = "".join((ROOT / page).read_text() for page in pages)
         for metric in re.findall(r"\b(?:tidemark|kafka|process)_\w+", (MONITORING / "alerts.yaml").read_text()):
-            self.assertIn(f"`{metric}`", documented)
+            self.assertIn(f"`{metric.removesuffix('_bucket')}`", documented)
 
     def test_the_alerts_fire_only_when_they_should(self):
         run(given("PROMETHEUS") / "promtool", "test", "rules", ROOT / "tests/packages/alerts_test.yaml")

@@ -190,7 +190,7 @@ fn a_trusted_certificate_issues_others_only_if_it_is_a_ca() {
         ("below-not-ca.pem", false),
         ("v1-not-ca.pem", false),
         ("v1-v1.pem", false),
-        ("v1-constrained.pem", true),
+        ("v1-constrained.pem", false),
     ] {
         let chain = chain(&format!("keystore.location={keystore}"));
         let verified = Trust::new(vec![chain[1].clone()]).unwrap().verify(
