@@ -38,6 +38,7 @@ mod security;
 mod security_checks;
 mod security_names;
 mod share;
+mod socket_buffers;
 mod static_configs;
 mod subsystems;
 mod throttled;
@@ -46,6 +47,7 @@ mod topic_table;
 mod transactions;
 mod unsupported;
 mod value;
+mod write_buffer;
 
 pub use broker::{BrokerSettings, Roles};
 pub use cleaner::CleanerSettings;
@@ -68,6 +70,8 @@ pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
 pub use share::{ShareGroupConfig, ShareOffsetReset, ShareSettings};
+#[doc(hidden)]
+pub use socket_buffers::SocketBuffers;
 pub use subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };
@@ -77,6 +81,8 @@ pub use transactions::TransactionSettings;
 #[doc(hidden)]
 pub use unsupported::unsupported_names;
 pub use value::{ConfigError, Value};
+#[doc(hidden)]
+pub use write_buffer::WriteBufferSettings;
 
 #[cfg(test)]
 #[path = "config_test.rs"]

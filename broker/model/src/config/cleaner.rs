@@ -1,6 +1,9 @@
 //! Log cleaner settings (`cleanup.policy=compact`). All except `log.cleaner.enable` can change at run time.
 
-use super::layers::Layers;
+use super::layers::{Layers, Overrides};
+
+/// The most logs that are compacted at a time.
+const THREADS_MAX: i64 = 64;
 
 /// The configs of the log cleaner.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -30,6 +33,20 @@ impl CleanerSettings {
             // Kafka has the same cap. It also keeps a config change from exhausting memory.
             memory_bytes: number("log.cleaner.dedupe.buffer.size").min(i32::MAX as u64),
             memory_load: value("log.cleaner.io.buffer.load.factor").real(),
+        }
+    }
+
+    /// `log.cleaner.threads`: how many logs are compacted at a time. As in Kafka, only a static 0 turns
+    /// compaction off.
+    #[doc(hidden)]
+    pub fn threads(layers: &Layers<'_>) -> usize {
+        let count = |layers: &Layers<'_>| {
+            let value = layers.broker_value("log.cleaner.threads").expect("a config with a default");
+            value.number().min(THREADS_MAX) as usize
+        };
+        match count(layers) {
+            0 => count(&Layers::fixed(layers.fixed, &Overrides::new())),
+            threads => threads,
         }
     }
 }

@@ -23,3 +23,14 @@ fn static_and_dynamic_configs_override_kafka_defaults() {
         CleanerSettings { backoff_ms: 7, bytes_per_second: 1e6, ..kafkas }
     );
 }
+
+#[test]
+fn only_a_static_thread_count_can_be_zero() {
+    let none = Overrides::new();
+    let set = |count: &str| Overrides::from([("log.cleaner.threads".into(), count.into())]);
+    for (given, cluster, expected) in [("2", "4", 4), ("2", "0", 2), ("0", "0", 0), ("1", "1000", 64)] {
+        let (given, cluster) = (set(given), set(cluster));
+        let layers = Layers { cluster: &cluster, ..Layers::fixed(&given, &none) };
+        assert_eq!(CleanerSettings::threads(&layers), expected);
+    }
+}

@@ -233,7 +233,7 @@ const BROKER: &[(&str, &str)] = &[
      slower."),
     ("log.cleaner.io.buffer.size", "Memory for reading and writing while logs are compacted."),
     ("log.cleaner.io.max.bytes.per.second", "The limit on compaction reads and writes together, in bytes per second."),
-    ("log.cleaner.threads", "How many logs are compacted at a time."),
+    ("log.cleaner.threads", "How many logs are compacted at a time, up to 64."),
     ("log.dir", "The log directories, used if log.dirs is not set."),
     ("log.dirs", "The log directories, separated by commas."),
     ("log.flush.offset.checkpoint.interval.ms", "How often recovery points are checkpointed, in milliseconds."),
@@ -267,7 +267,7 @@ const BROKER: &[(&str, &str)] = &[
     ("num.network.threads", "Threads that read and write sockets."),
     ("num.partitions", "The default partition count of new topics."),
     ("num.recovery.threads.per.data.dir", "Threads per log directory that recover logs at startup."),
-    ("num.replica.fetchers", "The number of fetchers that replicate from each leader."),
+    ("num.replica.fetchers", "The number of fetchers that replicate from each leader, up to 64. Each has its own connection."),
     ("offset.metadata.max.bytes", "The maximum size of the metadata stored with a committed offset, in bytes."),
     ("offsets.commit.timeout.ms", "The maximum time that an offset commit waits for all in-sync replicas, in milliseconds."),
     ("offsets.retention.check.interval.ms", "How often committed offsets are checked for expiration, in milliseconds."),
@@ -300,6 +300,8 @@ const BROKER: &[(&str, &str)] = &[
     ("replica.high.watermark.checkpoint.interval.ms", "How often high watermarks are checkpointed, in milliseconds."),
     ("replica.lag.time.max.ms", "How long a follower may lag before it is removed from the ISR, in milliseconds."),
     ("replica.selector.class", "Whether consumers are sent to a replica in their own rack: RackAwareReplicaSelector or LeaderSelector of org.apache.kafka.common.replica."),
+    ("replica.socket.receive.buffer.bytes", "The receive buffer size of a follower's connections to leaders, in bytes. If it is not set, or -1, \
+     the kernel adjusts the size."),
     ("replication.quota.window.num", "The number of windows over which replication quotas are measured, including the current one."),
     ("replication.quota.window.size.seconds", "The length of a replication quota window, in seconds."),
     ("request.timeout.ms", "How long the broker waits for the response to a request that it sent, in milliseconds."),
@@ -337,9 +339,11 @@ const BROKER: &[(&str, &str)] = &[
     ("share.coordinator.state.topic.segment.bytes", "The segment size of the share group state topic."),
     ("share.coordinator.write.timeout.ms", "How long the share coordinator waits for a commit, in milliseconds."),
     ("socket.listen.backlog.size", "How many connections wait to be accepted."),
-    ("socket.receive.buffer.bytes", "The socket receive buffer size, in bytes; -1 for the system default."),
+    ("socket.receive.buffer.bytes", "The receive buffer size of accepted connections, in bytes. If it is not set, or -1, the kernel \
+     adjusts the size."),
     ("socket.request.max.bytes", "The maximum size of a request, in bytes. A larger request closes its connection."),
-    ("socket.send.buffer.bytes", "The socket send buffer size, in bytes; -1 for the system default."),
+    ("socket.send.buffer.bytes", "The send buffer size of accepted connections, in bytes. If it is not set, or -1, the kernel \
+     adjusts the size."),
     ("ssl.allow.dn.changes", "Whether a new certificate may have another subject than the one that it replaces."),
     ("ssl.allow.san.changes", "Whether a new certificate may lack alternative names of the one that it replaces."),
     ("ssl.cipher.suites", "The enabled TLS cipher suites; empty for all that Tidemark has."),
@@ -399,6 +403,10 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.tail.cache.bytes", "How many bytes of the newest records are kept in memory for consumers."),
     ("tidemark.transaction.metadata.max.bytes", "Memory for transactional ids and the partitions of their transactions on a broker, in \
      bytes. New ids are rejected at three quarters of it."),
+    ("tidemark.write.buffer.bytes", "Memory in which a busy broker collects the appends of durable topics into larger writes, in bytes; \
+     0 turns that off."),
+    ("tidemark.write.buffer.min.rate", "The appends per second from which a shard uses the write buffer. Each 64 KiB counts as another \
+     append."),
     ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "How often Kafka checks for timed-out transactions, in milliseconds."),
     ("transaction.max.timeout.ms", "The largest transaction timeout that a producer may request, in milliseconds."),
     ("transaction.partition.verification.enable", "Whether a leader checks with the transaction coordinator that its partition is in a \

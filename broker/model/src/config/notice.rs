@@ -13,7 +13,7 @@ pub(super) fn has_default_if_invalid(name: &str) -> bool {
             .any(|it| name.starts_with(it));
     let was_checked = name.ends_with(".replication.factor") || name.ends_with(".min.isr");
     DEFAULT_IF_INVALID.contains(&name)
-        || name == "log.initial.task.delay.ms"
+        || matches!(name, "log.initial.task.delay.ms" | "replica.socket.receive.buffer.bytes")
         || (was_ignored && !was_checked && matches!(lookup(Scope::Broker, name), Lookup::Known(_)))
 }
 

@@ -13,6 +13,9 @@ const LEVELS: [(CompressionType, &str); 3] = [
     (CompressionType::Zstd, "compression.zstd.level"),
 ];
 
+/// The most fetchers for one leader. Each takes a file descriptor on both brokers.
+const FETCHERS_MAX: i64 = 64;
+
 /// The broker configs that apply to produced batches and follower fetches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestSettings {
@@ -22,6 +25,8 @@ pub struct RequestSettings {
     levels: [i32; 3],
     /// The default cleanup policy for topics (`log.cleanup.policy`).
     cleanup: Cleanup,
+    /// `num.replica.fetchers`.
+    fetchers: usize,
     /// `leader.replication.throttled.rate`, in bytes per second. `None` if unlimited.
     pub led_per_second: Option<u64>,
     /// `follower.replication.throttled.rate`, in bytes per second. `None` if unlimited.
@@ -39,12 +44,21 @@ impl RequestSettings {
             compression: CompressionType::from_value(topic_default("compression.type")),
             levels: LEVELS.map(|(_, name)| topic_default(name).number() as i32),
             cleanup: Cleanup::from_value(topic_default("cleanup.policy")),
+            fetchers: below
+                .broker_value("num.replica.fetchers")
+                .map_or(1, |count| count.number().min(FETCHERS_MAX) as usize),
             led_per_second: rate("leader.replication.throttled.rate"),
             followed_per_second: rate("follower.replication.throttled.rate"),
             verify_transaction_partitions: below
                 .broker_value("transaction.partition.verification.enable")
                 .is_none_or(|enabled| enabled.bool()),
         }
+    }
+
+    /// The number of replica fetchers for each leader, at least 1.
+    #[doc(hidden)]
+    pub fn fetchers(&self) -> usize {
+        self.fetchers
     }
 
     /// The compression type of a topic with the overrides `own`. Matches [`super::TopicConfig::in_force`].

@@ -50,3 +50,13 @@ fn compression_level_comes_from_the_topic_then_the_broker_then_the_default() {
     let config = TopicConfig::in_force(&Layers { own: &own, ..below });
     assert_eq!([config.gzip_level, config.lz4_level, config.zstd_level], [-1, 17, -5]);
 }
+
+#[test]
+fn number_of_fetchers_is_dynamic_and_limited() {
+    let (none, given) = (Overrides::new(), Overrides::from([("num.replica.fetchers".into(), "2".into())]));
+    for (count, expected) in [("4", 4), ("0", 2), ("2147483647", 64)] {
+        let cluster = Overrides::from([("num.replica.fetchers".into(), count.into())]);
+        let layers = Layers { cluster: &cluster, ..Layers::fixed(&given, &none) };
+        assert_eq!(RequestSettings::resolve(&layers).fetchers(), expected);
+    }
+}

@@ -178,7 +178,7 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
         "internal.metadata.max.batch.size.in.bytes", "log.dir.failure.timeout.ms",
         "max.decompressed.message.bytes", "max.request.partition.size.limit", "metadata.max.idle.interval.ms",
         "offsets.load.buffer.size", "producer.purgatory.purge.interval.requests", "replica.fetch.backoff.ms",
-        "replica.socket.receive.buffer.bytes", "replica.socket.timeout.ms", "server.max.startup.time.ms",
+        "replica.socket.timeout.ms", "server.max.startup.time.ms",
         "share.coordinator.append.linger.ms", "share.coordinator.cached.buffer.max.bytes",
         "share.coordinator.cold.partition.snapshot.interval.ms", "share.coordinator.load.buffer.size",
         "share.coordinator.state.topic.compression.codec", "share.coordinator.threads",
