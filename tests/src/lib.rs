@@ -17,6 +17,7 @@
 // These tests use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod as_root;
 mod broker;
 mod class_archive;
 mod cluster;
@@ -29,6 +30,7 @@ mod skip;
 mod storage;
 mod tools;
 
+pub use as_root::file_system_script;
 pub use broker::{Broker, binary, directory};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use mixed_cluster::{MixedCluster, Software};

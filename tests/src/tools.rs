@@ -238,7 +238,8 @@ fn runs_successfully(program: &str, arguments: &[&str]) -> bool {
     status.is_ok_and(|status| status.success())
 }
 
-fn missing<T>(what: &str) -> Option<T> {
+/// Reports the test as skipped. Panics in CI.
+pub(crate) fn missing<T>(what: &str) -> Option<T> {
     let ci = std::env::var("CI").is_ok_and(|value| value == "true");
     assert!(!ci, "{what} is missing, and tests may not be skipped in CI");
     crate::skip::report(&format!("{what} is missing"));

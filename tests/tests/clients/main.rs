@@ -16,6 +16,7 @@ mod cluster;
 mod commands;
 mod conformance;
 mod exactly_once;
+mod file_systems;
 mod format;
 mod groups;
 mod http;

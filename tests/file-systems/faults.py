@@ -1,0 +1,199 @@
+"""Injects faults into the ext4 file system of a running broker. Needs Linux and root."""
+
+import argparse
+import signal
+import struct
+import sys
+import time
+import urllib.request
+from pathlib import Path
+
+from node import Node, node_on_ext4
+from wire import HOST, KAFKA_STORAGE_ERROR, TIMEOUT_SECONDS, TOPIC, Connection
+from workload import PARTITIONS, Ledger, Producer, producer_for
+
+DISK_MEBIBYTES = 512
+SMALL_FILES = ["tidemark.journal.bytes=8388608", "log.segment.bytes=1048576"]
+UNBUFFERED = ["tidemark.write.buffer.bytes=0"]
+# A shard buffers appends once it has had them for about a quarter of a second.
+SECONDS_UNTIL_BUFFERED = 0.4
+
+
+def buffered(mebibytes: int) -> list[str]:
+    return ["tidemark.write.buffer.min.rate=0", f"tidemark.write.buffer.bytes={mebibytes << 20}"]
+
+
+def start_with_topic(node: Node, ledger: Ledger, settings: list[str]) -> None:
+    node.start(settings)
+    with Connection(node.port) as connection:
+        connection.create_topic(PARTITIONS)
+    ledger.check(node.port)
+
+
+def segments(node: Node, partition: int | str = "*") -> list[Path]:
+    return sorted(node.data.glob(f"{TOPIC}-{partition}/*.log"))
+
+
+def segment_sizes(node: Node) -> dict[Path, int]:
+    return {segment: segment.stat().st_size for segment in segments(node)}
+
+
+def acknowledged_but_not_in_segments(node: Node, ledger: Ledger) -> int:
+    """Counts the acknowledged records after the last complete batch of each partition's files."""
+    count = 0
+    for partition, required in enumerate(ledger.required):
+        last = segments(node, partition)[-1]
+        data, position, end = last.read_bytes(), 0, int(last.stem)
+        while position + 12 <= len(data):
+            offset, length = struct.unpack_from(">qi", data, position)
+            position += 12 + length
+            if offset != end or length <= 0 or position > len(data):
+                break
+            end += 1
+        count += sum(offset >= end for offset in required)
+    return count
+
+
+def journal_files(node: Node) -> set[tuple[int, str]]:
+    """The inode and the name of each file."""
+    files = set()
+    for path in node.data.glob("*.journal"):
+        try:
+            files.add((path.stat().st_ino, path.name))
+        except FileNotFoundError:
+            continue
+    return files
+
+
+def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
+    """Cuts the power or kills the broker under load. Each restart must have all acknowledged records."""
+
+    def settings(number: int) -> list[str]:
+        return SMALL_FILES + (buffered(1 + number // 2 % 2) if number % 2 else UNBUFFERED)
+
+    start_with_topic(node, ledger, settings(0))
+    cuts = lost_bytes = reused_files = 0
+    # Without and with the write buffer.
+    replayed = [0, 0]
+    for number in range(rounds):
+        with producer_for(ledger, node.port) as producer:
+            files = set()
+            for _ in range(4):
+                producer.run_for(SECONDS_UNTIL_BUFFERED / 4, batches=10)
+                files |= journal_files(node)
+            reused_files += len(files) - len({inode for inode, _ in files})
+            producer.run_for(ledger.random.uniform(0, 0.2))
+            sizes = segment_sizes(node)
+            producer.run_for(0)
+            # Responses that arrive from here on are not read: ext4 does not define what an fsync guarantees while
+            # the file system shuts down.
+            if number % 3 == 1:
+                node.kill()
+            else:
+                node.lose_power()
+                cuts += 1
+                left = segment_sizes(node)
+                lost_bytes += sum(max(0, size - left.get(segment, 0)) for segment, size in sizes.items())
+                replayed[number % 2] += acknowledged_but_not_in_segments(node, ledger)
+            assert not producer.errors, f"produce requests got these error codes: {dict(producer.errors)}"
+        node.start(settings(number + 1))
+        ledger.check(node.port)
+    rolls = len(segments(node)) - PARTITIONS
+    print(
+        f"{cuts} power cuts and {rounds - cuts} kills; {sum(map(len, ledger.required))} records, {rolls} rolls, "
+        f"{reused_files} reused journal files. The cuts took {lost_bytes} bytes from the segments. Only the journal "
+        f"had {replayed[0]} acknowledged records without the write buffer, and {replayed[1]} with it."
+    )
+    assert lost_bytes and all(replayed), "the power cuts lost no unsynced data, so the test proves nothing"
+    assert reused_files and rolls > rounds, "the load was too small to reuse journal files and to roll segments"
+
+
+def frozen(node: Node, ledger: Ledger) -> None:
+    """While the file system is frozen, only produce requests wait."""
+    start_with_topic(node, ledger, UNBUFFERED)
+    freeze_under_load(node, ledger)
+    assert node.terminate() == 0
+    node.start(buffered(8))
+    ledger.check(node.port)
+    freeze_under_load(node, ledger)
+
+
+def freeze_under_load(node: Node, ledger: Ledger) -> None:
+    with producer_for(ledger, node.port) as producer:
+        producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
+        producer.drain()
+        with node.disk.frozen():
+            for partition in [*range(PARTITIONS)] * 2:
+                producer.send(partition, small=True)
+            assert not producer.receive(0.3), "a produce request got a response while the file system was frozen"
+            with Connection(node.port) as connection:
+                assert connection.api_versions_error() == 0
+                assert connection.metadata_has_topic()
+            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with direct.open(f"http://{HOST}:{node.port}/health", timeout=TIMEOUT_SECONDS) as response:
+                assert response.status == 200
+            ledger.check(node.port)
+            assert not producer.receive(0), "a produce request got a response while the file system was frozen"
+        producer.drain()
+        assert not producer.errors, f"produce requests got these error codes: {dict(producer.errors)}"
+    ledger.check(node.port)
+
+
+def fill_under_load(node: Node, producer: Producer) -> None:
+    """Fills the disk while the broker buffers appends, and keeps it full until the broker rejects them."""
+    producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
+    producer.errors.clear()
+    end = time.monotonic() + 0.3
+
+    def rejects_appends() -> bool:
+        node.disk.fill()
+        return time.monotonic() >= end and producer.errors[KAFKA_STORAGE_ERROR] >= 10 * PARTITIONS
+
+    producer.run_until("the broker rejects appends", rejects_appends)
+    node.assert_running()
+
+
+def full_disk(node: Node, ledger: Ledger) -> None:
+    """Another program fills the disk, so that the broker cannot write appends that it has acknowledged."""
+    settings = SMALL_FILES + buffered(8)
+    start_with_topic(node, ledger, settings)
+    with producer_for(ledger, node.port) as producer:
+        fill_under_load(node, producer)
+        ledger.check(node.port)
+        node.disk.free()
+        producer.run_for(0, batches=10)
+        producer.drain()
+    ledger.check(node.port)
+    for stop in (node.terminate, node.lose_power):
+        with producer_for(ledger, node.port) as producer:
+            fill_under_load(node, producer)
+            stop()
+        node.disk.free()
+        node.start(settings)
+        ledger.check(node.port)
+    with producer_for(ledger, node.port) as producer:
+        producer.run_for(0, batches=10)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk"])
+    parser.add_argument("--binary", type=Path, required=True)
+    parser.add_argument("--port", type=int, required=True)
+    parser.add_argument("--rounds", type=int, default=12, help="the number of power cuts and kills")
+    parser.add_argument("--seed", type=int, default=0, help="chooses the batches, but not the timing")
+    args = parser.parse_args()
+    # Thaws the file system and kills the broker also after SIGTERM.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    ledger = Ledger(args.seed)
+    with node_on_ext4(args.binary, args.port, max(DISK_MEBIBYTES, 32 * args.rounds)) as node:
+        if args.fault == "power-cuts":
+            power_cuts(node, ledger, args.rounds)
+        elif args.fault == "frozen":
+            frozen(node, ledger)
+        else:
+            full_disk(node, ledger)
+
+
+if __name__ == "__main__":
+    main()

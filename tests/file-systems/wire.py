@@ -1,0 +1,159 @@
+"""A minimal client for one topic. Unlike a stock client, it never retries and has no threads.
+
+A test therefore knows exactly which responses had arrived when it injected a fault.
+"""
+
+import socket
+import struct
+from collections.abc import Iterator
+
+HOST = "127.0.0.1"
+TOPIC = "events"
+# Long, because it should detect hangs, not slowness.
+TIMEOUT_SECONDS = 30
+KAFKA_STORAGE_ERROR = 56
+# The bytes before a batch's CRC, which the broker sets: the base offset, length, leader epoch and magic.
+BATCH_PREFIX_BYTES = 17
+
+
+def string(text: str) -> bytes:
+    return struct.pack(">h", len(text)) + text.encode()
+
+
+def array(items: list[bytes]) -> bytes:
+    return struct.pack(">i", len(items)) + b"".join(items)
+
+
+def topic_with(partitions: list[bytes]) -> bytes:
+    return array([string(TOPIC) + array(partitions)])
+
+
+# The length of `topic_with` up to its first partition.
+TOPIC_BYTES = len(topic_with([]))
+
+
+def crc_of_byte(crc: int) -> int:
+    for _ in range(8):
+        crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
+    return crc
+
+
+CRC_TABLE = [crc_of_byte(byte) for byte in range(256)]
+
+
+def crc32c(data: bytes, crc: int = 0) -> int:
+    """Continues `crc` over `data`."""
+    crc ^= 0xFFFFFFFF
+    for byte in data:
+        crc = CRC_TABLE[(crc ^ byte) & 0xFF] ^ (crc >> 8)
+    return crc ^ 0xFFFFFFFF
+
+
+def varint(number: int) -> bytes:
+    """The encoding of a number that is not negative."""
+    rest, encoded = number * 2, bytearray()
+    while rest >= 0x80:
+        encoded.append(rest & 0x7F | 0x80)
+        rest >>= 7
+    return bytes(encoded) + bytes([rest])
+
+
+class BatchTemplate:
+    """Builds batches of one record, whose value is `filling` and then a serial number.
+
+    The number is last, so that the slow CRC covers `filling` only once.
+    """
+
+    def __init__(self, filling: bytes, timestamp: int) -> None:
+        # The attributes, both deltas and a null key. The number and the count of headers take 9 bytes.
+        record = b"\0\0\0\1" + varint(len(filling) + 8) + filling
+        header = struct.pack(">hiqqqhii", 0, 0, timestamp, timestamp, -1, -1, -1, 1)
+        self.start = header + varint(len(record) + 9) + record
+        self.crc = crc32c(self.start)
+
+    def build(self, serial: int) -> bytes:
+        end = struct.pack(">qb", serial, 0)
+        return struct.pack(">qiibI", 0, len(self.start) + 18, -1, 2, crc32c(end, self.crc)) + self.start + end
+
+
+def serial_of(batch: bytes) -> int:
+    return int.from_bytes(batch[-9:-1], "big")
+
+
+class Connection(socket.socket):
+    def __init__(self, port: int) -> None:
+        super().__init__()
+        self.settimeout(TIMEOUT_SECONDS)
+        self.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        try:
+            self.connect((HOST, port))
+        except OSError:
+            self.close()
+            raise
+
+    def send_request(self, key: int, version: int, body: bytes) -> None:
+        self.sendall(struct.pack(">ihhih", 10 + len(body), key, version, 0, -1) + body)
+
+    def read_exactly(self, length: int) -> bytes:
+        parts = []
+        while length:
+            parts.append(self.recv(length))
+            if not parts[-1]:
+                raise ConnectionError("the broker closed the connection")
+            length -= len(parts[-1])
+        return b"".join(parts)
+
+    def read_response(self) -> bytes:
+        """The next response, after its correlation id."""
+        return self.read_exactly(int.from_bytes(self.read_exactly(8)[:4], "big") - 4)
+
+    def call(self, key: int, version: int, body: bytes) -> bytes:
+        self.send_request(key, version, body)
+        return self.read_response()
+
+    def api_versions_error(self) -> int:
+        return int.from_bytes(self.call(18, 0, b"")[:2], "big")
+
+    def metadata_has_topic(self) -> bool:
+        return b"\0\0" + string(TOPIC) in self.call(3, 1, array([string(TOPIC)]))
+
+    def create_topic(self, partitions: int) -> None:
+        topic = string(TOPIC) + struct.pack(">ihii", partitions, 1, 0, 0)
+        response = self.call(19, 2, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
+        assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreateTopics failed: {response!r}"
+
+    def send_produce(self, partition: int, batch: bytes) -> None:
+        """Sends a request with acks=all."""
+        data = topic_with([struct.pack(">ii", partition, len(batch)) + batch])
+        self.send_request(0, 3, struct.pack(">hhi", -1, -1, TIMEOUT_SECONDS * 1000) + data)
+
+    def read_produce(self) -> tuple[int, int]:
+        """The error code and the base offset."""
+        error, offset = struct.unpack_from(">hq", self.read_response(), TOPIC_BYTES + 4)
+        return error, offset
+
+    def end_offset(self, partition: int) -> int | None:
+        """None if ListOffsets returns an error."""
+        response = self.call(2, 1, struct.pack(">i", -1) + topic_with([struct.pack(">iq", partition, -1)]))
+        error, _, offset = struct.unpack_from(">hqq", response, TOPIC_BYTES + 4)
+        return None if error else offset
+
+    def batches(self, partition: int, end: int) -> Iterator[bytes]:
+        """Fetches the batches from offset 0 to `end`. Each must have one record."""
+        offset, max_bytes = 0, 4 << 20
+        while offset < end:
+            wanted = topic_with([struct.pack(">iqi", partition, offset, max_bytes)])
+            response = self.call(1, 4, struct.pack(">iiiib", -1, 1000, 1, max_bytes, 0) + wanted)
+            (error,) = struct.unpack_from(">h", response, TOPIC_BYTES + 8)
+            assert error == 0, f"partition {partition}: a fetch at offset {offset} gets error {error}"
+            # The throttle time, the partition with its offsets, no aborted transactions, and the length.
+            position, first = TOPIC_BYTES + 34, offset
+            while offset < end and position + 12 <= len(response):
+                base, length = struct.unpack_from(">qi", response, position)
+                if position + 12 + length > len(response):
+                    break
+                assert base == offset, f"partition {partition}: offset {base} is in the place of {offset}"
+                yield response[position : position + 12 + length]
+                position += 12 + length
+                offset += 1
+            assert offset > first, f"partition {partition}: a fetch at offset {offset} is empty, and the end is {end}"

@@ -1,0 +1,138 @@
+"""Produces batches, and checks that the broker keeps those that it has acknowledged."""
+
+import collections
+import contextlib
+import random
+import select
+import time
+from collections.abc import Callable, Iterator
+
+from wire import (
+    BATCH_PREFIX_BYTES,
+    TIMEOUT_SECONDS,
+    BatchTemplate,
+    Connection,
+    serial_of,
+)
+
+PARTITIONS = 8
+# The other partitions get only small batches, so that they depend on the journal for long periods.
+PARTITIONS_WITH_LARGE_BATCHES = 2
+SMALL_BYTES = [1, 60, 300, 1000, 4000, 9000]
+# The last size is too large for the journal.
+LARGE_BYTES = [70_000, 300_000]
+LARGE_SHARE = 0.08
+IN_FLIGHT_MAX = 4
+# Limits the data that each check reads.
+BYTES_PER_SECOND = 16 << 20
+
+
+class Ledger:
+    """The batches that the test has sent, and those that each partition must have."""
+
+    def __init__(self, seed: int) -> None:
+        self.random = random.Random(seed)
+        now = int(time.time() * 1000)
+        self.small = [BatchTemplate(self.random.randbytes(size), now) for size in SMALL_BYTES]
+        self.large = [BatchTemplate(self.random.randbytes(size), now) for size in LARGE_BYTES]
+        # The partition and the template of each serial number.
+        self.sent: list[tuple[int, BatchTemplate]] = []
+        # For each partition, the serial number at each offset that was acknowledged or fetched.
+        self.required: list[dict[int, int]] = [{} for _ in range(PARTITIONS)]
+
+    def next_batch(self, partition: int, small: bool = False) -> bytes:
+        large = not small and partition < PARTITIONS_WITH_LARGE_BATCHES and self.random.random() < LARGE_SHARE
+        template = self.random.choice(self.large if large else self.small)
+        self.sent.append((partition, template))
+        return template.build(len(self.sent) - 1)
+
+    def require(self, partition: int, offset: int, serial: int) -> None:
+        earlier = self.required[partition].setdefault(offset, serial)
+        assert earlier == serial, f"partition {partition}: offset {offset} had batch {earlier}, and now has {serial}"
+
+    def check(self, port: int) -> None:
+        """Fetches all partitions. A batch that was not acknowledged may be missing, but not changed or reordered."""
+        with Connection(port) as connection:
+            for partition, required in enumerate(self.required):
+                end, last = wait_for_end_offset(connection, partition), max(required, default=-1)
+                assert end > last, f"partition {partition} ends at {end}, but offset {last} was acknowledged or fetched"
+                previous = -1
+                for offset, batch in enumerate(connection.batches(partition, end)):
+                    serial, place = serial_of(batch), f"partition {partition}, offset {offset}"
+                    assert previous < serial < len(self.sent), f"{place}: batch {serial} follows batch {previous}"
+                    sent_to, template = self.sent[serial]
+                    assert sent_to == partition, f"{place}: the batch belongs to partition {sent_to}"
+                    assert batch[BATCH_PREFIX_BYTES:] == template.build(serial)[BATCH_PREFIX_BYTES:], f"{place} has changed"
+                    self.require(partition, offset, serial)
+                    previous = serial
+
+
+def wait_for_end_offset(connection: Connection, partition: int) -> int:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while (end := connection.end_offset(partition)) is None:
+        assert time.monotonic() < deadline, f"the broker does not serve partition {partition}"
+        time.sleep(0.01)
+    return end
+
+
+class Producer:
+    """Has one connection for each partition. It sends and receives only during calls of its methods."""
+
+    def __init__(self, ledger: Ledger, connections: list[Connection]) -> None:
+        self.ledger = ledger
+        self.connections = connections
+        self.in_flight: list[collections.deque[int]] = [collections.deque() for _ in connections]
+        self.acknowledged = [0] * PARTITIONS
+        self.errors: collections.Counter[int] = collections.Counter()
+        self.next_send = 0.0
+
+    def send(self, partition: int, small: bool = False) -> None:
+        batch = self.ledger.next_batch(partition, small)
+        self.connections[partition].send_produce(partition, batch)
+        self.in_flight[partition].append(serial_of(batch))
+        self.next_send = max(self.next_send, time.monotonic() - 0.02) + len(batch) / BYTES_PER_SECOND
+
+    def receive(self, seconds: float) -> int:
+        """Waits at most `seconds` for a response. Returns the number of responses that it has read."""
+        readable = select.select(self.connections, [], [], seconds)[0]
+        for connection in readable:
+            partition = self.connections.index(connection)
+            error, offset = connection.read_produce()
+            serial = self.in_flight[partition].popleft()
+            if error:
+                self.errors[error] += 1
+            else:
+                self.ledger.require(partition, offset, serial)
+                self.acknowledged[partition] += 1
+        return len(readable)
+
+    def run_until(self, what: str, done: Callable[[], bool]) -> None:
+        """Produces until `done` holds directly after a response. Other requests are then still in flight."""
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while True:
+            assert time.monotonic() < deadline, f"timeout before {what}; error codes: {dict(self.errors)}"
+            for partition in self.ledger.random.sample(range(PARTITIONS), PARTITIONS):
+                if len(self.in_flight[partition]) < IN_FLIGHT_MAX and time.monotonic() >= self.next_send:
+                    self.send(partition)
+            if self.receive(0.001) and done():
+                return
+
+    def run_for(self, seconds: float, batches: int = 1) -> None:
+        """Produces for at least `seconds`, and until each partition has acknowledged `batches` more."""
+        end, targets = time.monotonic() + seconds, [count + batches for count in self.acknowledged]
+
+        def done() -> bool:
+            return time.monotonic() >= end and all(n >= target for n, target in zip(self.acknowledged, targets, strict=True))
+
+        self.run_until("each partition acknowledges batches", done)
+
+    def drain(self) -> None:
+        """Waits for the responses to all requests."""
+        while any(self.in_flight):
+            assert self.receive(TIMEOUT_SECONDS), "a produce request gets no response"
+
+
+@contextlib.contextmanager
+def producer_for(ledger: Ledger, port: int) -> Iterator[Producer]:
+    with contextlib.ExitStack() as stack:
+        yield Producer(ledger, [stack.enter_context(Connection(port)) for _ in range(PARTITIONS)])

@@ -1,0 +1,21 @@
+//! Runs the scripts that mount their own file systems, which needs root.
+
+use crate::tools::{missing, python, root};
+use std::process::Command;
+
+/// A command that runs a script from `tests/file-systems` as root, through sudo if necessary. Returns None,
+/// and reports the test as skipped, if the script could not mount a loop device.
+pub fn file_system_script(name: &str) -> Option<Command> {
+    let python = python()?;
+    let can_mount = |prefix: &[&str; 2]| {
+        let mut probe = Command::new(prefix[0]);
+        probe.args([prefix[1], "unshare", "--mount", "losetup", "--find"]);
+        probe.output().is_ok_and(|output| output.status.success())
+    };
+    let Some([program, option]) = [["env", "--"], ["sudo", "-n"]].into_iter().find(can_mount) else {
+        return missing("root or sudo, with mount namespaces and loop devices,");
+    };
+    let mut command = Command::new(program);
+    command.arg(option).arg(python).arg("-B").arg(root().join("tests").join("file-systems").join(name));
+    Some(command)
+}
