@@ -3,7 +3,7 @@
 use model::config::{BrokerSettings, broker_entry};
 
 /// The settings that size pools, each with the number of pools of that size.
-const POOLS: [(&str, u64); 8] = [
+const POOLS: [(&str, u64); 9] = [
     ("log.cleaner.dedupe.buffer.size", 1),
     ("tidemark.fetch.session.memory.bytes", 2),
     ("tidemark.group.metadata.max.bytes", 1),
@@ -12,6 +12,7 @@ const POOLS: [(&str, u64); 8] = [
     ("tidemark.response.memory.bytes", 2),
     ("tidemark.tail.cache.bytes", 1),
     ("tidemark.transaction.metadata.max.bytes", 1),
+    ("tidemark.write.buffer.bytes", 1),
 ];
 
 /// The size that the server chooses if `queued.max.request.bytes` sets no limit.

@@ -11,7 +11,7 @@ fn settings(pairs: &[(&str, &str)]) -> BrokerSettings {
 
 #[test]
 fn defaults_are_unchanged_from_twice_their_total() {
-    for (limit, expected) in [(u64::MAX, None), (5440 * MIB, None), (5439 * MIB, Some(99)), (0, Some(5))] {
+    for (limit, expected) in [(u64::MAX, None), (5568 * MIB, None), (5567 * MIB, Some(99)), (0, Some(5))] {
         let mut fitted = settings(&[]);
         assert_eq!(fit(&mut fitted, limit), expected);
         assert_eq!(fitted == settings(&[]), expected.is_none());
@@ -30,13 +30,13 @@ fn explicit_sizes_are_kept() {
 #[test]
 fn request_pools_are_reduced_if_their_setting_is_no_limit() {
     let mut fitted = settings(&[("queued.max.request.bytes", "-1")]);
-    assert_eq!(fit(&mut fitted, 2720 * MIB), Some(50));
+    assert_eq!(fit(&mut fitted, 2784 * MIB), Some(50));
     assert_eq!(fitted.requests_bytes_max, Some(64 * MIB));
 }
 
 proptest! {
     #[test]
-    fn reduced_sizes_are_valid_settings_and_fit_into_half_the_limit(limit in 272 * MIB..5440 * MIB) {
+    fn reduced_sizes_are_valid_settings_and_fit_into_half_the_limit(limit in 279 * MIB..5568 * MIB) {
         let mut fitted = settings(&[]);
         fit(&mut fitted, limit);
         let requests = fitted.requests_bytes_max.take().unwrap() * REQUEST_POOLS;

@@ -24,7 +24,7 @@ fn main() -> ExitCode {
     let ran = match args.first().map(String::as_str) {
         Some("sync-many") => {
             let inner = dir.clone();
-            Threads { blocking_max: 128, ..Threads::default() }.run(&dir, |rt| sync_many(rt, inner))
+            Threads::default().run(&dir, |rt| sync_many(rt, inner))
         }
         Some("inline-write") => {
             let inner = dir.clone();

@@ -1,21 +1,19 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
-use crate::buffers::BufferPool;
-use crate::counters::Histogram;
+use crate::dir_io::DirIo;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::file_system;
 use crate::sync_state::SyncState;
-use crate::sync_strategy::{SYNC_THREADS, Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
-use crate::threads::{join_blocking, spawn_blocking};
-use runtime::{Disk, DiskError, Entry, EntryKind, OpenMode};
+use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
+use crate::write_many::write_many;
+use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, ResolveFlags};
 use rustix::io::Errno;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
@@ -33,12 +31,7 @@ pub struct TokioDisk {
     syncfs_reports_errors: bool,
     /// Whether opening a file whose path is in the kernel's cache never blocks.
     can_open_inline: bool,
-    handle: Handle,
-    buffers: BufferPool,
-    /// One permit for each thread that `sync_many` may use.
-    sync_threads: Arc<Semaphore>,
-    /// The durations of the fsyncs of files and directories.
-    pub(crate) fsyncs: Arc<Histogram>,
+    pub(crate) io: Arc<DirIo>,
 }
 
 /// The lock on a data directory: `flock` and a POSIX record lock on the same file.
@@ -52,24 +45,15 @@ pub struct TokioLock {
 }
 
 impl TokioDisk {
-    pub(crate) fn root_at(data_dir: &Path, handle: Handle) -> io::Result<TokioDisk> {
+    pub(crate) fn root_at(data_dir: &Path) -> io::Result<TokioDisk> {
         create_durably(data_dir)?;
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
         let (syncfs_reports_errors, can_open_inline) =
             (file_system::syncfs_reports_errors(&root), file_system::is_local(&root));
-        let (root, buffers) = (Arc::new(root), BufferPool::default());
-        let sync_threads = Arc::new(Semaphore::new(SYNC_THREADS));
-        Ok(TokioDisk {
-            root,
-            syncfs_state: Arc::default(),
-            syncfs_reports_errors,
-            can_open_inline,
-            handle,
-            buffers,
-            sync_threads,
-            fsyncs: Arc::default(),
-        })
+        let io = Arc::new(DirIo::new(file_system::is_remote(&root))?);
+        let (root, syncfs_state) = (Arc::new(root), Arc::default());
+        Ok(TokioDisk { root, syncfs_state, syncfs_reports_errors, can_open_inline, io })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
@@ -85,17 +69,16 @@ impl TokioDisk {
         permits: &Arc<Semaphore>,
     ) -> Result<(), DiskError> {
         match strategy {
-            Strategy::InTurn => sync_in_parallel(files, 1, &self.handle, permits).await,
-            Strategy::AtOnce(threads) => sync_in_parallel(files, threads, &self.handle, permits).await,
+            Strategy::InTurn => sync_in_parallel(files, 1, &self.io.writes, permits).await,
+            Strategy::AtOnce(threads) => sync_in_parallel(files, threads, &self.io.writes, permits).await,
             Strategy::FileSystem => {
                 let (root, state) = (self.root.clone(), self.syncfs_state.clone());
-                join_blocking(self.handle.spawn_blocking(move || sync_file_system(&root, &state, files)))
-                    .await
+                self.io.writes.run(move || sync_file_system(&root, &state, files)).await
             }
         }
     }
 
-    /// Runs `call` with the root's descriptor on a blocking thread.
+    /// Runs `call` with the root's descriptor on one of the directory's threads.
     async fn blocking<T: Send + 'static>(
         &self,
         op: &'static str,
@@ -104,10 +87,10 @@ impl TokioDisk {
     ) -> Result<T, DiskError> {
         let path = checked_path(path);
         let root = self.root.clone();
-        join_blocking(spawn_blocking(&self.handle, move || {
-            call(root.as_fd(), &path).map_err(|errno| disk_error(op, &path, errno))
-        }))
-        .await
+        self.io
+            .writes
+            .run(move || call(root.as_fd(), &path).map_err(|errno| disk_error(op, &path, errno)))
+            .await
     }
 }
 
@@ -133,7 +116,7 @@ impl Disk for TokioDisk {
             Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
             None => self.blocking("open", path, move |root, path| open_file(root, path, flags)).await?,
         };
-        Ok(TokioFile::new(fd, path, self.handle.clone(), self.buffers.clone(), self.fsyncs.clone()))
+        Ok(TokioFile::new(fd, path, self.io.clone()))
     }
 
     async fn lock(&self, path: &Path) -> Result<TokioLock, DiskError> {
@@ -177,10 +160,11 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        let fsyncs = self.fsyncs.clone();
+        let io = self.io.clone();
         let synced = self.blocking("sync_dir", path, move |root, path| {
             let fd = open_dir(root, path)?;
-            Ok(fsyncs
+            Ok(io
+                .fsyncs
                 .time(|| uninterrupted(|| rustix::fs::fsync(&fd)))
                 .map_err(|errno| sync_error(path, errno)))
         });
@@ -188,7 +172,11 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_many(&self, files: Vec<TokioFile>) -> Result<(), DiskError> {
-        self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.sync_threads).await
+        self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.io.sync_threads).await
+    }
+
+    async fn write_many(&self, writes: Vec<FileWrite<TokioFile>>) -> Vec<Result<(), DiskError>> {
+        write_many(&self.io, writes).await
     }
 
     async fn sync_all(&self) -> bool {

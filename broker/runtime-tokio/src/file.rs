@@ -1,49 +1,25 @@
-//! An open file. Small writes and cached reads run on the worker thread, and everything that blocks runs on
-//! the blocking pool.
+//! An open file. Reads from the page cache run on the worker thread, and all other calls on the log
+//! directory's threads. That includes every write: the kernel blocks one for as long as the file system is
+//! frozen, or the process has too many dirty pages.
 
-use crate::buffers::{BufferPool, PooledBuffer};
-use crate::counters::Histogram;
+use crate::buffers::PooledBuffer;
+use crate::dir_io::DirIo;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::sync_state::SyncState;
-use crate::threads::{join_blocking, spawn_blocking};
+use crate::{direct_io, file_range};
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
-use rustix::fd::{AsFd, OwnedFd};
+use rustix::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use rustix::fs::FallocateFlags;
 use rustix::io::{Errno, ReadWriteFlags};
 use std::io::{IoSlice, IoSliceMut};
-use std::mem::MaybeUninit;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
-
-/// Maximum size of a write that runs on the calling worker, in bytes. Larger ones go to the blocking pool.
-///
-/// A round trip to a blocking thread costs 20 to 30 µs of latency and as much CPU time. Microseconds per
-/// append, median (99th percentile), on ext4 with two cores (`cargo xtask bench inline-write`):
-///
-/// ```text
-///            on the worker      through the pool
-///   1 KiB      0.9   (5.4)       22    (68)
-///  64 KiB       16    (25)       57    (96)
-/// 256 KiB       53    (82)       95   (140)
-///   1 MiB      180   (250)      260  (2500)
-///   4 MiB      700  (1000)      900 (10000)
-/// ```
-///
-/// The worker is always faster. The limit keeps one task from occupying it for milliseconds.
-const INLINE_BYTES_MAX: usize = 1 << 20;
+use std::sync::{Arc, OnceLock};
 
 /// Maximum size of a read that is first tried on the calling worker, in bytes. It covers a consumer's usual
 /// megabyte per partition, plus the bytes read before it to find the first batch.
 const INLINE_READ_BYTES_MAX: usize = 2 << 20;
-
-/// Distance between the bytes whose presence in the page cache stands for a whole range. It is the kernel's
-/// default readahead.
-const CACHE_PROBE_STEP: usize = 128 << 10;
-
-/// The blocking threads that reads may use. If they used all, the journal's fsync would wait behind them.
-const READ_THREADS: usize = 8;
 
 /// Parts per `pwritev`: the kernel's UIO_MAXIOV.
 const PARTS_MAX: usize = 1024;
@@ -54,129 +30,88 @@ pub struct TokioFile {
     open: Arc<OpenFile>,
 }
 
+/// The descriptor, with the calls that run on the calling thread.
 #[derive(Debug)]
-struct OpenFile {
-    fd: OwnedFd,
+pub(crate) struct OpenFile {
+    /// `None` only while it is dropped.
+    fd: Option<OwnedFd>,
     sync_state: SyncState,
+    /// Whether writes bypass the page cache. The first durable write finds out.
+    is_direct: OnceLock<bool>,
     path: PathBuf,
-    handle: Handle,
-    buffers: BufferPool,
-    /// The durations of the disk's fsyncs.
-    fsyncs: Arc<Histogram>,
+    io: Arc<DirIo>,
 }
 
 impl Drop for OpenFile {
-    /// Closes a removed file on a blocking thread, because freeing a large segment's blocks takes tens of
+    /// Closes a removed file on another thread, because freeing a large segment's blocks takes tens of
     /// milliseconds.
     fn drop(&mut self) {
-        let removed = rustix::fs::fstat(&self.fd).is_ok_and(|stat| stat.st_nlink == 0);
-        if removed && let Ok(last) = rustix::io::fcntl_dupfd_cloexec(&self.fd, 0) {
-            drop(self.handle.spawn_blocking(move || drop(last)));
+        let may_wait = |fd: &mut OwnedFd| {
+            self.io.is_remote || rustix::fs::fstat(fd).is_ok_and(|stat| stat.st_nlink == 0)
+        };
+        if let Some(fd) = self.fd.take_if(may_wait) {
+            drop(self.io.writes.spawn(move || drop(fd)));
         }
     }
 }
 
 impl TokioFile {
-    pub(crate) fn new(
-        fd: OwnedFd,
-        path: &Path,
-        handle: Handle,
-        buffers: BufferPool,
-        fsyncs: Arc<Histogram>,
-    ) -> TokioFile {
-        TokioFile {
-            open: Arc::new(OpenFile {
-                fd,
-                sync_state: SyncState::default(),
-                path: path.to_path_buf(),
-                handle,
-                buffers,
-                fsyncs,
-            }),
-        }
+    pub(crate) fn new(fd: OwnedFd, path: &Path, io: Arc<DirIo>) -> TokioFile {
+        let (sync_state, is_direct) = Default::default();
+        TokioFile { open: Arc::new(OpenFile { fd: Some(fd), sync_state, is_direct, path: path.into(), io }) }
     }
 
-    /// Runs `call` on a blocking thread.
-    async fn blocking<T: Send + 'static>(
-        &self,
-        call: impl FnOnce(&OpenFile) -> Result<T, DiskError> + Send + 'static,
-    ) -> Result<T, DiskError> {
+    /// Runs `call` on one of the log directory's threads.
+    async fn blocking<T: Send + 'static>(&self, call: impl FnOnce(&OpenFile) -> T + Send + 'static) -> T {
         let open = self.open.clone();
-        join_blocking(spawn_blocking(&self.open.handle, move || call(&open))).await
+        self.open.io.writes.run(move || call(&open)).await
     }
 
-    /// Runs a read on a blocking thread, once fewer than [`READ_THREADS`] others are running.
-    async fn blocking_read(
-        &self,
-        read: impl FnOnce(&OpenFile) -> Result<Bytes, DiskError> + Send + 'static,
-    ) -> Result<Bytes, DiskError> {
-        static READS: Semaphore = Semaphore::const_new(READ_THREADS);
-        let permit = READS.acquire().await.expect("the semaphore is never closed");
-        self.blocking(move |open| {
-            let _permit = permit;
-            read(open)
-        })
-        .await
+    /// Runs a call that reads the inode, which a local file system keeps in memory for an open file.
+    async fn stat<T: Send + 'static>(&self, call: fn(&OpenFile) -> T) -> T {
+        if self.open.io.is_remote { self.blocking(call).await } else { call(&self.open) }
     }
 
-    /// Syncs on the calling thread.
-    pub(crate) fn sync_blocking(&self) -> Result<(), DiskError> {
-        self.open.sync()
-    }
-
-    /// The device that the file is on.
-    pub(crate) fn device(&self) -> Result<u64, DiskError> {
-        let stat = rustix::fs::fstat(&self.open.fd).map_err(|errno| self.open.error("stat", errno))?;
-        Ok(stat.st_dev)
+    /// The calls for a thread that may block.
+    pub(crate) fn blocking_calls(&self) -> &OpenFile {
+        &self.open
     }
 }
 
 impl File for TokioFile {
     async fn write_at(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
-        let bytes: usize = parts.iter().map(Bytes::len).sum();
-        if bytes <= INLINE_BYTES_MAX {
-            // This path never blocks, so it must yield to other tasks occasionally.
-            tokio::task::coop::consume_budget().await;
-            return self.open.write(offset, &parts);
-        }
         self.blocking(move |open| open.write(offset, &parts)).await
     }
 
     async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        if len > INLINE_READ_BYTES_MAX {
-            return self
-                .blocking_read(move |open| {
-                    open.read_rest(offset, open.buffers.take(open.bounded(offset, len)?), 0)
-                })
-                .await;
+        if len > INLINE_READ_BYTES_MAX || self.open.io.is_remote {
+            return self.open.read_from_device(offset, len).await;
         }
         tokio::task::coop::consume_budget().await;
         match self.open.read_cached(offset, len)? {
             CachedRead::Complete(bytes) => Ok(bytes),
             CachedRead::Partial(buffer, got) => {
-                self.blocking_read(move |open| open.read_rest(offset, buffer, got)).await
+                let open = self.open.clone();
+                self.open.io.reads.run(move || open.read_rest(offset, buffer, got)).await
             }
         }
     }
 
     async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
-        let mut probes = (0..len).step_by(CACHE_PROBE_STEP).chain(len.checked_sub(1));
-        probes
-            .all(|at| self.open.is_cached(offset + at as u64))
-            .then(|| FileRange::new(self.open.clone(), offset, len))
+        if self.open.io.is_remote { None } else { file_range::if_cached(&self.open, offset, len) }
     }
 
     async fn len(&self) -> Result<u64, DiskError> {
-        self.open.len()
+        self.stat(OpenFile::len).await
     }
 
     async fn modified(&self) -> Result<i64, DiskError> {
-        self.open.modified()
+        self.stat(OpenFile::modified).await
     }
 
     async fn set_len(&self, len: u64) -> Result<(), DiskError> {
         self.blocking(move |open| {
-            uninterrupted(|| rustix::fs::ftruncate(&open.fd, len))
+            uninterrupted(|| rustix::fs::ftruncate(open.fd(), len))
                 .map_err(|errno| open.error("set_len", errno))
         })
         .await
@@ -185,22 +120,22 @@ impl File for TokioFile {
     async fn sync(&self) -> Result<(), DiskError> {
         self.blocking(OpenFile::sync).await
     }
-}
 
-/// Sends the start of `range` to a non-blocking socket with `sendfile`.
-pub(crate) fn send_range(socket: impl AsFd, range: &FileRange) -> std::io::Result<usize> {
-    let (file, mut offset) = (&range.source::<OpenFile>().fd, range.offset());
-    Ok(uninterrupted(|| rustix::fs::sendfile(&socket, file, Some(&mut offset), range.remaining()))?)
-}
+    async fn start_writeback(&self, range: Range<u64>) {
+        self.blocking(move |open| open.start_writeback(range)).await;
+    }
 
-/// Copies the start of `range`, which is in the page cache, into `buffer`.
-pub(crate) fn read_range<'a>(
-    range: &FileRange,
-    buffer: &'a mut [MaybeUninit<u8>],
-) -> std::io::Result<&'a [u8]> {
-    let bytes = range.remaining().min(buffer.len());
-    let (read, _) = rustix::io::pread(&range.source::<OpenFile>().fd, &mut buffer[..bytes], range.offset())?;
-    Ok(read)
+    async fn write_durably(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
+        let open = self.open.clone();
+        self.open.io.journal.run(move || open.write_direct(offset, &parts).and_then(|()| open.sync())).await
+    }
+
+    async fn allocate(&self, len: u64) {
+        // Not every file system can allocate, and a full one fails the later writes.
+        let _ = self
+            .blocking(move |open| rustix::fs::fallocate(open.fd(), FallocateFlags::empty(), 0, len))
+            .await;
+    }
 }
 
 /// The result of reading from the page cache only.
@@ -212,35 +147,44 @@ enum CachedRead {
 }
 
 impl OpenFile {
+    pub(crate) fn fd(&self) -> BorrowedFd<'_> {
+        self.fd.as_ref().expect("the file is open").as_fd()
+    }
+
+    /// The device that the file is on.
+    pub(crate) fn device(&self) -> Result<u64, DiskError> {
+        Ok(rustix::fs::fstat(self.fd()).map_err(|errno| self.error("stat", errno))?.st_dev)
+    }
+
     fn error(&self, op: &'static str, errno: Errno) -> DiskError {
         disk_error(op, &self.path, errno)
     }
 
     fn len(&self) -> Result<u64, DiskError> {
-        let stat = rustix::fs::fstat(&self.fd).map_err(|errno| self.error("len", errno))?;
+        let stat = rustix::fs::fstat(self.fd()).map_err(|errno| self.error("len", errno))?;
         Ok(u64::try_from(stat.st_size).expect("a file's length is not negative"))
     }
 
     fn modified(&self) -> Result<i64, DiskError> {
-        let stat = rustix::fs::fstat(&self.fd).map_err(|errno| self.error("stat", errno))?;
+        let stat = rustix::fs::fstat(self.fd()).map_err(|errno| self.error("stat", errno))?;
         Ok(stat.st_mtime as i64 * 1000 + stat.st_mtime_nsec as i64 / 1_000_000)
     }
 
     /// Syncs data and length. `fdatasync` also flushes the inode if the file has grown or shrunk.
-    fn sync(&self) -> Result<(), DiskError> {
-        let fdatasync = || uninterrupted(|| rustix::fs::fdatasync(&self.fd));
-        let synced = self.sync_state.run(|| self.fsyncs.time(fdatasync));
+    pub(crate) fn sync(&self) -> Result<(), DiskError> {
+        let fdatasync = || uninterrupted(|| rustix::fs::fdatasync(self.fd()));
+        let synced = self.sync_state.run(|| self.io.fsyncs.time(fdatasync));
         synced.map_err(|errno| sync_error(&self.path, errno))
     }
 
-    fn write(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
+    pub(crate) fn write(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
         let mut slices: Vec<IoSlice<'_>> =
             parts.iter().filter(|part| !part.is_empty()).map(|part| IoSlice::new(part)).collect();
         let mut rest = &mut slices[..];
         let mut at = offset;
         while !rest.is_empty() {
             let chunk = &rest[..rest.len().min(PARTS_MAX)];
-            let written = uninterrupted(|| rustix::io::pwritev(self.fd.as_fd(), chunk, at))
+            let written = uninterrupted(|| rustix::io::pwritev(self.fd(), chunk, at))
                 .map_err(|errno| self.error("write", errno))?;
             if written == 0 {
                 return Err(self.error("write", Errno::IO));
@@ -251,22 +195,52 @@ impl OpenFile {
         Ok(())
     }
 
-    /// Whether the byte at `offset` can be read without waiting for the device.
-    fn is_cached(&self, offset: u64) -> bool {
-        rustix::io::preadv2(&self.fd, &mut [IoSliceMut::new(&mut [0])], offset, ReadWriteFlags::NOWAIT)
-            == Ok(1)
+    /// Writes whole blocks, through the page cache only if the file system or the device requires that.
+    fn write_direct(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
+        let enable = || !self.io.is_remote && direct_io::set_enabled(self.fd(), true).is_ok();
+        if *self.is_direct.get_or_init(enable) {
+            match direct_io::write(self.fd(), offset, parts) {
+                Err(Errno::INVAL) => direct_io::set_enabled(self.fd(), false),
+                written => return written.map_err(|errno| self.error("write", errno)),
+            }
+            .map_err(|errno| self.error("write", errno))?;
+        }
+        self.write(offset, parts)
+    }
+
+    /// Queues the dirty pages in `range` for the device. It uses none of the flags that wait: they would
+    /// take a writeback error from the descriptor, and the next fsync would then succeed.
+    pub(crate) fn start_writeback(&self, range: Range<u64>) {
+        // A length of 0 would stand for the rest of the file.
+        if range.is_empty() {
+            return;
+        }
+        let (fd, len) = (self.fd().as_raw_fd(), range.end - range.start);
+        // SAFETY: The call takes no pointer, and `self` keeps the descriptor open. rustix lacks it.
+        #[allow(unsafe_code)]
+        let _ = unsafe { libc::sync_file_range(fd, range.start as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
+    }
+
+    /// Reads on a thread that may wait for the device.
+    pub(crate) async fn read_from_device(
+        self: &Arc<Self>,
+        offset: u64,
+        len: usize,
+    ) -> Result<Bytes, DiskError> {
+        let open = self.clone();
+        let read = move || open.read_rest(offset, open.io.buffers.take(open.bounded(offset, len)?), 0);
+        self.io.reads.run(read).await
     }
 
     /// Reads as much as possible without waiting for the device.
     fn read_cached(&self, offset: u64, len: usize) -> Result<CachedRead, DiskError> {
-        let mut buffer = self.buffers.take(self.bounded(offset, len)?);
+        let mut buffer = self.io.buffers.take(self.bounded(offset, len)?);
         let mut got = 0;
         while got < buffer.as_ref().len() {
             let at = offset + got as u64;
             let mut slice = [IoSliceMut::new(&mut buffer.as_mut()[got..])];
-            let read = uninterrupted(|| {
-                rustix::io::preadv2(self.fd.as_fd(), &mut slice, at, ReadWriteFlags::NOWAIT)
-            });
+            let read =
+                uninterrupted(|| rustix::io::preadv2(self.fd(), &mut slice, at, ReadWriteFlags::NOWAIT));
             match read {
                 // Linux 5.9 and 5.10 can return 0 before the end of the file (preadv2(2), BUGS).
                 Ok(0) if at < self.len()? => return Ok(CachedRead::Partial(buffer, got)),
@@ -284,7 +258,7 @@ impl OpenFile {
     fn read_rest(&self, offset: u64, mut buffer: PooledBuffer, mut got: usize) -> Result<Bytes, DiskError> {
         while got < buffer.as_ref().len() {
             let at = offset + got as u64;
-            let read = uninterrupted(|| rustix::io::pread(&self.fd, &mut buffer.as_mut()[got..], at))
+            let read = uninterrupted(|| rustix::io::pread(self.fd(), &mut buffer.as_mut()[got..], at))
                 .map_err(|errno| read_error(&self.path, errno))?;
             if read == 0 {
                 break;

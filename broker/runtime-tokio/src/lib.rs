@@ -3,9 +3,15 @@
 //! ```text
 //! lib.rs            TokioRuntime: clock, randomness and tasks
 //! threads.rs        thread counts, and the entry point into the runtime
+//! thread_pool.rs    threads for one kind of blocking call
+//! lookups.rs        name lookups
 //! net.rs            TCP with Nagle's algorithm off
 //! disk.rs           the data directory: directory operations and locks
+//! dir_io.rs         the data directory's threads
 //! file.rs           an open file: inline and blocking I/O
+//! file_range.rs     ranges that are sent from the page cache
+//! write_many.rs     many writes in one call
+//! direct_io.rs      writes that bypass the page cache
 //! config_file.rs    files outside the data directory, such as keystores
 //! buffers.rs        the buffer pool for large reads
 //! sync_state.rs     reports a failed sync to all users of a descriptor
@@ -30,15 +36,21 @@ compile_error!(
 mod buffers;
 mod config_file;
 mod counters;
+mod dir_io;
+mod direct_io;
 mod disk;
 mod errno;
 mod file;
+mod file_range;
 mod file_system;
+mod lookups;
 mod net;
 mod process_stats;
 mod sync_state;
 mod sync_strategy;
+mod thread_pool;
 mod threads;
+mod write_many;
 
 pub use disk::{TokioDisk, TokioLock};
 pub use file::TokioFile;
@@ -47,6 +59,7 @@ pub use sync_strategy::Strategy;
 pub use threads::{Threads, descriptors_max};
 
 use counters::Counts;
+use lookups::Lookups;
 use model::time::Instant;
 use runtime::{Aborted, DiskMetrics, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
@@ -75,6 +88,7 @@ struct Shared {
     /// The wall-clock time at `origin`, in milliseconds since the Unix epoch.
     started_ms: i64,
     counts: Counts,
+    lookups: Lookups,
 }
 
 impl TokioRuntime {
@@ -84,9 +98,15 @@ impl TokioRuntime {
     /// Panics outside a tokio runtime with I/O and time enabled. [`Threads::run`] sets one up.
     pub fn new(data_dir: &Path) -> io::Result<TokioRuntime> {
         let handle = Handle::current();
-        let disk = TokioDisk::root_at(data_dir, handle.clone())?;
+        let disk = TokioDisk::root_at(data_dir)?;
         let origin = std::time::Instant::now();
-        let shared = Shared { handle, origin, started_ms: wall_ms(), counts: Counts::default() };
+        let shared = Shared {
+            handle,
+            origin,
+            started_ms: wall_ms(),
+            counts: Counts::default(),
+            lookups: Lookups::new()?,
+        };
         Ok(TokioRuntime { shared: Arc::new(shared), disk, loggers: None })
     }
 
@@ -162,7 +182,7 @@ impl Runtime for TokioRuntime {
     }
 
     async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
-        Ok(tokio::net::lookup_host((host, port)).await?.collect())
+        self.shared.lookups.resolve(host, port).await
     }
 
     fn disk(&self) -> &TokioDisk {
@@ -193,7 +213,7 @@ impl Runtime for TokioRuntime {
     }
 
     fn disk_metrics(&self) -> Option<DiskMetrics> {
-        let (fsyncs, (read_bytes, write_bytes)) = (&self.disk.fsyncs, process_stats::device_bytes());
+        let (fsyncs, (read_bytes, write_bytes)) = (&self.disk.io.fsyncs, process_stats::device_bytes());
         Some(DiskMetrics { fsyncs: fsyncs.buckets(), fsync_nanos: fsyncs.nanos(), read_bytes, write_bytes })
     }
 

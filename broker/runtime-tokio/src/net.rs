@@ -1,5 +1,6 @@
 //! TCP streams and listeners, with Nagle's algorithm off and halves that different tasks can own.
 
+use crate::file_range;
 use runtime::{FileRange, Listener, Stream};
 use std::io::{self, IoSlice};
 use std::mem::MaybeUninit;
@@ -32,9 +33,15 @@ impl TokioStream {
     /// Connects to `addr`, with only the kernel's own timeout.
     pub(crate) async fn connect(addr: SocketAddr) -> io::Result<TokioStream> {
         let stream = TcpStream::connect(addr).await?;
-        stream.set_nodelay(true)?;
+        set_options(&stream)?;
         Ok(TokioStream(stream))
     }
+}
+
+/// Turns Nagle's algorithm off, and has the kernel detect a peer that has disappeared, as Kafka does.
+fn set_options(stream: &TcpStream) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    socket2::SockRef::from(stream).set_keepalive(true)
 }
 
 impl Stream for TokioStream {
@@ -49,13 +56,31 @@ impl Stream for TokioStream {
         self.0.peer_addr()
     }
 
+    fn set_buffer_sizes(&self, send: Option<u32>, receive: Option<u32>) -> io::Result<()> {
+        let socket = socket2::SockRef::from(&self.0);
+        send.map_or(Ok(()), |bytes| socket.set_send_buffer_size(bytes as usize))?;
+        receive.map_or(Ok(()), |bytes| socket.set_recv_buffer_size(bytes as usize))
+    }
+
     async fn send_range(writer: &mut OwnedWriteHalf, range: &FileRange) -> io::Result<usize> {
         let socket: &TcpStream = writer.as_ref();
-        socket.async_io(Interest::WRITABLE, || crate::file::send_range(socket, range)).await
+        loop {
+            socket.writable().await?;
+            tokio::task::coop::consume_budget().await;
+            let len = file_range::load(range).await;
+            match socket.try_io(Interest::WRITABLE, || file_range::send(socket, range, len)) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                sent => return sent,
+            }
+        }
+    }
+
+    async fn load_range(range: &FileRange) {
+        file_range::load(range).await;
     }
 
     fn read_range<'a>(range: &FileRange, buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {
-        crate::file::read_range(range, buffer)
+        file_range::read(range, buffer)
     }
 }
 
@@ -74,7 +99,7 @@ impl Listener for TokioListener {
 
     async fn accept(&mut self) -> io::Result<(TokioStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
-        stream.set_nodelay(true)?;
+        set_options(&stream)?;
         // Some sandboxed kernels lack the option. The connection works without it.
         #[cfg(target_os = "linux")]
         let _ = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);

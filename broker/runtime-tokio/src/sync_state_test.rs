@@ -7,7 +7,7 @@
 use crate::tests::directory;
 use crate::{Strategy, Threads, TokioDisk, TokioFile};
 use bytes::Bytes;
-use runtime::{Disk, File, OpenMode, Runtime};
+use runtime::{AfterWrite, Disk, File, FileWrite, OpenMode, Runtime};
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
@@ -27,6 +27,8 @@ enum Call {
     SyncMany,
     SyncBy(Strategy),
     SyncAll,
+    /// The writeback fails before the sync begins.
+    SyncAfterWriteback,
 }
 
 impl Call {
@@ -36,6 +38,14 @@ impl Call {
             Call::SyncMany => disk.sync_many(files).await.is_ok(),
             Call::SyncBy(strategy) => disk.sync_by(strategy, files).await.is_ok(),
             Call::SyncAll => disk.sync_all().await,
+            Call::SyncAfterWriteback => {
+                let step = |then| vec![FileWrite { file: files[0].clone(), offset: 0, parts: vec![], then }];
+                for _ in 0..3 {
+                    assert_eq!(disk.write_many(step(AfterWrite::StartWriteback(0..8192))).await, [Ok(())]);
+                    tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+                }
+                disk.write_many(step(AfterWrite::Sync)).await[0].is_ok()
+            }
         }
     }
 }
@@ -45,9 +55,15 @@ fn failed_writeback_fails_every_overlapping_and_later_sync() {
     if std::env::var_os(IN_NAMESPACE).is_none() {
         return run_in_namespace();
     }
-    for (number, call) in [Call::Sync, Call::SyncMany, Call::SyncBy(Strategy::FileSystem), Call::SyncAll]
-        .into_iter()
-        .enumerate()
+    for (number, call) in [
+        Call::Sync,
+        Call::SyncMany,
+        Call::SyncBy(Strategy::FileSystem),
+        Call::SyncAll,
+        Call::SyncAfterWriteback,
+    ]
+    .into_iter()
+    .enumerate()
     {
         let dir = std::path::absolute(number.to_string()).unwrap();
         std::fs::create_dir(&dir).unwrap();

@@ -4,12 +4,12 @@ use crate::errno::{disk_error, sync_error};
 use crate::file::TokioFile;
 use crate::file_system;
 use crate::sync_state::SyncState;
+use crate::thread_pool::ThreadPool;
 use crate::threads::join_blocking;
 use runtime::DiskError;
 use rustix::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// A strategy for syncing the files of a group commit.
@@ -27,27 +27,12 @@ pub enum Strategy {
     FileSystem,
 }
 
-/// The threads that all group commits of a process share. Reads use at most a quarter of the blocking
-/// threads, so the rest stays free for the journal, the metadata log and directory operations.
+/// Maximum threads for one group commit.
 pub(crate) const SYNC_THREADS: usize = 16;
 
 impl Strategy {
     /// The strategy for `files` files. It does not depend on the dirty bytes in the page cache.
-    ///
-    /// Median milliseconds per group commit, on ext4 without a journal, virtio and two cores, after appending
-    /// 4 KiB to each file. The values in parentheses are with another process dirtying the page cache at full
-    /// speed (`cargo xtask bench sync-many`):
-    ///
-    /// ```text
-    /// files   sequential   16 threads   64 threads        syncfs
-    ///     1   0.19  (0.2)   0.19 (0.2)   0.19 (0.2)   0.20   (0.7)
-    ///     8   1.4   (1.7)   0.47 (0.9)   0.47 (0.8)   0.40   (2.2)
-    ///    64  10.9  (21)     2.9  (4.8)   2.9  (5.5)   1.6  (220)
-    ///   256  48    (57)    11   (18)     9.2 (13)     4.7  (206)
-    ///  1000 185   (174)    47   (63)    39   (46)    17.5  (205)
-    /// ```
-    ///
-    /// 64 threads gain too little over 16 to be worth their memory.
+    /// docs/internals/storage.md has the measurements.
     pub fn for_round(files: usize, _dirty_bytes: impl FnOnce() -> u64) -> Strategy {
         if files <= 1 { Strategy::InTurn } else { Strategy::AtOnce(SYNC_THREADS) }
     }
@@ -74,14 +59,14 @@ fn parse_dirty_bytes(meminfo: &str) -> u64 {
 pub(crate) async fn sync_in_parallel(
     files: Vec<TokioFile>,
     threads: usize,
-    handle: &Handle,
+    pool: &ThreadPool,
     permits: &Arc<Semaphore>,
 ) -> Result<(), DiskError> {
     let chunk = files.len().div_ceil(threads.max(1)).max(1);
     let mut running = Vec::with_capacity(threads);
     for chunk in files.chunks(chunk) {
         let (chunk, permit) = (chunk.to_vec(), permits.clone().acquire_owned().await);
-        running.push(handle.spawn_blocking(move || {
+        running.push(pool.spawn(move || {
             let _permit = permit;
             sync_each(&chunk)
         }));
@@ -94,7 +79,7 @@ pub(crate) async fn sync_in_parallel(
 }
 
 fn sync_each(files: &[TokioFile]) -> Result<(), DiskError> {
-    files.iter().try_for_each(TokioFile::sync_blocking)
+    files.iter().try_for_each(|file| file.blocking_calls().sync())
 }
 
 /// Performs [`Strategy::FileSystem`] on the calling thread. `state` is that of `root`, the data directory.
@@ -107,7 +92,7 @@ pub(crate) fn sync_file_system(
     let root_device = rustix::fs::fstat(root).map_err(|errno| disk_error("stat", root_path, errno))?.st_dev;
     let mut elsewhere = Vec::new();
     for file in files {
-        if file.device()? != root_device {
+        if file.blocking_calls().device()? != root_device {
             elsewhere.push(file);
         }
     }

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::Threads;
-use crate::buffers::BufferPool;
 use crate::tests::directory;
 use bytes::Bytes;
 use runtime::{Disk, DiskErrorKind, File, OpenMode, Runtime};
@@ -59,13 +58,7 @@ fn one_failed_file_fails_the_group_commit() {
             // Syncing a pipe fails with EINVAL. It is not on the data directory's file system, so the
             // `syncfs` strategy syncs it individually too.
             let (_reader, writer) = rustix::pipe::pipe().unwrap();
-            let bad = TokioFile::new(
-                writer,
-                Path::new("bad"),
-                Handle::current(),
-                BufferPool::default(),
-                Arc::default(),
-            );
+            let bad = TokioFile::new(writer, Path::new("bad"), rt.disk().io.clone());
             for strategy in [Strategy::InTurn, Strategy::AtOnce(4), Strategy::FileSystem] {
                 let files = vec![good.clone(), bad.clone(), good.clone()];
                 let error = rt.disk().sync_by(strategy, files).await.unwrap_err();

@@ -5,17 +5,20 @@ use std::future::Future;
 use std::io;
 use std::path::Path;
 use std::pin::Pin;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+
+/// Time that blocking calls get to finish after `main`.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The threads of one broker process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Threads {
     /// Number of worker threads that run tasks. 0 means one per core.
     pub workers: usize,
-    /// Maximum number of threads for blocking calls: fsyncs, reads that miss the page cache, and directory
-    /// operations. Further calls are queued. An idle thread exits after ten seconds.
+    /// Maximum number of threads for CPU-bound work and for files outside the data directory. Further calls
+    /// are queued. The data directory and name lookups have threads of their own.
     pub blocking_max: usize,
 }
 
@@ -33,11 +36,14 @@ impl Threads {
     where
         F: Future,
     {
-        let mut output = None;
+        let (mut output, mut dir_io) = (None, None);
         self.block_on(Box::pin(async {
-            output = Some(main(TokioRuntime::new(data_dir)?).await);
+            let rt = TokioRuntime::new(data_dir)?;
+            dir_io = Some(rt.disk.io.clone());
+            output = Some(main(rt).await);
             Ok(())
         }))?;
+        dir_io.into_iter().for_each(|io| io.shut_down(Instant::now() + SHUTDOWN_TIMEOUT));
         Ok(output.expect("the future has completed"))
     }
 
@@ -54,7 +60,7 @@ impl Threads {
             .enable_time();
         let tokio = builder.build()?;
         let output = tokio.block_on(main);
-        tokio.shutdown_timeout(Duration::from_secs(1));
+        tokio.shutdown_timeout(SHUTDOWN_TIMEOUT);
         output
     }
 }

@@ -124,6 +124,8 @@ checks! {
         many_files_sync_as_one_round
         an_empty_round_is_fine
         everything_may_sync
+        each_of_many_writes_has_its_own_result
+        a_durable_write_is_visible_to_other_handles
         writes_go_on_while_a_sync_runs;
 }
 

@@ -26,9 +26,11 @@
 //! Paths are relative to the data directory and must stay inside it. Implementations assert that a path is
 //! not absolute and has no `..`. As on Unix, a handle stays usable after its file is renamed or removed.
 
-use crate::FileRange;
+use crate::file_write::{failed_sync, write_in_turn};
+use crate::{FileRange, FileWrite};
 use bytes::Bytes;
 use std::future::Future;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// A persistent directory tree. Cheap to clone.
@@ -67,6 +69,16 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Syncs several files as one group commit, in the cheapest way that the platform offers. After an error,
     /// the sync counts as failed for every file.
     fn sync_many(&self, files: Vec<Self::File>) -> impl Future<Output = Result<(), DiskError>> + Send;
+
+    /// Performs writes to different files, in any order, and returns the result of each. Only a write can
+    /// fail with `NoSpace`, and its next step is then left out.
+    #[doc(hidden)]
+    fn write_many(
+        &self,
+        writes: Vec<FileWrite<Self::File>>,
+    ) -> impl Future<Output = Vec<Result<(), DiskError>>> + Send {
+        write_in_turn(self, writes)
+    }
 
     /// Makes all files and names in the tree durable, whichever process wrote them. Returns `false` if the
     /// platform cannot do that in one call, if it would take too long, or if it failed. Nothing is guaranteed
@@ -112,6 +124,34 @@ pub trait File: Clone + Send + Sync + 'static {
 
     /// Makes the file's data and length durable. See the crash contract for what a failure means.
     fn sync(&self) -> impl Future<Output = Result<(), DiskError>> + Send;
+
+    /// Starts to send the written data in `range` to the device, so that a later sync has less to do. It
+    /// makes nothing durable. If the device fails, the next sync reports that.
+    #[doc(hidden)]
+    fn start_writeback(&self, _range: Range<u64>) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
+
+    /// Writes whole blocks of 4,096 bytes, and syncs. It may bypass the page cache, so the caller must use
+    /// this handle for no other read or write afterwards. Only the write can fail with `NoSpace`.
+    #[doc(hidden)]
+    fn write_durably(
+        &self,
+        offset: u64,
+        parts: Vec<Bytes>,
+    ) -> impl Future<Output = Result<(), DiskError>> + Send {
+        async move {
+            self.write_at(offset, parts).await?;
+            self.sync().await.map_err(failed_sync)
+        }
+    }
+
+    /// Allocates the first `len` bytes of an empty file, if that makes later writes cheaper. The file may
+    /// then have any length up to `len`, and reads as zeros.
+    #[doc(hidden)]
+    fn allocate(&self, _len: u64) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
 }
 
 /// How to open a file.

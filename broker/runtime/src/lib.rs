@@ -7,6 +7,7 @@
 mod disk;
 mod event;
 mod file_range;
+mod file_write;
 mod loggers;
 mod metrics;
 mod net;
@@ -19,6 +20,8 @@ mod deprecated;
 pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
 pub use file_range::FileRange;
+#[doc(hidden)]
+pub use file_write::{AfterWrite, FileWrite};
 pub use loggers::{LogLevel, Loggers};
 #[doc(hidden)]
 pub use metrics::DiskMetrics;

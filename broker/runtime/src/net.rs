@@ -20,6 +20,13 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
     /// The peer's address.
     fn peer_addr(&self) -> io::Result<SocketAddr>;
 
+    /// Sets those of the kernel's send and receive buffer sizes that are given, in bytes. The kernel then no
+    /// longer adjusts them to the link.
+    #[doc(hidden)]
+    fn set_buffer_sizes(&self, _send: Option<u32>, _receive: Option<u32>) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Sends the start of `range`, and returns the number of bytes sent: 0 if the file has been truncated.
     /// Cancel-safe. A runtime whose files return ranges must implement it.
     fn send_range(
@@ -27,6 +34,13 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         _range: &FileRange,
     ) -> impl Future<Output = io::Result<usize>> + Send {
         std::future::ready(Err(io::ErrorKind::Unsupported.into()))
+    }
+
+    /// Waits until the start of `range` is in the page cache, from which it may have been evicted. Call it
+    /// just before [`Stream::read_range`], which would otherwise block its thread. Cancel-safe.
+    #[doc(hidden)]
+    fn load_range(_range: &FileRange) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
     }
 
     /// Copies the start of `range` into `buffer`, for a caller that encrypts it. The result is empty if the

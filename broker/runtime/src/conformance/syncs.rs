@@ -1,7 +1,7 @@
 //! Checks for successful syncs. The simulator tests the state after a crash.
 
 use super::{CheckDir, content, error_kind};
-use crate::{Disk, DiskErrorKind, File, OpenMode, Runtime};
+use crate::{AfterWrite, Disk, DiskErrorKind, File, FileWrite, OpenMode, Runtime};
 use bytes::Bytes;
 use std::path::Path;
 
@@ -84,4 +84,39 @@ pub(super) async fn writes_go_on_while_a_sync_runs<R: Runtime>(rt: &R) {
     syncs.await.expect("the task is not aborted");
     let expected: Vec<u8> = (0..100u64).flat_map(u64::to_be_bytes).collect();
     assert_eq!(content(&file).await, expected);
+}
+
+pub(super) async fn each_of_many_writes_has_its_own_result<R: Runtime>(rt: &R) {
+    let check_dir = CheckDir::new(rt, "write-many").await;
+    let steps = [AfterWrite::Nothing, AfterWrite::StartWriteback(0..6), AfterWrite::Sync];
+    let mut writes = Vec::new();
+    for (n, then) in steps.into_iter().cycle().take(60).enumerate() {
+        let mut file = check_dir.file(rt, &n.to_string(), b"abc").await;
+        if n % 7 == 0 {
+            file = rt.disk().open(&check_dir.path(&n.to_string()), OpenMode::Read).await.expect("it exists");
+        }
+        writes.push(FileWrite { file, offset: 3, parts: vec![Bytes::from_static(b"def")], then });
+    }
+    let results = rt.disk().write_many(writes.clone()).await;
+    assert_eq!(results.len(), writes.len());
+    for (n, (write, result)) in writes.iter().zip(results).enumerate() {
+        let (is_ok, expected): (bool, &[u8]) = if n % 7 == 0 { (false, b"abc") } else { (true, b"abcdef") };
+        assert_eq!((result.is_ok(), &content(&write.file).await[..]), (is_ok, expected), "write {n}");
+    }
+}
+
+pub(super) async fn a_durable_write_is_visible_to_other_handles<R: Runtime>(rt: &R) {
+    let check_dir = CheckDir::new(rt, "write-durably").await;
+    let file = check_dir.file(rt, "file", b"").await;
+    let reader = rt.disk().open(&check_dir.path("file"), OpenMode::Read).await.expect("it exists");
+    file.allocate(8192).await;
+    let mut expected = Vec::new();
+    for (fill, blocks) in [(1, 1), (2, 1100), (3, 2)] {
+        let parts = vec![Bytes::from(vec![fill; 100]), Bytes::from(vec![fill + 10; blocks * 4096 - 100])];
+        let offset = expected.len() as u64;
+        expected.extend(parts.concat());
+        file.write_durably(offset, parts).await.expect("whole blocks can be written");
+        let read = reader.read_at(0, expected.len()).await.expect("the file can be read");
+        assert!(read == expected, "the reader sees other bytes after {blocks} blocks");
+    }
 }

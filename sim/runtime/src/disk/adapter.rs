@@ -6,6 +6,7 @@ use super::perform::{DiskRequest, DiskResponse, FileRef};
 use crate::runtime::Process;
 use ::runtime::{Disk, DiskError, DiskErrorKind, Entry, File, FileRange, OpenMode};
 use bytes::Bytes;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -163,6 +164,17 @@ impl File for SimFile {
 
     async fn sync(&self) -> Result<(), DiskError> {
         self.execute(DiskRequest::Sync { files: vec![self.file.clone()], below: Vec::new() }).await
+    }
+
+    async fn start_writeback(&self, range: Range<u64>) {
+        let started = self.execute(DiskRequest::Writeback { file: self.file.clone(), end: range.end }).await;
+        started.expect("only the next fsync reports a failed writeback");
+    }
+
+    async fn allocate(&self, len: u64) {
+        if SimDisk::new(self.process.clone()).free().await.is_ok_and(|free| free >= len) {
+            let _ = self.set_len(len).await;
+        }
     }
 }
 

@@ -18,6 +18,8 @@ pub(super) struct FileNode {
     next: u64,
     /// Whether an fsync has failed since the file was created or last lost its page cache.
     tainted: bool,
+    /// Whether a writeback has failed that no fsync has reported.
+    has_writeback_error: bool,
     /// Time of the last write on the machine's wall clock; 0 if the file was never written.
     pub(super) modified_ms: i64,
     /// Cloned by every handle, so its reference count gives the number of open handles.
@@ -57,6 +59,7 @@ impl FileNode {
             dirty_bytes: 0,
             next: 0,
             tainted: false,
+            has_writeback_error: false,
             modified_ms: 0,
             handles: Arc::new(()),
         }
@@ -115,6 +118,24 @@ impl FileNode {
     pub(super) fn sync_failed(&mut self) {
         self.tainted = true;
         self.mark_sync_failed(u64::MAX);
+    }
+
+    /// Makes the oldest changes durable, up to the first that ends after `end`.
+    pub(super) fn written_back(&mut self, end: u64) {
+        let first_later = self.dirty.iter().find(|dirty| dirty.len_after > end);
+        let below = first_later.map_or(self.next, |dirty| dirty.number);
+        self.persist(|dirty| dirty.number < below);
+    }
+
+    /// Records a failed writeback. It loses data like a failed fsync, and the next fsync reports it.
+    pub(super) fn writeback_failed(&mut self) {
+        self.sync_failed();
+        self.has_writeback_error = true;
+    }
+
+    /// Whether an fsync must report a failed writeback. Only one does.
+    pub(super) fn take_writeback_error(&mut self) -> bool {
+        std::mem::take(&mut self.has_writeback_error)
     }
 
     fn mark_sync_failed(&mut self, below: u64) {

@@ -17,6 +17,10 @@ use std::sync::Arc;
 /// Share of failed fsyncs that report a full disk, in parts per million.
 const FULL_AT_SYNC_PPM: u32 = 200_000;
 
+/// Share of writebacks whose data leaves the device's volatile cache without an fsync, in parts per million.
+/// A power loss may keep or lose any part of the others.
+const WRITEBACK_DURABLE_PPM: u32 = 300_000;
+
 /// A reference that keeps an open file alive even if it is unlinked.
 #[derive(Clone)]
 pub(super) struct FileRef {
@@ -42,6 +46,11 @@ pub(super) enum DiskRequest {
     SetLen {
         file: FileRef,
         len: u64,
+    },
+    /// Starts the writeback of the data below `end`.
+    Writeback {
+        file: FileRef,
+        end: u64,
     },
     Len {
         file: FileRef,
@@ -109,7 +118,9 @@ impl DiskRequest {
     pub(super) fn op(&self) -> DiskOp {
         match self {
             DiskRequest::Read { .. } => DiskOp::Read,
-            DiskRequest::Write { .. } | DiskRequest::SetLen { .. } => DiskOp::Write,
+            DiskRequest::Write { .. } | DiskRequest::SetLen { .. } | DiskRequest::Writeback { .. } => {
+                DiskOp::Write
+            }
             DiskRequest::Sync { .. } | DiskRequest::SyncDir { .. } | DiskRequest::SyncAll { .. } => {
                 DiskOp::Sync
             }
@@ -161,6 +172,7 @@ impl DiskRequest {
             DiskRequest::Read { .. } => "read",
             DiskRequest::Write { .. } => "write",
             DiskRequest::SetLen { .. } => "set_len",
+            DiskRequest::Writeback { .. } => "writeback",
             DiskRequest::Len { .. } => "len",
             DiskRequest::Modified { .. } => "stat",
             DiskRequest::Free => "free",
@@ -179,7 +191,9 @@ impl DiskRequest {
 
     fn paths(&self) -> Vec<&Path> {
         match self {
-            DiskRequest::Read { file, .. } | DiskRequest::Write { file, .. } => vec![&file.path],
+            DiskRequest::Read { file, .. }
+            | DiskRequest::Write { file, .. }
+            | DiskRequest::Writeback { file, .. } => vec![&file.path],
             DiskRequest::SetLen { file, .. } | DiskRequest::Len { file } | DiskRequest::Modified { file } => {
                 vec![&file.path]
             }
@@ -241,6 +255,15 @@ impl State {
                 file.write(*offset, parts, max_bytes, dirty_bytes);
                 file.modified_ms = wall_ms;
                 result
+            }
+            DiskRequest::Writeback { file, end } => {
+                let file = disk.tree.file(file.inode);
+                if fails {
+                    file.writeback_failed();
+                } else if !disk.params.lies && disk.faults.chance(WRITEBACK_DURABLE_PPM) {
+                    file.written_back(*end);
+                }
+                Ok(DiskResponse::Nothing)
             }
             DiskRequest::SetLen { .. } if fails => io(&request),
             DiskRequest::SetLen { file, len } => {
@@ -353,6 +376,17 @@ impl State {
     /// Whether to inject a failure into the operation.
     fn disk_fails(&mut self, node: NodeId, request: &DiskRequest) -> bool {
         let disk = &mut self.machine_mut(node).disk;
+        match request {
+            DiskRequest::Writeback { .. } => return disk.faults.chance(disk.params.sync_error_ppm),
+            DiskRequest::Sync { files, .. } => {
+                let unreported =
+                    files.iter().filter(|file| disk.tree.file(file.inode).take_writeback_error());
+                if unreported.count() > 0 {
+                    return true;
+                }
+            }
+            _ => {}
+        }
         let op = request.op();
         let wanted = disk.failures.iter().position(|next| {
             let contains = |path: &&Path| path.to_string_lossy().contains(&next.path_contains);

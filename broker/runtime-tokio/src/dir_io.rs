@@ -1,0 +1,70 @@
+//! The threads and buffers of one log directory, which its files share.
+
+use crate::buffers::BufferPool;
+use crate::counters::Histogram;
+use crate::thread_pool::ThreadPool;
+use std::io;
+use std::num::NonZero;
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::sync::Semaphore;
+
+/// Threads for directory operations and single fsyncs, beyond those for group commits and the shards' writes.
+const OTHER_THREADS: usize = 16;
+
+/// What the operations on one log directory share.
+#[derive(Debug)]
+pub(crate) struct DirIo {
+    /// For [`File::write_durably`](runtime::File::write_durably).
+    pub(crate) journal: ThreadPool,
+    /// For reads that miss the page cache.
+    pub(crate) reads: ThreadPool,
+    /// For all other calls.
+    pub(crate) writes: ThreadPool,
+    /// One permit for each of those threads that group commits may use.
+    pub(crate) sync_threads: Arc<Semaphore>,
+    pub(crate) buffers: BufferPool,
+    /// The durations of the fsyncs of files and directories.
+    pub(crate) fsyncs: Histogram,
+    /// Whether the file system is on another machine, so that even `fstat` and `close` can wait.
+    pub(crate) is_remote: bool,
+}
+
+/// The maximum threads of a log directory.
+#[derive(Debug, PartialEq, Eq)]
+struct ThreadLimits {
+    reads: usize,
+    syncs: usize,
+    writes: usize,
+}
+
+impl ThreadLimits {
+    /// There is one shard for each core, and it has at most two writes in progress.
+    fn for_cores(cores: usize) -> ThreadLimits {
+        let syncs = (4 * cores).clamp(16, 128);
+        ThreadLimits { reads: (2 * cores).clamp(8, 64), syncs, writes: syncs + 2 * cores + OTHER_THREADS }
+    }
+}
+
+impl DirIo {
+    pub(crate) fn new(is_remote: bool) -> io::Result<DirIo> {
+        // This count follows the CPU quota of the process's cgroup.
+        let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
+        Ok(DirIo {
+            journal: ThreadPool::new("tidemark-journal", 1)?,
+            reads: ThreadPool::new("tidemark-read", limits.reads)?,
+            writes: ThreadPool::new("tidemark-write", limits.writes)?,
+            sync_threads: Semaphore::new(limits.syncs).into(),
+            buffers: BufferPool::default(),
+            fsyncs: Histogram::default(),
+            is_remote,
+        })
+    }
+
+    /// Blocks until the running calls have ended or `deadline` has passed.
+    pub(crate) fn shut_down(&self, deadline: Instant) {
+        for pool in [&self.journal, &self.writes, &self.reads] {
+            pool.shut_down(Some(deadline));
+        }
+    }
+}
