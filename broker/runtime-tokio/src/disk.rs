@@ -14,10 +14,14 @@ use rustix::io::Errno;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Semaphore;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
 const SYNC_ALL_DIRTY_BYTES_MAX: u64 = 64 << 20;
+
+/// Interval between attempts to open a directory for its fsync, while no descriptor is free.
+const DESCRIPTOR_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The tree below the data directory. All clones refer to the same tree.
 #[derive(Clone, Debug)]
@@ -159,16 +163,21 @@ impl Disk for TokioDisk {
             .await
     }
 
+    /// Waits while no descriptor is free. The caller has already changed the directory, so it would have to
+    /// treat an error as a failed fsync.
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        let io = self.io.clone();
-        let synced = self.blocking("sync_dir", path, move |root, path| {
-            let fd = open_dir(root, path)?;
-            Ok(io
-                .fsyncs
-                .time(|| uninterrupted(|| rustix::fs::fsync(&fd)))
-                .map_err(|errno| sync_error(path, errno)))
-        });
-        synced.await?
+        loop {
+            let io = self.io.clone();
+            let synced = self.blocking("sync_dir", path, move |root, path| {
+                let fd = open_dir(root, path)?;
+                let synced = io.fsyncs.time(|| uninterrupted(|| rustix::fs::fsync(&fd)));
+                Ok(synced.map_err(|errno| sync_error(path, errno)))
+            });
+            match synced.await {
+                Err(error) if error.lacks_descriptor() => tokio::time::sleep(DESCRIPTOR_RETRY_INTERVAL).await,
+                synced => return synced?,
+            }
+        }
     }
 
     async fn sync_many(&self, files: Vec<TokioFile>) -> Result<(), DiskError> {

@@ -6,7 +6,12 @@ use std::path::Path;
 
 /// The error for `errno` from the operation `op` on `path`, which is relative to the data directory.
 pub(crate) fn disk_error(op: &'static str, path: &Path, errno: Errno) -> DiskError {
-    DiskError { kind: kind(errno), op, path: path.to_path_buf(), detail: errno.to_string() }
+    let detail = match errno {
+        Errno::MFILE => format!("{} in this process (ulimit -n, LimitNOFILE=)", DiskError::TOO_MANY_FILES),
+        Errno::NFILE => format!("{} on this machine (fs.file-max)", DiskError::TOO_MANY_FILES),
+        _ => errno.to_string(),
+    };
+    DiskError { kind: kind(errno), op, path: path.to_path_buf(), detail }
 }
 
 /// The error for a failed sync of `path`. It is never `NoSpace`: data that a sync could not write is lost

@@ -21,3 +21,15 @@ fn device_error_during_read_is_unreadable() {
         assert_eq!(disk_error("write", path, errno).kind, DiskErrorKind::Io);
     }
 }
+
+#[test]
+fn lack_of_descriptors_is_retriable_and_not_called_a_full_disk() {
+    let error = |errno| disk_error("open", Path::new("t-0"), errno);
+    for errno in [Errno::MFILE, Errno::NFILE] {
+        assert_eq!(error(errno).kind, DiskErrorKind::NoSpace);
+        assert_eq!(error(errno).shortage(), "too many files are open");
+    }
+    for errno in [Errno::NOSPC, Errno::DQUOT] {
+        assert_eq!(error(errno).shortage(), "the disk is full");
+    }
+}

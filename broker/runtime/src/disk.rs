@@ -202,6 +202,24 @@ pub struct DiskError {
     pub detail: String,
 }
 
+impl DiskError {
+    /// The `detail` of a [`DiskErrorKind::NoSpace`] begins with this if no file descriptor was free.
+    #[doc(hidden)]
+    pub const TOO_MANY_FILES: &str = "too many open files";
+
+    /// Whether no file descriptor was free.
+    #[doc(hidden)]
+    pub fn lacks_descriptor(&self) -> bool {
+        self.kind == DiskErrorKind::NoSpace && self.detail.starts_with(DiskError::TOO_MANY_FILES)
+    }
+
+    /// The cause of a [`DiskErrorKind::NoSpace`], as a clause for messages.
+    #[doc(hidden)]
+    pub fn shortage(&self) -> &'static str {
+        if self.lacks_descriptor() { "too many files are open" } else { "the disk is full" }
+    }
+}
+
 /// The categories of failure that callers distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskErrorKind {
