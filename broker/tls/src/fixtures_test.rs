@@ -130,6 +130,11 @@ pub fn assert_contains(text: impl ToString, part: &str) {
     assert!(text.to_string().contains(part), "{:?} lacks {part:?}", text.to_string());
 }
 
+thread_local! {
+    /// The offset of the range that was loaded and has not been read since.
+    static LOADED_AT: std::cell::Cell<Option<u64>> = const { std::cell::Cell::new(None) };
+}
+
 /// A stream in memory. The source of its file ranges is a `Vec<u8>`.
 pub struct Pipe {
     reader: DuplexStream,
@@ -153,7 +158,12 @@ impl Stream for Pipe {
         Ok(SocketAddr::from(([127, 0, 0, 1], 9093)))
     }
 
+    async fn load_range(range: &FileRange) {
+        LOADED_AT.set(Some(range.offset()));
+    }
+
     fn read_range<'a>(range: &FileRange, buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {
+        assert_eq!(LOADED_AT.take(), Some(range.offset()), "the range must be loaded before each read");
         let source = &range.source::<Vec<u8>>()[range.offset() as usize..];
         let bytes = source.len().min(range.remaining()).min(buffer.len());
         Ok(buffer[..bytes].write_copy_of_slice(&source[..bytes]))

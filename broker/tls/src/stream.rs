@@ -56,11 +56,28 @@ impl<S: Stream> Stream for MaybeTls<S> {
         }
     }
 
+    /// Fails after a handshake, which has split the socket. Set the sizes before it.
+    fn set_buffer_sizes(&self, send: Option<u32>, receive: Option<u32>) -> io::Result<()> {
+        match self {
+            Self::Plain(plain) => plain.set_buffer_sizes(send, receive),
+            Self::Tls(_) => Err(io::ErrorKind::Unsupported.into()),
+        }
+    }
+
     async fn send_range(writer: &mut Self::Writer, range: &FileRange) -> io::Result<usize> {
         match writer {
             Writer::Plain(plain) => S::send_range(plain, range).await,
-            Writer::Tls(tls) => poll_fn(|cx| tls.poll_write_range::<S>(cx, range)).await,
+            Writer::Tls(tls) => {
+                // The pages may be evicted while the socket is full, so they are loaded after that wait.
+                poll_fn(|cx| tls.poll_flush(cx)).await?;
+                S::load_range(range).await;
+                poll_fn(|cx| tls.poll_write_range::<S>(cx, range)).await
+            }
         }
+    }
+
+    async fn load_range(range: &FileRange) {
+        S::load_range(range).await;
     }
 
     fn read_range<'a>(range: &FileRange, buffer: &'a mut [MaybeUninit<u8>]) -> io::Result<&'a [u8]> {

@@ -11,8 +11,9 @@ use super::login::LoginClient;
 use super::login::pending::PendingLogins;
 use super::over_limit::{self, Otherwise, Waiting};
 use crate::context::Context;
+use model::config::SocketBuffers;
 use model::time::Duration;
-use runtime::{Listener, Runtime, Task};
+use runtime::{Listener, Runtime, Stream, Task};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, SetOnce, mpsc};
@@ -62,6 +63,7 @@ impl<R: Runtime> Acceptors<R> {
             let (queue, waiting) = mpsc::channel(over_limit_max);
             let acceptor = Acceptor {
                 admission: Admission::new(rt.clone(), port, context.clone(), permits.clone(), count),
+                buffers: context.settings.socket_buffers(),
                 shared: Shared { rt: rt.clone(), port, context, http, force_close },
                 over_limit: PendingLogins::default(),
                 over_limit_max,
@@ -97,6 +99,7 @@ pub(super) struct Shared<R> {
 struct Acceptor<R: Runtime> {
     shared: Shared<R>,
     admission: Admission<R>,
+    buffers: SocketBuffers,
     /// The places of the connections that are not admitted.
     over_limit: PendingLogins,
     over_limit_max: usize,
@@ -153,13 +156,20 @@ impl<R: Runtime> Acceptor<R> {
         }
     }
 
-    /// Pauses after an error.
-    async fn check<T>(&self, accepted: std::io::Result<T>) -> Option<T> {
+    /// Sets the buffer sizes of a new connection, or pauses after an error.
+    async fn check(
+        &self,
+        accepted: std::io::Result<(R::Stream, SocketAddr)>,
+    ) -> Option<(R::Stream, SocketAddr)> {
         if let Err(error) = &accepted {
             debug!(%error, "failed to accept a connection");
             self.shared.rt.sleep_until(self.shared.rt.now() + ACCEPT_BACKOFF).await;
         }
-        accepted.ok()
+        let (stream, peer) = accepted.ok()?;
+        if let Err(error) = stream.set_buffer_sizes(self.buffers.send, self.buffers.receive) {
+            debug!(%peer, %error, "cannot set the sizes of a socket's buffers");
+        }
+        Some((stream, peer))
     }
 
     /// Gives a connection that is not admitted one of the extra places.

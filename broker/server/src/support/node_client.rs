@@ -12,11 +12,11 @@ use model::time::Duration;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, Request};
 use raft::Failure;
-use runtime::Runtime;
+use runtime::{Runtime, Stream};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use tracing::warn;
+use tracing::{debug, warn};
 
 /// Version of the initial ApiVersions request. Every broker since Kafka 2.4 supports it.
 const API_VERSIONS_VERSION: i16 = 3;
@@ -36,6 +36,8 @@ struct Connector<R> {
     security: Security,
     /// The reason why `security` suffices only for a probe.
     missing_settings: Option<String>,
+    /// The size of the socket's receive buffer in bytes, unless the kernel adjusts it.
+    receive_buffer: Option<u32>,
 }
 
 /// Why a connection could not be opened.
@@ -93,7 +95,8 @@ impl<R: Runtime> NodeClient<R> {
     ) -> NodeClient<R> {
         let ((security, missing_settings), node_security) =
             (node_security.for_broker(&to), node_security.clone());
-        let connector = Connector { rt, to, client_id, node_security, security, missing_settings };
+        let connector =
+            Connector { rt, to, client_id, node_security, security, missing_settings, receive_buffer: None };
         NodeClient { connector, open: None }
     }
 
@@ -105,8 +108,22 @@ impl<R: Runtime> NodeClient<R> {
         client_id: String,
     ) -> NodeClient<R> {
         let (security, node_security) = (node_security.for_controller(), node_security.clone());
-        let connector = Connector { rt, to, client_id, node_security, security, missing_settings: None };
+        let connector = Connector {
+            rt,
+            to,
+            client_id,
+            node_security,
+            security,
+            missing_settings: None,
+            receive_buffer: None,
+        };
         NodeClient { connector, open: None }
+    }
+
+    /// Sets the size of the receive buffer of its connections, in bytes.
+    pub fn with_receive_buffer(mut self, bytes: Option<u32>) -> NodeClient<R> {
+        self.connector.receive_buffer = bytes;
+        self
     }
 
     /// Sends a request and waits for the response until `deadline`. `make` gets the highest version in
@@ -307,7 +324,11 @@ impl<R: Runtime> Connector<R> {
         deadline: Instant,
     ) -> Result<OpenConnection<R>, ConnectFailure> {
         let Connector { rt, to, client_id, security, .. } = self;
-        let connection = Connection::open_secured(rt, addr, &to.host, client_id, security, deadline).await?;
+        let stream = Connection::connect(rt, addr, deadline).await.map_err(OpenError::from)?;
+        if let Err(error) = stream.set_buffer_sizes(None, self.receive_buffer) {
+            debug!(%addr, %error, "cannot set the size of a socket's receive buffer");
+        }
+        let connection = Connection::open_on(rt, stream, &to.host, client_id, security, deadline).await?;
         Self::request_versions(connection, deadline).await
     }
 

@@ -41,6 +41,7 @@ impl<S: Stream> Stream for Pipe<S> {
     }
 
     async fn send_range(writer: &mut DuplexStream, range: &FileRange) -> io::Result<usize> {
+        S::load_range(range).await;
         let mut buffer = Box::new_uninit_slice(range.remaining().min(BUFFER_BYTES));
         let bytes = S::read_range(range, &mut buffer)?;
         writer.write(bytes).await
