@@ -5,7 +5,7 @@
 //!
 //! A fast producer writes tens of gigabytes in a minute, all of which a start would verify and copy. After
 //! `tidemark.recovery.point.bytes`, the points are therefore reported at once and written early. The default
-//! is 64 MiB, which a start recovers in a tenth of a second.
+//! is 64 MiB, which a start recovers in a tenth of a second. The checkpoint task pauses between such writes.
 
 use crate::shard::{Shard, log_offsets};
 use model::time::Duration;

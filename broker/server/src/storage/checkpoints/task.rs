@@ -19,6 +19,12 @@ const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 /// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(50);
 
+/// Minimum time from the end of a write to a requested early write.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+
+/// The pause is at least this multiple of the write's duration, which grows with the number of partitions.
+const PAUSE_FACTOR: u32 = 19;
+
 pub(super) struct CheckpointTask<R: Runtime> {
     rt: R,
     directory: Directory<R::Disk>,
@@ -30,6 +36,8 @@ pub(super) struct CheckpointTask<R: Runtime> {
     /// Whether the table has changes for the periodic write at `next_write`.
     changed: bool,
     next_write: Instant,
+    /// The earliest time of a requested early write.
+    pause_until: Instant,
     high_watermarks_every: Duration,
     /// When to write the high watermarks; `None` while they are unchanged.
     high_watermarks_at: Option<Instant>,
@@ -52,6 +60,7 @@ impl<R: Runtime> CheckpointTask<R> {
             closed_at: BTreeMap::new(),
             changed: false,
             next_write: Instant::default(),
+            pause_until: Instant::default(),
             high_watermarks_every,
             high_watermarks_at: None,
         }
@@ -94,7 +103,9 @@ impl<R: Runtime> CheckpointTask<R> {
         match message {
             CheckpointMessage::LogOffsets(points) => self.record(points).await,
             CheckpointMessage::Closed(points) => self.record_closed(points),
-            CheckpointMessage::WriteSoon => self.next_write = self.next_write.min(self.rt.now() + WRITE_SOON),
+            CheckpointMessage::WriteSoon => {
+                self.next_write = self.next_write.min(self.pause_until.max(self.rt.now() + WRITE_SOON));
+            }
             CheckpointMessage::HighWatermarks(offsets) => {
                 self.table.high_watermarks.extend(offsets);
                 self.high_watermarks_at.get_or_insert(self.rt.now() + self.high_watermarks_every);
@@ -202,8 +213,9 @@ impl<R: Runtime> CheckpointTask<R> {
 
     /// The periodic write of the checkpoints and the current time.
     async fn write_changes(&mut self) {
+        let began = self.rt.now();
         self.changed = false;
-        self.next_write = self.rt.now() + WRITE_INTERVAL;
+        self.next_write = began + WRITE_INTERVAL;
         if self.dir_failure.has_failed() {
             return;
         }
@@ -216,6 +228,7 @@ impl<R: Runtime> CheckpointTask<R> {
             warn!(%error, "cannot write the recovery points; the next recovery will take longer");
             self.handle_write_error(&error);
         }
+        self.pause_until = pause_until(began, self.rt.now());
     }
 
     async fn write_high_watermarks(&mut self) {
@@ -297,9 +310,18 @@ impl<R: Runtime> CheckpointTask<R> {
     }
 }
 
+/// The end of the pause after a write. Early writes thus take at most 5 % of the time, whatever the load.
+fn pause_until(began: Instant, ended: Instant) -> Instant {
+    ended + (ended.since(began) * PAUSE_FACTOR).max(PAUSE_MIN)
+}
+
 /// The error for a durable update after a log directory failure. It stops the caller from changing a log,
 /// which would then disagree with the checkpoints.
 fn dir_failed_error() -> DiskError {
     let detail = "the data directory has failed".to_owned();
     DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
 }
+
+#[cfg(test)]
+#[path = "task_test.rs"]
+mod tests;
