@@ -19,7 +19,7 @@ use std::future::Future;
 use std::io;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::sync::{mpsc, oneshot};
 
 /// Maximum response size, in bytes.
@@ -29,6 +29,8 @@ const PREALLOC_MIN: usize = 64 << 10;
 /// Maximum number of bytes preallocated because earlier responses were large. It covers a follower's fetch of
 /// one partition plus headers. The buffer for a larger response doubles from this size.
 const PREALLOC_MAX: usize = (1 << 20) + PREALLOC_MIN;
+/// Size of the read buffer in bytes. A response that fits takes one system call instead of three.
+const READ_BUFFER_BYTES: usize = 16 << 10;
 /// Maximum number of requests waiting to be written or awaiting a response. `send` waits at the limit.
 const IN_FLIGHT_MAX: usize = 256;
 
@@ -265,7 +267,8 @@ async fn write_frame(to: &mut (impl AsyncWrite + Send + Unpin), frame: Vec<Bytes
 }
 
 /// Reads responses until the connection ends, then fails all pending calls with the reason.
-async fn read(mut from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Receiver<Expected>) {
+async fn read(from: impl AsyncRead + Send + Unpin, mut expected: mpsc::Receiver<Expected>) {
+    let mut from = BufReader::with_capacity(READ_BUFFER_BYTES, from);
     let mut prealloc = PREALLOC_MIN;
     let ending = loop {
         let frame = match read_frame(&mut from, prealloc).await {

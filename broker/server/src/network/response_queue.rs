@@ -1,5 +1,8 @@
 //! The task of a connection that awaits responses and writes them, in the order of the requests.
 //!
+//! One fsync, or one fetch of a follower, completes many produce requests. Consecutive responses to them that
+//! are ready share one write.
+//!
 //! It also ends the connection when a pool evicts one of its leases. The task that reads requests then finds
 //! the queue closed, so a request is never cancelled while it takes effect.
 
@@ -9,11 +12,15 @@ use crate::context::Context;
 use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::{EncodedResponse, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
+use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
+use protocol::ApiKey;
 use runtime::{Event, Runtime, Stream};
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use sync::{Lease, Snapshot};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tracing::{debug, warn};
@@ -21,6 +28,9 @@ use tracing::{debug, warn};
 /// A response that is not written after this long is copied, so that it holds exactly the memory that it
 /// leases.
 const DETACH_AFTER: Duration = Duration::from_millis(500);
+
+/// Responses are written once they have this many bytes together, even if the next is ready.
+const SHARED_WRITE_BYTES: usize = 4096;
 
 /// A request that has taken effect. Boxed, because the queue allocates dozens of slots even while it is
 /// empty.
@@ -41,6 +51,31 @@ pub(crate) struct AppliedRequest {
     pub is_node: bool,
     /// The time after which the connection is closed instead, because its session has ended.
     pub deadline: Option<Instant>,
+}
+
+impl AppliedRequest {
+    /// Whether this is a produce request whose response can be written now. Other requests are not polled
+    /// before their turn: a fetch would take memory while an earlier response waits for the client.
+    async fn is_ready_produce(&mut self) -> bool {
+        if self.api != ApiKey::Produce as i16 || self.deadline.is_some() {
+            return false;
+        }
+        if let Outcome::Delayed(delayed) = &mut self.outcome
+            && let Poll::Ready(response) = poll_fn(|cx| Poll::Ready(delayed.as_mut().poll(cx))).await
+        {
+            self.outcome = Outcome::Ready(response);
+        }
+        matches!(self.outcome, Outcome::Ready(Ok(_)))
+    }
+}
+
+/// Responses to produce requests that will be written together with the next one.
+#[derive(Default)]
+struct HeldResponses {
+    parts: Vec<Bytes>,
+    bytes: usize,
+    /// The version and the arrival of each request.
+    requests: Vec<(i16, Instant)>,
 }
 
 /// How a responder ended without an error, with its half of the socket.
@@ -83,7 +118,10 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
     /// Returns whether it has written all responses.
     async fn respond(&mut self, mut queue: mpsc::Receiver<InFlight>) -> bool {
         let rt = self.rt.clone();
-        while let Some(applied) = queue.recv().await.map(|in_flight| *in_flight) {
+        let (mut next, mut held) = (None, HeldResponses::default());
+        loop {
+            let applied = if next.is_some() { next.take() } else { queue.recv().await };
+            let Some(applied) = applied.map(|in_flight| *in_flight) else { return true };
             let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node, deadline } =
                 applied;
             let response = match outcome {
@@ -100,7 +138,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 return false;
             }
             if let Some(response_result) = response {
-                let EncodedResponse { parts, files, events, errors, lease, mut charge, .. } =
+                let EncodedResponse { mut parts, files, events, errors, lease, mut charge, .. } =
                     match response_result {
                         Ok(response) => response,
                         Err(why) => {
@@ -112,6 +150,18 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 for event in events {
                     rt.observe(event);
                 }
+                if api == ApiKey::Produce as i16 && lease.is_none() && charge.is_none() {
+                    held.bytes += parts.iter().map(Bytes::len).sum::<usize>();
+                    next = queue.try_recv().ok();
+                    if let Some(next) = next.as_mut().filter(|_| held.bytes < SHARED_WRITE_BYTES)
+                        && next.is_ready_produce().await
+                    {
+                        held.parts.append(&mut parts);
+                        held.requests.push((version, arrived));
+                        continue;
+                    }
+                }
+                parts.splice(..0, std::mem::take(&mut held.parts));
                 let thread_time = charge.as_mut().map(|charge| &mut charge.thread_time);
                 let written = self.write(Unwritten::new(parts, files), lease, is_node);
                 if !measured(pin!(written), thread_time, || rt.now()).await {
@@ -123,10 +173,14 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                     Box::pin(charge.record()).await;
                 }
             }
-            let nanos = u64::try_from(rt.now().since(arrived).as_nanos()).unwrap_or(u64::MAX);
-            rt.observe(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
+            let now = rt.now();
+            for (version, arrived) in
+                std::mem::take(&mut held).requests.into_iter().chain([(version, arrived)])
+            {
+                let nanos = u64::try_from(now.since(arrived).as_nanos()).unwrap_or(u64::MAX);
+                rt.observe(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
+            }
         }
-        true
     }
 
     /// Writes one response, and returns whether the socket has taken all of it. A fetch brings its `lease`;
