@@ -25,7 +25,7 @@
 //!   `max.incremental.fetch.session.cache.slots` are in use, a consumer gets session ID 0, and sessions that
 //!   have been idle for two minutes are evicted.
 //! * A follower's delayed fetch completes when its next fetch arrives, so that the report of its fsync does
-//!   not wait for new records.
+//!   not wait for new records. If the two cross, the second does not repeat the records of the first.
 //! * If `replica.selector.class` enables it, a consumer that sends its rack is redirected to a replica in
 //!   that rack (KIP-392). From version 11 on, every replica serves the records that it knows to be committed.
 //!   A replica that cannot replicate redirects such consumers to the leader once they are caught up; in

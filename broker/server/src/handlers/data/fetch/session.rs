@@ -17,6 +17,10 @@
 //! its records and offsets, and active again when the client lists it or its shard reports a change
 //! (`shard::fetch::watchers`). Idle partitions are also read in turn, once in each refresh period. That tells
 //! a leader that its follower is alive, and a consumer that its replica has lost contact with the others.
+//!
+//! A follower that has received records lists or removes their partition in its next request. A request that
+//! does neither was sent before that response arrived. It skips the partition, instead of getting the same
+//! records again.
 
 use crate::shard::fetch::watchers::{Subscription, Watcher};
 use model::time::Duration;
@@ -59,6 +63,8 @@ struct CachedPartition {
     subscription: Subscription,
     /// Whether it has a watcher whose notification has not been received.
     is_watched: bool,
+    /// The number of the fetch that skips it, although it is active. 0 for none.
+    skipped_by: u64,
 }
 
 /// The offsets that were last sent for a partition.
@@ -76,6 +82,9 @@ pub struct FetchSession {
     epoch: i32,
     /// Whether topics are named by id.
     by_id: bool,
+    is_follower: bool,
+    /// The number of the current fetch, from 1.
+    fetch: u64,
     /// The partitions, by an ID that is never reused.
     partitions: BTreeMap<u64, CachedPartition>,
     /// Each partition's ID. Invariant: it contains exactly the keys of `partitions`.
@@ -158,6 +167,8 @@ impl FetchSession {
             id,
             epoch: INITIAL_EPOCH,
             by_id,
+            is_follower: false,
+            fetch: 0,
             partitions: BTreeMap::new(),
             ids: BTreeMap::new(),
             active: BTreeMap::new(),
@@ -210,6 +221,7 @@ impl FetchSession {
             Some(id) => {
                 let cached = self.partitions.get_mut(id).expect("an indexed partition is in the session");
                 (cached.partition, cached.last_sent) = (partition, None);
+                cached.skipped_by = 0;
                 self.active.insert(cached.position, *id);
             }
             None => {
@@ -220,8 +232,16 @@ impl FetchSession {
                 self.active.insert(id, id);
                 let subscription = Subscription::new(id, self.changes.0.clone());
                 let (last_sent, position, slot, is_watched) = (None, id, 0, false);
-                let cached =
-                    CachedPartition { topic, partition, last_sent, position, slot, subscription, is_watched };
+                let cached = CachedPartition {
+                    topic,
+                    partition,
+                    last_sent,
+                    position,
+                    slot,
+                    subscription,
+                    is_watched,
+                    skipped_by: 0,
+                };
                 self.partitions.insert(id, cached);
             }
         }
@@ -240,7 +260,9 @@ impl FetchSession {
     fn begin_fetch(&mut self) -> Vec<(TopicName, FetchPartition)> {
         self.receive_changes();
         self.unwatched.clear();
-        self.activated = self.active.values().copied().collect();
+        self.fetch += 1;
+        self.activated.clear();
+        self.activated.extend(self.active.values());
         self.take_activated(0)
     }
 
@@ -287,15 +309,19 @@ impl FetchSession {
     }
 
     fn take_activated(&mut self, first_slot: usize) -> Vec<(TopicName, FetchPartition)> {
-        let take = |(id, slot)| {
+        let mut taken = Vec::with_capacity(self.activated.len());
+        for id in self.activated.drain(..) {
             let cached = self.partitions.get_mut(&id).expect("no partition is removed during a fetch");
-            cached.slot = slot;
+            if cached.skipped_by == self.fetch {
+                continue;
+            }
+            cached.slot = first_slot + taken.len();
             if !cached.is_watched {
                 self.unwatched.push(id);
             }
-            (cached.topic.clone(), cached.partition.clone())
-        };
-        self.activated.drain(..).zip(first_slot..).map(take).collect()
+            taken.push((cached.topic.clone(), cached.partition.clone()));
+        }
+        taken
     }
 
     /// Creates the watchers that the current fetch lacks, each with its slot. `is_known` is whether a slot is
@@ -326,6 +352,7 @@ impl FetchSession {
         let Some(cached) = self.partitions.get_mut(&id) else { return };
         cached.is_watched = false;
         match self.active.insert(cached.position, id) {
+            Some(_) if cached.skipped_by == self.fetch => {}
             Some(_) => self.unwatched.push(id),
             None => self.activated.push(id),
         }
@@ -351,6 +378,9 @@ impl FetchSession {
         }
         if data.records.is_empty() {
             return must_send || changed;
+        }
+        if self.is_follower {
+            cached.skipped_by = self.fetch + 1;
         }
         self.active.remove(&std::mem::replace(&mut cached.position, self.next));
         self.active.insert(self.next, id);
@@ -380,6 +410,7 @@ pub fn resolve(
         }
         0 => {
             let mut session = FetchSession::begin(id, by_id, named);
+            session.is_follower = super::follower(request).is_some();
             let partitions = session.begin_fetch();
             return Ok(ResolvedFetch { partitions, session_action: SessionAction::Create(session) });
         }

@@ -103,6 +103,33 @@ fn session_keeps_leader_epochs_of_unlisted_partitions() {
     assert_eq!(epochs(&resolve_with(request_with_epochs(3, 6), continued(unnamed))), [(6, 5), (-1, -1)]);
 }
 
+#[test]
+fn followers_request_skips_a_partition_whose_records_it_has_not_received() {
+    let served = |replica_id| {
+        let full = FetchRequest { replica_id, ..request(0, 0, &[("a", 0, 5), ("b", 1, 7)]) };
+        let created = resolve(None, &mut { full }, VERSION, 9).unwrap();
+        let mut session = created.session_action.into_session().unwrap();
+        let watchers = session.take_watchers(|_| true);
+        session.record_response(&topic("b"), &data(1, 7, b""), false);
+        session.record_response(&topic("a"), &data(0, 5, b"records"), false);
+        (session, watchers)
+    };
+    let both = [("b", 1, 7), ("a", 0, 5)];
+    assert_eq!(fetch_offsets(&resolve_with(request(9, 1, &[]), served(-1).0)), both, "a consumer");
+    assert_eq!(fetch_offsets(&resolve_with(request(9, 1, &[("a", 0, 5)]), served(2).0)), both);
+
+    let (session, watchers) = served(2);
+    let overlapping = resolve_with(request(9, 1, &[]), session);
+    assert_eq!(fetch_offsets(&overlapping), [("b", 1, 7)]);
+    let mut session = continued(overlapping);
+    drop(watchers);
+    assert!(session.further_partitions(1, Instant::default(), Duration::from_secs(1)).is_empty());
+    assert_eq!(session.take_watchers(|_| true).len(), 1, "the skipped partition has no slot");
+    let next = resolve_with(request(9, 2, &[]), session);
+    assert_eq!(fetch_offsets(&next), both, "it is skipped only once");
+    assert_eq!(continued(next).take_watchers(|_| true).len(), 2);
+}
+
 /// A session whose next request has this epoch.
 fn session_at_epoch(epoch: i32) -> FetchSession {
     FetchSession { epoch, ..new_session() }
