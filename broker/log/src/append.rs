@@ -1,4 +1,9 @@
 //! Appends batches with one vectored write per call, and decides when to roll the active segment.
+//!
+//! ```text
+//! prepare_append ─┬─▶ begin_append ─▶ the caller writes ─▶ finish_append
+//!                 └─▶ append_to_buffer
+//! ```
 
 use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
@@ -7,7 +12,7 @@ use crate::{Log, recovery_rewrite};
 use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
-use runtime::{Disk, DiskError, DiskErrorKind, File};
+use runtime::{AfterWrite, Disk, DiskError, DiskErrorKind, File, FileWrite};
 use std::sync::Arc;
 
 /// Index entries kept in memory before they are written out: 16 MiB of log at the default interval.
@@ -79,23 +84,108 @@ impl<D: Disk> Log<D> {
         batches: &[AppendBatch],
         now: Option<Timestamp>,
     ) -> Result<(), AppendError> {
+        self.prepare_append(batches, now).await?;
+        if batches.is_empty() {
+            return Ok(());
+        }
+        let FileWrite { file, offset, parts, .. } = self.begin_append(batches);
+        let written = file.write_at(offset, parts).await;
+        self.finish_append(batches, now, written).await
+    }
+
+    /// Rolls and opens the active segment as necessary. Unless this fails, continue with
+    /// [`Log::begin_append`] or [`Log::append_to_buffer`]. A failure can leave an early roll, which is
+    /// harmless.
+    #[doc(hidden)]
+    pub async fn prepare_append(
+        &mut self,
+        batches: &[AppendBatch],
+        now: Option<Timestamp>,
+    ) -> Result<(), AppendError> {
         if let Some(failure) = self.durability.failure() {
             return Err(AppendError::Fenced(failure.clone()));
         }
         let Some(summary) = AppendSummary::new(batches, self.end.0, now) else { return Ok(()) };
-        match self.write(&summary, batches).await {
-            Ok(()) => {}
-            Err(error) if self.is_recoverable(&error) => {
+        match self.prepare_segment(&summary).await {
+            Ok(()) => Ok(()),
+            Err(error) => self.append_failed(error).await,
+        }
+    }
+
+    async fn prepare_segment(&mut self, summary: &AppendSummary) -> Result<(), DiskError> {
+        self.truncate_partial_write().await?;
+        self.replace_if_sync_unreliable().await?;
+        if self.must_roll(summary) {
+            self.roll_at(self.base_for(summary)).await?;
+        } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
+            self.spill_indexes().await?;
+        }
+        self.active_file().await.map(drop)
+    }
+
+    /// Returns the write of the buffered batches and of these. Until [`Log::finish_append`], the log may only
+    /// be read.
+    #[doc(hidden)]
+    pub fn begin_append(&mut self, batches: &[AppendBatch]) -> FileWrite<D::File> {
+        let (mut write, _) = self.buffered_write(AfterWrite::Nothing).expect("the append was prepared");
+        write.parts.extend(pieces(batches).cloned());
+        self.active.torn = true;
+        write
+    }
+
+    /// Completes an append with the result of its write. A partial write is never read, and is truncated.
+    #[doc(hidden)]
+    pub async fn finish_append(
+        &mut self,
+        batches: &[AppendBatch],
+        now: Option<Timestamp>,
+        written: Result<(), DiskError>,
+    ) -> Result<(), AppendError> {
+        if let Err(error) = written {
+            return self.append_failed(error).await;
+        }
+        self.active.torn = false;
+        self.buffer_written();
+        self.add_batches(batches, now);
+        Ok(())
+    }
+
+    /// Completes an append without a write. A kill loses the batches until the journal or the file has them.
+    #[doc(hidden)]
+    pub fn append_to_buffer(&mut self, batches: &[AppendBatch], now: Option<Timestamp>) {
+        assert!(self.active.file.is_some() && !self.active.torn, "the append was not prepared");
+        let mut position = self.active.size;
+        for piece in pieces(batches) {
+            self.buffer.push(position, piece.clone());
+            position += piece.len() as u64;
+        }
+        self.add_batches(batches, now);
+    }
+
+    async fn append_failed(&mut self, error: DiskError) -> Result<(), AppendError> {
+        match self.write_failed(error) {
+            AppendError::NoSpace(error) => {
                 self.durability.journal.skip_next_append();
                 // Free the space of the partial write. If this fails, the next append retries it.
                 let _ = self.truncate_partial_write().await;
-                return Err(AppendError::NoSpace(error));
+                Err(AppendError::NoSpace(error))
             }
-            Err(error) => {
-                self.durability.set_failed(&error);
-                return Err(AppendError::Io(error));
-            }
+            error => Err(error),
         }
+    }
+
+    /// Marks the log as failed, unless the disk is only full.
+    pub(crate) fn write_failed(&mut self, error: DiskError) -> AppendError {
+        if self.is_recoverable(&error) {
+            return AppendError::NoSpace(error);
+        }
+        self.durability.set_failed(&error);
+        AppendError::Io(error)
+    }
+
+    /// Adds batches that are in the file or in the buffer to the indexes, the producers and the epochs.
+    fn add_batches(&mut self, batches: &[AppendBatch], now: Option<Timestamp>) {
+        let Some(last) = batches.last() else { return };
         self.active.indexes.first_append = self.active.indexes.first_append.or(now);
         let mut position = self.active.size;
         for AppendBatch { header, head, rest } in batches {
@@ -106,39 +196,24 @@ impl<D: Disk> Log<D> {
                 self.assign_epoch(header.leader_epoch, header.base_offset);
             }
         }
-        self.durability.appended(position - self.active.size);
-        self.durability.journal.appended(self.end.0, batches, summary.bytes as usize);
+        let bytes = position - self.active.size;
+        self.durability.appended(bytes);
+        self.durability.journal.appended(self.end.0, batches, bytes as usize);
         self.active.size = position;
-        self.end = LogEnd(summary.next);
+        self.end = LogEnd(last.header.next_offset());
         self.assert_invariants();
-        Ok(())
-    }
-
-    /// Runs the fallible part of an append. A failure can leave an early roll or a partial write. Both are
-    /// harmless: the partial write is never read, and the next append truncates it.
-    async fn write(&mut self, summary: &AppendSummary, batches: &[AppendBatch]) -> Result<(), DiskError> {
-        self.truncate_partial_write().await?;
-        self.replace_if_sync_unreliable().await?;
-        if self.must_roll(summary) {
-            self.roll_at(self.base_for(summary)).await?;
-        } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
-            self.spill_indexes().await?;
-        }
-        let pieces = batches.iter().flat_map(|batch| [batch.head.clone(), batch.rest.clone()]);
-        let pieces = pieces.filter(|piece| !piece.is_empty()).collect();
-        let file = self.active_file().await?.clone();
-        self.active.torn = true;
-        file.write_at(self.active.size, pieces).await?;
-        self.active.torn = false;
-        Ok(())
     }
 
     /// Truncates the bytes that a failed write left after the last batch.
     pub(crate) async fn truncate_partial_write(&mut self) -> Result<(), DiskError> {
         if self.active.torn {
-            let size = self.active.size;
-            self.active_file().await?.set_len(size).await?;
-            self.active.truncated = true;
+            let (size, is_buffered) = (self.active.size, self.buffered_bytes() > 0);
+            let file = self.active_file().await?;
+            // A write that ended within the buffered batches has left only valid bytes.
+            if !is_buffered || file.len().await? > size {
+                file.set_len(size).await?;
+                self.active.truncated = true;
+            }
             self.active.torn = false;
         }
         Ok(())
@@ -211,14 +286,7 @@ impl<D: Disk> Log<D> {
         if self.active.size == 0 {
             return Ok(());
         }
-        match self.roll_at(self.end.0).await {
-            Ok(()) => Ok(()),
-            Err(error) if self.is_recoverable(&error) => Err(AppendError::NoSpace(error)),
-            Err(error) => {
-                self.durability.set_failed(&error);
-                Err(AppendError::Io(error))
-            }
-        }
+        self.roll_at(self.end.0).await.map_err(|error| self.write_failed(error))
     }
 
     /// Whether the log stays usable after `error`. Only a full disk is recoverable, and not if an fsync
@@ -256,6 +324,7 @@ impl<D: Disk> Log<D> {
     /// because a recovery point at its end may have been checkpointed before the roll. If `producers` is set,
     /// also writes a producer snapshot at that offset.
     pub(crate) async fn seal(&mut self, producers: Option<Offset>) -> Result<(), DiskError> {
+        self.write_buffer().await?;
         let mut files = self.active.indexes.seal(&self.disk, &self.dir).await?.to_vec();
         if self.active.truncated {
             files.push(self.active_file().await?.clone());
@@ -284,6 +353,8 @@ impl<D: Disk> Log<D> {
     /// Writes the in-memory index entries to their files. On a full disk they stay in memory and the append
     /// continues.
     async fn spill_indexes(&mut self) -> Result<(), DiskError> {
+        // After a kill, an index must not point beyond its segment.
+        self.write_buffer().await?;
         let new = self.active.indexes.offsets.persisted() == 0;
         self.active.indexes.spill(&self.disk, &self.dir).await?;
         if new {
@@ -291,6 +362,11 @@ impl<D: Disk> Log<D> {
         }
         Ok(())
     }
+}
+
+/// The bytes of the batches, in order.
+pub(crate) fn pieces(batches: &[AppendBatch]) -> impl Iterator<Item = &Bytes> {
+    batches.iter().flat_map(|batch| [&batch.head, &batch.rest]).filter(|piece| !piece.is_empty())
 }
 
 /// A summary of the batches of one append.

@@ -34,6 +34,7 @@ mod retention;
 mod scan;
 mod search;
 mod segment;
+mod segment_reader;
 pub mod snapshot;
 mod stable;
 mod staged_files;
@@ -43,6 +44,7 @@ mod temp_segment;
 mod time_index;
 mod transaction_index;
 mod truncate;
+mod write_buffer;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
@@ -54,11 +56,11 @@ pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 pub use inspect::inspect;
-#[doc(hidden)]
-pub use journal::RestoreError;
 pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
 };
+#[doc(hidden)]
+pub use journal::{JournalUpkeep, RestoreError, UpkeepDone};
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
@@ -69,6 +71,8 @@ pub use search::{TimedOffset, TimestampSearch};
 pub use swap::{Replacement, Swap, Swapped};
 pub use sync::{SyncDone, SyncTicket, group_commit};
 pub use truncate::TruncateError;
+#[doc(hidden)]
+pub use write_buffer::WriteTicket;
 
 #[doc(hidden)]
 pub use deprecated::*;

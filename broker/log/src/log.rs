@@ -20,9 +20,10 @@ use crate::producers::files::ProducerState;
 use crate::retention::OldestSegment;
 use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
+use crate::write_buffer::WriteBuffer;
 use crate::{LogConfig, SyncTicket};
 use model::{DurableEnd, EpochEnd, EpochStart, LeaderEpoch, LogEnd, Offset, Timestamp};
-use runtime::{Disk, DiskError, OpenMode};
+use runtime::{AfterWrite, Disk, DiskError, OpenMode};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -41,6 +42,8 @@ pub struct Log<D: Disk> {
     /// never modified.
     pub(crate) sealed: Arc<Vec<SealedSegment>>,
     pub(crate) active: ActiveSegment<D>,
+    /// The batches at the end of the active segment that its file does not have yet.
+    pub(crate) buffer: WriteBuffer,
     pub(crate) epochs: LeaderEpochCache,
     /// The cached age of the first segment, if retention has read it.
     pub(crate) oldest: Option<OldestSegment>,
@@ -175,7 +178,11 @@ impl<D: Disk> Log<D> {
     /// another ticket is outstanding, or if the log has failed. Appends may continue meanwhile. The caller
     /// must pass the result to [`Log::finish_sync`] or [`Log::fail_sync`], or no further sync can start.
     pub fn begin_sync(&mut self) -> Option<SyncTicket<D>> {
-        self.durability.begin(&self.dir, self.end, self.active.file.as_ref(), &self.epochs)
+        if !self.durability.can_begin(self.end) {
+            return None;
+        }
+        let active = self.buffered_write(AfterWrite::Sync);
+        Some(self.durability.begin(&self.dir, self.end, active, &self.epochs))
     }
 
     /// Closes the active segment's file until the next write, and returns whether it is closed. A file with

@@ -9,7 +9,9 @@ use crate::index::{self, IndexEntry};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, SearchStart};
 use crate::segment::SealedSegment;
+use crate::segment_reader::SegmentReader;
 use crate::swap::NewSegment;
+use crate::write_buffer::Pieces;
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchError, BatchHeader, HEADER_LEN};
@@ -83,6 +85,8 @@ pub(crate) struct LogView<D: Disk> {
     pub(crate) active_base: Offset,
     pub(crate) active_size: u64,
     active_file: Option<D::File>,
+    /// The end of the active segment, if its file does not have it yet.
+    pub(crate) buffered: Option<Pieces>,
     /// New segments whose files are still being renamed.
     swapping: Option<Arc<Vec<NewSegment<D::File>>>>,
     /// A token that expires when a swap gives a segment's name to another file.
@@ -115,6 +119,7 @@ impl<D: Disk> Log<D> {
             active_base: self.active.base,
             active_size: self.active.size,
             active_file: self.active.file.clone(),
+            buffered: self.buffer.pieces().cloned(),
             swapping: self.compaction.swapping.clone(),
             names_token: Arc::downgrade(&self.compaction.names_token),
         }
@@ -172,7 +177,7 @@ impl<D: Disk> Slice<D> {
             if segment.base >= self.below {
                 return Ok(NO_BATCHES);
             }
-            let file = self.view.open(segment.base).await?;
+            let file = SegmentReader::new(self.view.open(segment.base).await?, None);
             let start = SearchStart::InFile(segment.offset_entries);
             let range = SegmentBounds { base: segment.base, next_base, size: segment.size };
             if let SegmentRead::Batches(bytes) = self.read_segment(&file, range, start).await? {
@@ -181,7 +186,7 @@ impl<D: Disk> Slice<D> {
         }
         let LogView { active_base, active_size, .. } = self.view;
         let range = SegmentBounds { base: active_base, next_base: Offset(i64::MAX), size: active_size };
-        match self.read_segment(&self.view.active_file().await?, range, self.start).await? {
+        match self.read_segment(&self.view.active_segment().await?, range, self.start).await? {
             SegmentRead::Batches(bytes) => Ok(bytes),
             SegmentRead::Below => Ok(NO_BATCHES),
         }
@@ -189,7 +194,7 @@ impl<D: Disk> Slice<D> {
 
     async fn read_segment(
         &self,
-        file: &D::File,
+        file: &SegmentReader<D::File>,
         range: SegmentBounds,
         start: SearchStart,
     ) -> Result<SegmentRead, ReadError> {
@@ -218,10 +223,10 @@ impl<D: Disk> Slice<D> {
     /// Skips the batches below `from`, then takes as many as the bounds allow.
     async fn read_from(
         &self,
-        mut window: Window<'_, D::File>,
+        mut window: Window<'_, SegmentReader<D::File>>,
         range: SegmentBounds,
     ) -> Result<SegmentRead, ReadError> {
-        let corrupt = |window: &Window<'_, D::File>, flaw| ReadError::Corrupt {
+        let corrupt = |window: &Window<'_, SegmentReader<D::File>>, flaw| ReadError::Corrupt {
             path: segment_file(&self.view.dir, range.base, names::LOG),
             position: window.position(),
             flaw,
@@ -282,7 +287,7 @@ impl<D: Disk> Slice<D> {
     /// Returns `None` if they should be read instead.
     async fn locate(
         &self,
-        window: &Window<'_, D::File>,
+        window: &Window<'_, SegmentReader<D::File>>,
         first: BatchHeader,
         len: usize,
         next_base: Offset,
@@ -348,12 +353,13 @@ impl<D: Disk> LogView<D> {
         if self.names_token.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
     }
 
-    /// The file of the active segment, which is opened if the log had closed it.
-    pub(crate) async fn active_file(&self) -> Result<D::File, ReadError> {
-        match &self.active_file {
-            Some(file) => Ok(file.clone()),
-            None => self.open(self.active_base).await,
-        }
+    /// The active segment. Its file is opened if the log had closed it.
+    pub(crate) async fn active_segment(&self) -> Result<SegmentReader<D::File>, ReadError> {
+        let file = match &self.active_file {
+            Some(file) => file.clone(),
+            None => self.open(self.active_base).await?,
+        };
+        Ok(SegmentReader::new(file, self.buffered.clone()))
     }
 
     /// Opens the file of a sealed segment.

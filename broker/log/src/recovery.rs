@@ -122,6 +122,7 @@ pub(crate) async fn recover<D: Disk>(
     let durability = checkpoint_epochs(&disk, &dir, stored.as_ref(), &epochs, start..end).await?;
     let active = open_active(&disk, &dir, last, is_unchanged).await?;
     let log = Log {
+        buffer: Default::default(),
         disk,
         dir,
         config,

@@ -41,6 +41,7 @@ impl<D: Disk> Log<D> {
             return Err(failure.clone());
         }
         assert!(!self.removing, "reset during a segment removal");
+        self.empty_buffer().await?;
         self.leave_journal().await?;
         self.compaction.truncated(at);
         let bases: Vec<Offset> =

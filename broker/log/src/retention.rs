@@ -141,13 +141,14 @@ impl<D: Disk> RetentionCheck<D> {
             }
             from = next_base;
         }
-        if view.active_size > 0 && end <= committed {
+        // The time of a file's last write says nothing about buffered batches.
+        if view.active_size > 0 && end <= committed && view.buffered.is_none() {
             let mut latest = match latest {
                 Some(latest) => latest,
-                None => Timestamp(view.active_file().await?.modified().await?),
+                None => Timestamp(view.active_segment().await?.modified().await?),
             };
             if !retention.exceeds_size(0) && retention.is_too_old(latest, now) {
-                let (file, is_validated) = (view.active_file().await?, view.active_base >= validated);
+                let (file, is_validated) = (view.active_segment().await?, view.active_base >= validated);
                 latest = latest.max(self.verify(file, view.active_size, is_validated).await?);
                 if !retention.is_too_old(latest, now) {
                     return Ok(RetentionResult {
@@ -165,7 +166,7 @@ impl<D: Disk> RetentionCheck<D> {
 
     /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may
     /// hide.
-    async fn verify(&self, file: D::File, size: u64, is_validated: bool) -> Result<Timestamp, ReadError> {
+    async fn verify(&self, file: impl File, size: u64, is_validated: bool) -> Result<Timestamp, ReadError> {
         let written = Timestamp(file.modified().await?);
         if is_validated && self.retention.is_too_old(written, self.now) {
             return Ok(Timestamp::NONE);

@@ -15,7 +15,7 @@ use crate::{Log, index};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, Compression};
 use records::compression::{CompressionError, DecodeLimits};
-use runtime::Disk;
+use runtime::{Disk, File};
 use std::ops::ControlFlow;
 
 /// A record found by its timestamp.
@@ -133,7 +133,7 @@ impl<D: Disk> TimestampSearch<D> {
             }
             ActiveStart::InFiles(times, offsets) => self.start_on_files(base, target, times, offsets).await?,
         };
-        let scanner = BatchScanner::new(self.view.active_file().await?, start, self.view.active_size);
+        let scanner = BatchScanner::new(self.view.active_segment().await?, start, self.view.active_size);
         self.scan(scanner, base, Offset(i64::MAX), target, budget).await
     }
 
@@ -165,7 +165,7 @@ impl<D: Disk> TimestampSearch<D> {
 
     async fn scan(
         &self,
-        mut scanner: BatchScanner<D::File>,
+        mut scanner: BatchScanner<impl File>,
         base: Offset,
         next_base: Offset,
         target: Timestamp,

@@ -10,15 +10,18 @@
 //! A ticket covers the active segment, all unsynced sealed segments, the directory if files were created, and
 //! the epoch checkpoint if the epochs changed. On a full disk the epoch checkpoint is removed instead. Only
 //! one ticket is outstanding at a time, because the success of a second could hide the failure of the first.
+//!
+//! A ticket first writes the buffered batches. If the disk has no space for them, it has no effect.
 
 use crate::Log;
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::join_all::join_all;
 use crate::journal::{self, JournalState};
+use crate::write_buffer::WriteTicket;
 use bytes::Bytes;
 use model::{DurableEnd, LogEnd, Offset};
-use runtime::{Disk, DiskError, File};
+use runtime::{AfterWrite, Disk, DiskError, DiskErrorKind, File, FileWrite};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -162,22 +165,26 @@ impl<D: Disk> Durability<D> {
             || self.epochs_synced < self.epochs
     }
 
+    /// Whether a ticket is needed and may be issued.
+    pub(crate) fn can_begin(&self, end: LogEnd) -> bool {
+        !self.ticket_outstanding && !self.is_failed() && self.is_dirty(end)
+    }
+
     pub(crate) fn begin(
         &mut self,
         dir: &Arc<Path>,
         end: LogEnd,
-        active: Option<&D::File>,
+        active: Option<(FileWrite<D::File>, WriteTicket)>,
         epochs: &LeaderEpochCache,
-    ) -> Option<SyncTicket<D>> {
-        if self.ticket_outstanding || self.is_failed() || !self.is_dirty(end) {
-            return None;
-        }
+    ) -> SyncTicket<D> {
         self.ticket_outstanding = true;
+        let (write, written) = active.unzip();
         let mut files = self.sealed.clone();
-        files.extend(active.cloned());
+        files.extend(write.as_ref().map(|write| write.file.clone()));
         self.journal.sync_began();
-        Some(SyncTicket {
+        SyncTicket {
             files,
+            buffered: write.filter(|write| !write.parts.is_empty()),
             names: self.names_synced < self.names,
             epochs: (self.epochs_missing || self.epochs_synced < self.epochs).then(|| epochs.encode()),
             done: SyncDone {
@@ -190,13 +197,20 @@ impl<D: Disk> Durability<D> {
                 truncations: self.truncations,
                 bytes: std::mem::take(&mut self.bytes),
                 token: self.journal.next_token.take(),
+                written,
+                no_space: None,
             },
-        })
+        }
     }
 
     fn finish(&mut self, done: SyncDone) -> DurableEnd {
         assert!(self.ticket_outstanding, "a sync ended that was not begun");
         self.ticket_outstanding = false;
+        if done.no_space.is_some() {
+            self.bytes += done.bytes;
+            self.journal.sync_abandoned();
+            return self.end;
+        }
         // After a truncation the ticket covers removed bytes. The next ticket covers everything again.
         if done.truncations == self.truncations && !self.is_failed() {
             self.synced = done.end.0;
@@ -219,6 +233,8 @@ impl<D: Disk> Durability<D> {
 #[must_use = "nothing becomes durable until the ticket is run and finished"]
 pub struct SyncTicket<D: Disk> {
     files: Vec<D::File>,
+    /// The write of the buffered batches to the last of the files, if there are any.
+    buffered: Option<FileWrite<D::File>>,
     /// Whether the directory needs an fsync.
     names: bool,
     /// New content of the epoch checkpoint.
@@ -242,12 +258,21 @@ pub struct SyncDone {
     bytes: u64,
     /// The journal token that the ticket creates.
     token: Option<u64>,
+    /// The part of the active segment that it covers, unless the file is closed.
+    written: Option<WriteTicket>,
+    no_space: Option<DiskError>,
 }
 
 impl SyncDone {
     /// The number of bytes appended between the previous ticket and this one.
     pub fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// The error if the disk had no space for the buffered batches. The log then needs another ticket.
+    #[doc(hidden)]
+    pub fn no_space(&self) -> Option<&DiskError> {
+        self.no_space.as_ref()
     }
 }
 
@@ -282,6 +307,9 @@ impl<D: Disk> SyncTicket<D> {
 
     /// Fsyncs the directory and writes the epoch checkpoint, after the files are fsynced.
     async fn sync_metadata(mut self, disk: &D) -> Result<SyncDone, DiskError> {
+        if self.done.no_space.is_some() {
+            return Ok(self.done);
+        }
         self.create_token(disk).await?;
         if self.names {
             disk.sync_dir(&self.done.dir).await.map_err(non_retriable)?;
@@ -304,13 +332,12 @@ impl<D: Disk> SyncTicket<D> {
 /// Runs the tickets of many logs as one group commit. An error means that all of them failed.
 pub async fn group_commit<D: Disk>(
     disk: &D,
-    tickets: Vec<SyncTicket<D>>,
+    mut tickets: Vec<SyncTicket<D>>,
 ) -> Result<Vec<SyncDone>, DiskError> {
-    let files: Vec<D::File> = tickets.iter().flat_map(|ticket| ticket.files.iter().cloned()).collect();
-    match &files[..] {
-        [] => {}
-        [file] => file.sync().await.map_err(non_retriable)?,
-        _ => disk.sync_many(files).await.map_err(non_retriable)?,
+    if tickets.iter().any(|ticket| ticket.buffered.is_some()) {
+        write_and_sync(disk, &mut tickets).await?;
+    } else {
+        sync_files(disk, tickets.iter().flat_map(|ticket| ticket.files.iter().cloned()).collect()).await?;
     }
     let mut results = Vec::with_capacity(tickets.len());
     let mut tickets = tickets.into_iter().peekable();
@@ -329,9 +356,37 @@ pub async fn group_commit<D: Disk>(
     Ok(results)
 }
 
+async fn sync_files<D: Disk>(disk: &D, files: Vec<D::File>) -> Result<(), DiskError> {
+    match &files[..] {
+        [] => {}
+        [file] => file.sync().await.map_err(non_retriable)?,
+        _ => disk.sync_many(files).await.map_err(non_retriable)?,
+    }
+    Ok(())
+}
+
+/// Fsyncs the tickets' files, each after the write of its buffered batches.
+async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Result<(), DiskError> {
+    let (mut writes, mut owners) = (Vec::new(), Vec::new());
+    for (index, ticket) in tickets.iter_mut().enumerate() {
+        let only_sync = |file| FileWrite { file, offset: 0, parts: Vec::new(), then: AfterWrite::Sync };
+        let others = ticket.files.len() - usize::from(ticket.buffered.is_some());
+        writes.extend(ticket.files[..others].iter().cloned().map(only_sync).chain(ticket.buffered.take()));
+        owners.resize(writes.len(), index);
+    }
+    for (index, result) in owners.into_iter().zip(disk.write_many(writes).await) {
+        match result {
+            Err(error) if error.kind == DiskErrorKind::NoSpace => tickets[index].done.no_space = Some(error),
+            result => result?,
+        }
+    }
+    Ok(())
+}
+
 impl<D: Disk> Log<D> {
     /// Runs a ticket at once, if one is needed. None may be outstanding.
     pub(crate) async fn sync_now(&mut self) -> Result<(), DiskError> {
+        self.write_buffer().await?;
         if let Some(ticket) = self.begin_sync() {
             let done = ticket.run(&self.disk).await?;
             self.finish_sync(done);
@@ -340,8 +395,12 @@ impl<D: Disk> Log<D> {
     }
 
     /// Completes a ticket that has run. Returns the new durable end.
-    pub fn finish_sync(&mut self, done: SyncDone) -> DurableEnd {
+    pub fn finish_sync(&mut self, mut done: SyncDone) -> DurableEnd {
         assert_eq!(done.dir, self.dir, "the ticket of another log");
+        let is_current = done.no_space.is_none() && done.truncations == self.durability.truncations;
+        if let Some(written) = done.written.take().filter(|_| is_current) {
+            self.written(written);
+        }
         let end = self.durability.finish(done);
         self.assert_invariants();
         end

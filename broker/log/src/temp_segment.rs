@@ -12,6 +12,8 @@ use std::path::{Path, PathBuf};
 
 /// Size of one write in bytes.
 const WRITE_LEN: usize = 1 << 20;
+/// Size of a page of the page cache in bytes.
+const PAGE_LEN: u64 = 4096;
 /// Maximum number of unsynced bytes. More would delay the fsyncs of other files.
 const UNSYNCED_MAX: u64 = 32 << 20;
 
@@ -52,7 +54,11 @@ impl<D: Disk> TempSegment<D> {
         self.indexes.add_batch(header, self.size(), config);
         self.buffer.extend_from_slice(batch);
         if self.buffer.len() >= WRITE_LEN {
+            let from = self.written;
             self.flush().await?;
+            // Otherwise the fsync sends all pages at once, and other files' fsyncs wait behind them. The next
+            // write changes the last, partial page.
+            self.file.start_writeback(from - from % PAGE_LEN..self.written - self.written % PAGE_LEN).await;
         }
         if self.written - self.synced >= UNSYNCED_MAX {
             self.file.sync().await.map_err(non_retriable)?;

@@ -91,6 +91,7 @@ impl<D: Disk> Log<D> {
         assert!(!self.removing, "truncated during a segment removal");
         self.compaction.truncated(to);
         if to < self.end.0 {
+            self.empty_buffer().await?;
             self.leave_journal().await?;
             match self.truncate_files(to).await {
                 Ok(end) => self.end = LogEnd(end),

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! tidemark-NUMBER-SALT.journal     in the log directory: frames, each at a multiple of 4,096 bytes
+//! tidemark-NUMBER.journal-buffered empty: a kill may have left records in the journal alone
 //! topic-0/TOKEN.journal-token      empty
 //!
 //! frame    "TMJ1"  checksum: u32  entries: u32  entry...  the batches of each entry...  zeros
@@ -27,6 +28,7 @@ pub(super) const HEADER_LEN: usize = 12;
 const ENTRY_LEN: usize = 32;
 const MAGIC: &[u8; 4] = b"TMJ1";
 const TOKEN_SUFFIX: &str = ".journal-token";
+const BUFFERED_SUFFIX: &str = ".journal-buffered";
 static PADDING: [u8; BLOCK as usize] = [0; BLOCK as usize];
 
 /// Identifies a journal file. Files are written in the order of their numbers.
@@ -47,6 +49,17 @@ impl FileId {
         let id = FileId { number: number.parse().ok()?, salt: u64::from_str_radix(salt, 16).ok()? };
         (id.path() == Path::new(name)).then_some(id)
     }
+}
+
+/// The name of the file that says that a process has buffered appends. `number` is that of its first journal
+/// file.
+pub(super) fn buffered_name(number: u64) -> String {
+    format!("tidemark-{number:020}{BUFFERED_SUFFIX}")
+}
+
+/// The inverse of [`buffered_name`].
+pub(super) fn parse_buffered_name(name: &str) -> Option<u64> {
+    name.strip_prefix("tidemark-")?.strip_suffix(BUFFERED_SUFFIX)?.parse().ok()
 }
 
 pub(super) fn token_path(dir: &Path, token: u64) -> PathBuf {

@@ -15,25 +15,30 @@
 //! | file | job |
 //! |---|---|
 //! | `format` | file names and frames |
+//! | `checksum` | the checksum of an entry's batches |
 //! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
 //! | `writer` | writes frames, and reuses the files that no log needs |
+//! | `upkeep` | writes the manifest and prepares the next file, beside the frames |
 //! | `replay` | reads the files of an earlier process, and appends their batches to a log |
 //! | `manifest` | the list of the files that the logs need, with their fsynced lengths |
 //! | `integrity` | distinguishes corruption from a torn write |
 //! | `removal` | removes or quarantines the files of an earlier process |
 
+mod checksum;
 mod format;
 mod integrity;
 mod manifest;
 mod removal;
 mod replay;
 mod tickets;
+mod upkeep;
 mod writer;
 
 pub(crate) use format::parse_token;
 pub use replay::{JournalReplay, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};
+pub use upkeep::{JournalUpkeep, UpkeepDone};
 pub use writer::{JournalPin, JournalWriter};
 
 #[cfg(test)]

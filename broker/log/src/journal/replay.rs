@@ -1,8 +1,8 @@
 //! Reads the journal files of an earlier process, and appends their batches to the logs that lack them.
 //!
-//! A start reads only the frames' entries. A log reads the batches above its recovered end, so after a kill
-//! it reads none. An invalid frame is skipped and the search continues at the next block, so corruption of
-//! one frame does not hide the later ones.
+//! A start reads only the frames' entries. A log reads the batches above its recovered end, which after a
+//! kill are those that were buffered. An invalid frame is skipped and the search continues at the next block,
+//! so corruption of one frame does not hide the later ones.
 //!
 //! A log that may lack fsynced records keeps its tokens, and the directory keeps the journal. So every start
 //! reports the loss, until the log is replaced or an operator accepts the loss.
@@ -32,11 +32,13 @@ pub struct JournalReplay {
     files: Vec<FileId>,
     /// The entries of each key, oldest first.
     entries: BTreeMap<u64, Vec<StoredEntry>>,
-    /// The names of the manifests and of their temporary files.
+    /// The names of the manifests, of their temporary files, and of the files that set `was_buffered`.
     manifests: Vec<String>,
     /// Above the number of every file and manifest, and of every file that a manifest lists.
     next_number: u64,
     integrity: Integrity,
+    /// Whether the segments may lack records although the page cache was not lost.
+    was_buffered: bool,
     is_loss_accepted: bool,
     is_quarantine_requested: bool,
     /// Lets the logs see when the directory has removed this journal.
@@ -129,6 +131,9 @@ impl JournalReplay {
             } else if let Some(number) = manifest::parse_name(name.trim_end_matches(TEMPORARY)) {
                 replay.manifests.push(name.clone());
                 replay.next_number = number + 1;
+            } else if let Some(number) = format::parse_buffered_name(name) {
+                replay.manifests.push(name.clone());
+                (replay.next_number, replay.was_buffered) = (number + 1, true);
             }
             replay.is_loss_accepted |= name == ACCEPT_LOSS_FILE;
             replay.is_quarantine_requested |= name == QUARANTINE_FILE;
@@ -262,9 +267,10 @@ impl<D: Disk> Log<D> {
             return Some(format!("its next records are corrupt at {at}"));
         }
         let entries = self.journal_entries(journal);
-        // The segments have the records of lost frames after a kill, or if they reach a later entry.
+        // The segments have the records of lost frames if they reach a later entry, and after the kill of a
+        // process that wrote every append.
         if let Some(at) = journal.integrity.last_lost
-            && !was_killed
+            && (!was_killed || journal.was_buffered)
             && !entries.iter().any(|stored| journal.location(stored) > at && stored.entry.from <= self.end.0)
         {
             return Some(format!("frames that may have had later records are corrupt or missing from {at}"));

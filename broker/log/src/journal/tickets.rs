@@ -9,12 +9,12 @@
 //! A replay can only continue a log. So a ticket starts where the durable end or the previous ticket ends,
 //! and after an append that the journal did not get, the log needs an fsync of its segments.
 
-use super::{JournalPin, format};
+use super::{JournalPin, checksum, format};
+use crate::append::pieces;
 use crate::checkpoint::non_retriable;
 use crate::{AppendBatch, Log};
 use bytes::Bytes;
 use model::{DurableEnd, Offset};
-use records::batch::crc32c_append;
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::path::Path;
 use std::sync::Weak;
@@ -40,6 +40,8 @@ pub(crate) struct JournalState {
     skips_next: bool,
     /// The end of the last ticket, unless a ticket has failed since.
     issued: Option<Offset>,
+    /// The bytes of the outstanding tickets.
+    issued_bytes: usize,
     /// Keeps the entries that are above the recovery point.
     pin: Option<JournalPin>,
     /// The value of `pin` when the running fsync began. It stays here if that fsync fails.
@@ -51,20 +53,37 @@ struct Appends {
     from: Offset,
     pieces: Vec<Bytes>,
     bytes: usize,
+    /// The CRC-32C of the pieces.
+    crc: u32,
 }
 
 impl JournalState {
     /// Records an append at the log end `from`.
     pub(crate) fn appended(&mut self, from: Offset, batches: &[AppendBatch], bytes: usize) {
-        let earlier = self.pending.as_ref().map_or(0, |pending| pending.bytes);
-        if std::mem::take(&mut self.skips_next) || !self.is_enabled || earlier + bytes > TICKET_BYTES_MAX {
+        let is_kept = self.keeps(bytes);
+        self.skips_next = false;
+        if !is_kept {
             self.pending = None;
             return;
         }
-        let pending = self.pending.get_or_insert(Appends { from, pieces: Vec::new(), bytes: 0 });
-        let pieces = batches.iter().flat_map(|batch| [&batch.head, &batch.rest]);
-        pending.pieces.extend(pieces.filter(|piece| !piece.is_empty()).cloned());
+        let pending = self.pending.get_or_insert(Appends { from, pieces: Vec::new(), bytes: 0, crc: 0 });
+        pending.pieces.extend(pieces(batches).cloned());
         pending.bytes += bytes;
+        pending.crc = batches.iter().fold(pending.crc, checksum::append_batch);
+    }
+
+    /// Whether the next append is kept for a ticket, if it has this size.
+    fn keeps(&self, bytes: usize) -> bool {
+        self.is_enabled && !self.skips_next && self.pending_bytes() + bytes <= TICKET_BYTES_MAX
+    }
+
+    fn pending_bytes(&self) -> usize {
+        self.pending.as_ref().map_or(0, |pending| pending.bytes)
+    }
+
+    /// Whether a ticket may begin at `from`.
+    fn continues_at(&self, from: Offset, durable: Offset) -> bool {
+        from <= durable || Some(from) == self.issued
     }
 
     /// Keeps the next append out of the journal. Until the segments are fsynced, a crash could restore other
@@ -77,6 +96,11 @@ impl JournalState {
     pub(crate) fn sync_began(&mut self) {
         self.pending = None;
         self.syncing_pin = self.syncing_pin.take().or(self.pin.take());
+    }
+
+    /// Records that this fsync has not taken place.
+    pub(crate) fn sync_abandoned(&mut self) {
+        self.pin = self.syncing_pin.take().or(self.pin.take());
     }
 
     /// Records the success of that fsync. `covers_all` is whether it has reached the durable end.
@@ -95,6 +119,8 @@ pub struct JournalTicket {
     durable: Offset,
     appends: Appends,
     to: Offset,
+    /// Whether the segment's file may lack the batches.
+    pub(super) is_buffered: bool,
 }
 
 /// The result of a ticket.
@@ -104,6 +130,7 @@ pub struct JournalDone {
     token: u64,
     from: Offset,
     to: Offset,
+    bytes: usize,
     /// `None` if the journal did not take the ticket.
     pin: Option<JournalPin>,
 }
@@ -116,12 +143,11 @@ impl JournalTicket {
 
     /// The result, given what [`JournalWriter::write`](super::JournalWriter::write) returned for it.
     pub fn done(self, pin: Option<JournalPin>) -> JournalDone {
-        JournalDone { token: self.token, from: self.appends.from, to: self.to, pin }
+        JournalDone { token: self.token, from: self.appends.from, to: self.to, bytes: self.bytes(), pin }
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = format::Entry> {
-        let Appends { from, ref pieces, bytes } = self.appends;
-        let crc = pieces.iter().fold(0, |crc, piece| crc32c_append(crc, piece));
+        let Appends { from, bytes, crc, .. } = self.appends;
         let JournalTicket { key, durable, to, .. } = *self;
         // The journal may decline the previous ticket. A replay must not report its records as lost.
         let empty =
@@ -151,23 +177,40 @@ impl<D: Disk> Log<D> {
         }
     }
 
+    /// Decides whether a prepared append of this size will get a ticket. It will not if more than
+    /// `waiting_max` of the log's bytes would then wait for the journal, because one fsync of the segment is
+    /// cheaper.
+    #[doc(hidden)]
+    pub fn choose_journal(&mut self, bytes: usize, waiting_max: usize) -> bool {
+        let (durable, end) = (self.durable_end().0, self.end.0);
+        let journal = &mut self.durability.journal;
+        if journal.issued_bytes + journal.pending_bytes() + bytes > waiting_max {
+            journal.skip_next_append();
+        }
+        let from = journal.pending.as_ref().map_or(end, |pending| pending.from);
+        journal.keeps(bytes) && !journal.tokens.is_empty() && journal.continues_at(from, durable)
+    }
+
     /// Returns a ticket for the appends that no ticket covers. Returns `None` if there are none, or if they
     /// need [`Log::begin_sync`]. Results must be finished in the order of their tickets.
     pub fn begin_journal(&mut self) -> Option<JournalTicket> {
         let (durable, is_failed) = (self.durable_end().0, self.is_failed());
         let journal = &mut self.durability.journal;
         let token = *journal.tokens.last().filter(|_| !is_failed)?;
-        let issued = journal.issued;
-        let appends =
-            journal.pending.take_if(|pending| pending.from <= durable || Some(pending.from) == issued)?;
+        let continues = journal.continues_at(journal.pending.as_ref()?.from, durable);
+        let appends = journal.pending.take_if(|_| continues)?;
         journal.issued = Some(self.end.0);
-        Some(JournalTicket { token, key: format::key(&self.dir, token), durable, appends, to: self.end.0 })
+        journal.issued_bytes += appends.bytes;
+        let (key, is_buffered) = (format::key(&self.dir, token), self.buffered_bytes() > 0);
+        Some(JournalTicket { token, key, durable, appends, to: self.end.0, is_buffered })
     }
 
     /// Completes a ticket. Returns the durable end, or `None` if the ticket's appends need an fsync of the
     /// segments instead.
     pub fn finish_journal(&mut self, done: JournalDone) -> Option<DurableEnd> {
-        let JournalDone { token, from, to, pin } = done;
+        let JournalDone { token, from, to, bytes, pin } = done;
+        let issued_bytes = &mut self.durability.journal.issued_bytes;
+        *issued_bytes = issued_bytes.saturating_sub(bytes);
         let durable = self.durable_end();
         // Without the token, the ticket is from before a truncation or from an earlier log of this name.
         if !self.durability.journal.tokens.contains(&token) || to <= durable.0 {

@@ -1,7 +1,8 @@
 //! Writes the journal's frames, and reuses the files that no log needs.
 //!
 //! ```text
-//! created or reused ─▶ active ─▶ full ─▶ spare, once it and all older files are unpinned ─▶ reused or removed
+//! prepared ─▶ active ─▶ full ─▶ spare, once it and all older files are unpinned ─▶ prepared again, or
+//! removed
 //! ```
 //!
 //! An fsync of overwritten blocks changes no file metadata, so it takes half the time of one after an append.
@@ -10,10 +11,10 @@ use super::format::{self, FileId};
 use super::manifest::{self, Manifest};
 use super::removal::remove_durably;
 use super::tickets::JournalTicket;
-use crate::checkpoint::{non_retriable, replace_or_remove};
+use super::upkeep::{JournalUpkeep, ManifestChange, NextFile, UpkeepDone};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::VecDeque;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 /// Keeps a journal file and all later ones from being reused or removed. Cheap to clone.
@@ -50,7 +51,13 @@ pub struct JournalWriter<D: Disk> {
     files: VecDeque<JournalFile>,
     /// The last of `files` and the position of its next frame, unless it is full.
     active: Option<(D::File, u64)>,
-    manifest_name: String,
+    /// The file that follows the active one. It has no frames, and is not in `files`.
+    prepared: Option<(FileId, D::File)>,
+    /// The number of the first file, which names the process's other files.
+    first_number: u64,
+    /// Whether the file exists that says that the logs buffer appends.
+    is_marked_buffered: bool,
+    is_upkeep_running: bool,
     /// The manifest on the disk, if there is one.
     manifest: Option<Manifest>,
 }
@@ -66,7 +73,10 @@ impl<D: Disk> JournalWriter<D> {
             next_number: first_number,
             files: VecDeque::new(),
             active: None,
-            manifest_name: manifest::name(first_number),
+            prepared: None,
+            first_number,
+            is_marked_buffered: false,
+            is_upkeep_running: false,
             manifest: None,
         }
     }
@@ -91,12 +101,31 @@ impl<D: Disk> JournalWriter<D> {
         tickets: &[JournalTicket],
         random: impl FnOnce() -> u64,
     ) -> Result<Option<JournalPin>, DiskError> {
+        let needs_file = !self.has_file();
+        if needs_file {
+            let next_file = self.plan_next_file(random, None);
+            if next_file.is_none() {
+                return Ok(None);
+            }
+            // The manifest is written after the first frame, unless it must stop listing the spare first.
+            let is_listed =
+                next_file.as_ref().is_some_and(|next| next.spare.is_some()) && self.lists_oldest();
+            self.run_upkeep(is_listed, next_file).await?;
+        }
+        if self.active.is_none()
+            && let Some((id, file)) = self.prepared.take()
+        {
+            self.next_number += 1;
+            self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0 });
+            self.active = Some((file, 0));
+        }
         // After a failed write the file stays inactive.
-        let (file, position) = match self.active.take() {
-            Some(active) => active,
-            None if self.files.len() >= self.files_max && !self.has_spare() => return Ok(None),
-            None => (self.next_file(random()).await?, 0),
-        };
+        let Some((file, position)) = self.active.take() else { return Ok(None) };
+        if !self.is_marked_buffered && tickets.iter().any(|ticket| ticket.is_buffered) {
+            // It matters only after a kill, so it needs no fsync.
+            self.disk.open(Path::new(&format::buffered_name(self.first_number)), OpenMode::Truncate).await?;
+            self.is_marked_buffered = true;
+        }
         let last = self.files.back_mut().expect("the active file is listed");
         let pin = last.pin.clone();
         let entries: Vec<_> = tickets.iter().flat_map(JournalTicket::entries).collect();
@@ -105,12 +134,11 @@ impl<D: Disk> JournalWriter<D> {
             &entries,
             tickets.iter().flat_map(JournalTicket::pieces).cloned(),
         );
-        file.write_at(position, frame).await?;
-        file.sync().await.map_err(non_retriable)?;
+        file.write_durably(position, frame).await?;
         let next = position + format::frame_len(&entries);
         last.fsynced = next;
         self.active = (next < self.file_bytes).then_some((file, next));
-        if position == 0 {
+        if needs_file {
             self.update_manifest().await?;
         }
         Ok(Some(pin))
@@ -121,48 +149,99 @@ impl<D: Disk> JournalWriter<D> {
     /// full. After an error the caller must take the log directory offline.
     #[doc(hidden)]
     pub async fn update_manifest(&mut self) -> Result<bool, DiskError> {
+        self.run_upkeep(true, None).await
+    }
+
+    /// Whether [`JournalWriter::write`] has a file to write to. Nothing else but such a write may run beside
+    /// an upkeep.
+    #[doc(hidden)]
+    pub fn has_file(&self) -> bool {
+        self.active.is_some() || self.prepared.is_some()
+    }
+
+    /// With `may_grow`, plans the next file if it will be needed soon. With that file or with
+    /// `is_manifest_due`, plans an update of the manifest. Returns `None` if there is nothing to do, or if an
+    /// upkeep is running.
+    #[doc(hidden)]
+    pub fn begin_upkeep(
+        &mut self,
+        is_manifest_due: bool,
+        may_grow: bool,
+        random: impl FnOnce() -> u64,
+    ) -> Option<JournalUpkeep<D>> {
+        if self.is_upkeep_running {
+            return None;
+        }
+        // A journal with little traffic keeps to one file, which is no longer than its frames.
+        let is_busy =
+            self.files.len() > 1 || self.files.iter().any(|file| file.fsynced >= self.file_bytes / 2);
+        let needs_file = may_grow && is_busy && self.prepared.is_none();
+        let next_file = needs_file.then(|| self.plan_next_file(random, Some(self.file_bytes))).flatten();
+        let upkeep = self.plan_upkeep(is_manifest_due || next_file.is_some(), next_file);
+        self.is_upkeep_running = upkeep.manifest.is_some() || upkeep.next_file.is_some();
+        self.is_upkeep_running.then_some(upkeep)
+    }
+
+    /// Completes an upkeep. Returns false if the disk is full.
+    #[doc(hidden)]
+    pub fn finish_upkeep(&mut self, done: UpkeepDone<D>) -> bool {
+        self.is_upkeep_running = false;
+        match done.manifest {
+            Some(ManifestChange::Replace(manifest)) => self.manifest = Some(manifest),
+            Some(ManifestChange::Remove) => self.manifest = None,
+            None => {}
+        }
+        if let Some((NextFile { id, spare, .. }, file)) = done.next_file {
+            self.files.drain(..usize::from(spare.is_some()));
+            self.prepared = Some((id, file));
+        }
+        done.has_space
+    }
+
+    async fn run_upkeep(
+        &mut self,
+        updates_manifest: bool,
+        next_file: Option<NextFile>,
+    ) -> Result<bool, DiskError> {
+        assert!(!self.is_upkeep_running, "an upkeep is running");
+        let done = self.plan_upkeep(updates_manifest, next_file).run().await?;
+        Ok(self.finish_upkeep(done))
+    }
+
+    fn plan_upkeep(&self, updates_manifest: bool, next_file: Option<NextFile>) -> JournalUpkeep<D> {
+        let manifest = updates_manifest.then(|| self.needed_files()).filter(|new| *new != self.manifest);
+        JournalUpkeep {
+            disk: self.disk.clone(),
+            manifest_name: manifest::name(self.first_number),
+            manifest: manifest.map(|new| new.map_or(ManifestChange::Remove, ManifestChange::Replace)),
+            next_file,
+        }
+    }
+
+    /// Returns `None` if the journal has its maximum size.
+    fn plan_next_file(&self, random: impl FnOnce() -> u64, allocate: Option<u64>) -> Option<NextFile> {
+        let is_inactive = self.files.len() > usize::from(self.active.is_some());
+        let spare = (is_inactive && self.has_spare()).then(|| *self.files[0].pin.0);
+        let id = || FileId { number: self.next_number, salt: random() };
+        (spare.is_some() || self.files.len() < self.files_max).then(id).map(|id| NextFile {
+            id,
+            spare,
+            allocate,
+        })
+    }
+
+    /// The content of the manifest, or `None` if no file is needed.
+    fn needed_files(&self) -> Option<Manifest> {
         // The active file is always listed, because a log may pin it with the next frame.
         let inactive = self.files.len() - usize::from(self.active.is_some());
         let spares = self.files.iter().take(inactive).take_while(|file| file.is_unpinned()).count();
         let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
-        let manifest = self.files.get(spares).map(|file| Manifest { first: file.pin.number(), lengths });
-        if manifest == self.manifest {
-            return Ok(true);
-        }
-        let is_needed = manifest.is_some();
-        let (disk, name) = (&self.disk, &self.manifest_name);
-        self.manifest = match manifest {
-            Some(new) => replace_or_remove(disk, Path::new(""), name, new.encode()).await?.then_some(new),
-            None => remove_durably(disk, &[name]).await.map(|()| None)?,
-        };
-        Ok(self.manifest.is_some() == is_needed)
+        self.files.get(spares).map(|file| Manifest { first: file.pin.number(), lengths })
     }
 
-    /// Removes the oldest file from the manifest, and returns its path. It must be spare and inactive.
-    async fn unlist_spare(&mut self) -> Result<PathBuf, DiskError> {
-        let spare = *self.files[0].pin.0;
-        if self.manifest.as_ref().is_some_and(|manifest| manifest.first <= spare.number) {
-            self.update_manifest().await?;
-        }
-        Ok(spare.path())
-    }
-
-    /// Reuses a spare file or creates one, and makes its name durable.
-    async fn next_file(&mut self, salt: u64) -> Result<D::File, DiskError> {
-        let id = FileId { number: self.next_number, salt };
-        let file = if self.has_spare() {
-            let spare = self.unlist_spare().await?;
-            let file = self.disk.open(&spare, OpenMode::Write).await?;
-            self.disk.rename(&spare, &id.path()).await?;
-            self.files.pop_front();
-            file
-        } else {
-            self.disk.open(&id.path(), OpenMode::CreateNew).await?
-        };
-        self.next_number += 1;
-        self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0 });
-        self.disk.sync_dir(Path::new("")).await.map_err(non_retriable)?;
-        Ok(file)
+    /// Whether the manifest on the disk lists the oldest file.
+    fn lists_oldest(&self) -> bool {
+        self.manifest.as_ref().is_some_and(|manifest| manifest.first <= self.files[0].pin.number())
     }
 
     /// Whether no log needs the oldest file.
@@ -177,20 +256,30 @@ impl<D: Disk> JournalWriter<D> {
 
     /// Whether the journal has no files.
     pub fn is_empty(&self) -> bool {
-        self.files.is_empty()
+        self.files.is_empty() && self.prepared.is_none()
     }
 
-    /// Removes the oldest file if no log needs it, and returns whether it did. If a crash restores the file,
-    /// a replay skips its entries, because the logs have them.
+    /// Removes the prepared file, or the oldest one if no log needs it, and returns whether it did. If a
+    /// crash restores the file, a replay skips its entries, because the logs have them.
     pub async fn remove_spare(&mut self) -> Result<bool, DiskError> {
+        assert!(!self.is_upkeep_running, "an upkeep is running");
+        if let Some((id, _)) = self.prepared.take() {
+            return self.disk.remove_file(&id.path()).await.map(|()| true);
+        }
         if !self.has_spare() {
             return Ok(false);
         }
         if self.files.len() == 1 {
             self.active = None;
         }
-        let spare = self.unlist_spare().await?;
-        self.files.pop_front();
-        self.disk.remove_file(&spare).await.map(|()| true)
+        if self.lists_oldest() {
+            self.update_manifest().await?;
+        }
+        let spare = self.files.pop_front().expect("checked above").pin.0.path();
+        self.disk.remove_file(&spare).await?;
+        if self.files.is_empty() && std::mem::take(&mut self.is_marked_buffered) {
+            remove_durably(&self.disk, &[format::buffered_name(self.first_number)]).await?;
+        }
+        Ok(true)
     }
 }

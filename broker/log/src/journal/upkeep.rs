@@ -1,0 +1,88 @@
+//! The journal's work apart from frames: writing the manifest, and preparing the next file. It takes three
+//! fsyncs, so it can run while the writer adds frames to the active file.
+
+use super::format::FileId;
+use super::manifest::Manifest;
+use super::removal::remove_durably;
+use crate::checkpoint::{non_retriable, replace_or_remove};
+use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use std::path::Path;
+
+/// Work that [`JournalWriter::begin_upkeep`](super::JournalWriter::begin_upkeep) has planned.
+#[must_use = "the writer can do no other upkeep until this one is finished"]
+pub struct JournalUpkeep<D: Disk> {
+    pub(super) disk: D,
+    pub(super) manifest_name: String,
+    /// The change of the manifest, if it needs one.
+    pub(super) manifest: Option<ManifestChange>,
+    pub(super) next_file: Option<NextFile>,
+}
+
+pub(super) enum ManifestChange {
+    Replace(Manifest),
+    Remove,
+}
+
+/// A file to prepare.
+pub(super) struct NextFile {
+    pub(super) id: FileId,
+    /// The file to reuse. The changed manifest does not list it.
+    pub(super) spare: Option<FileId>,
+    /// The bytes to allocate for a new file.
+    pub(super) allocate: Option<u64>,
+}
+
+/// The result of an upkeep.
+#[must_use = "pass it to JournalWriter::finish_upkeep"]
+pub struct UpkeepDone<D: Disk> {
+    /// The change that the manifest got. A full disk turns a replacement into a removal.
+    pub(super) manifest: Option<ManifestChange>,
+    /// The prepared file, whose name is durable.
+    pub(super) next_file: Option<(NextFile, D::File)>,
+    /// Whether the disk had space for everything.
+    pub(super) has_space: bool,
+}
+
+impl<D: Disk> JournalUpkeep<D> {
+    /// Does the work. After an error the caller must take the log directory offline.
+    pub async fn run(self) -> Result<UpkeepDone<D>, DiskError> {
+        let JournalUpkeep { disk, manifest_name, manifest, next_file } = self;
+        let mut done = UpkeepDone { manifest, next_file: None, has_space: true };
+        match &done.manifest {
+            Some(ManifestChange::Replace(new)) => {
+                done.has_space =
+                    replace_or_remove(&disk, Path::new(""), &manifest_name, new.encode()).await?;
+            }
+            Some(ManifestChange::Remove) => remove_durably(&disk, &[&manifest_name]).await?,
+            None => {}
+        }
+        if !done.has_space {
+            done.manifest = Some(ManifestChange::Remove);
+        }
+        if let Some(next) = next_file {
+            match next.prepare(&disk).await {
+                Err(error) if error.kind == DiskErrorKind::NoSpace => done.has_space = false,
+                file => done.next_file = Some((next, file?)),
+            }
+        }
+        Ok(done)
+    }
+}
+
+impl NextFile {
+    /// Reuses the spare file or creates one, and makes its name durable.
+    async fn prepare<D: Disk>(&self, disk: &D) -> Result<D::File, DiskError> {
+        let file = if let Some(spare) = self.spare {
+            let file = disk.open(&spare.path(), OpenMode::Write).await?;
+            disk.rename(&spare.path(), &self.id.path()).await?;
+            file
+        } else {
+            disk.open(&self.id.path(), OpenMode::CreateNew).await?
+        };
+        if let (None, Some(bytes)) = (self.spare, self.allocate) {
+            file.allocate(bytes).await;
+        }
+        disk.sync_dir(Path::new("")).await.map_err(non_retriable)?;
+        Ok(file)
+    }
+}
