@@ -130,6 +130,41 @@ fn tombstone_is_kept_for_delete_retention_then_removed() {
 }
 
 #[test]
+fn cleaner_threads_compact_logs_of_one_shard_together() {
+    const LARGE: &[(&str, &str)] = &[("cleanup.policy", "compact"), ("internal.segment.bytes", "400000")];
+    for threads in [1, 2] {
+        run(13, &[], move |fixture| async move {
+            let count = threads.to_string();
+            let rate = ("log.cleaner.io.max.bytes.per.second", "100000");
+            fixture.configure(&[("log.cleaner.threads", &count), rate]).await;
+            fixture.create("u", 2, LARGE).await;
+            for index in 0..32 {
+                let mut batch = BatchBuilder::produced();
+                batch.push(Timestamp(fixture.client.wall_ms()), Some(&[index / 4]), Some(&[0; 30_000]));
+                fixture.produce_to("u", i32::from(index % 2), batch.build()).await;
+            }
+            let files = |suffix: &str| {
+                let live = fixture.nodes[0].disk().live();
+                let files = live.files().filter(|(path, _)| path.to_string_lossy().ends_with(suffix));
+                files
+                    .filter(|(path, _)| path.to_string_lossy().starts_with("u-"))
+                    .map(|(_, len)| len)
+                    .collect()
+            };
+            let mut most = 0;
+            for _ in 0..60 {
+                let temporary: Vec<u64> = files(".log.cleaned");
+                most = most.max(temporary.len());
+                fixture.world.sleep(Duration::from_millis(500)).await;
+            }
+            assert_eq!(most, threads);
+            let compacted = files("00000000000000000000.log");
+            assert!(compacted.len() == 2 && compacted.iter().all(|len| *len < 250_000), "{compacted:?}");
+        });
+    }
+}
+
+#[test]
 fn power_loss_during_compaction_loses_nothing() {
     for seed in 20..26 {
         run(seed, COMPACT, move |fixture| async move {

@@ -125,6 +125,29 @@ fn leader_with_unreadable_record_resigns_and_re_replicates() {
     });
 }
 
+/// The batches are large enough to be sent as a file range, whose checksums the leader does not read.
+#[test]
+fn leader_finds_corruption_when_a_follower_fetches_the_same_batches_again() {
+    run(59, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(1, 1).await;
+        let (leader, _) = fixture.leader().await;
+        let stopped = if leader == 2 { 1 } else { 2 };
+        fixture.nodes[stopped].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(3, 100).await;
+        fixture.seconds(COLD_AFTER).await;
+        let second_batch = (fixture.segments(leader).remove(0), 120_000..130_000);
+        fixture.nodes[leader].disk().rot(&[second_batch]).expect("the segment has those bytes");
+        fixture.boot(stopped);
+        fixture.wait_repaired(leader).await;
+        assert_eq!((0..3).filter(|node| fixture.has_quarantined_log(*node)).count(), 1);
+        for node in 0..3 {
+            assert_eq!(fixture.fetch_at(node, 101).await, ErrorCode::None, "node {node}");
+        }
+    });
+}
+
 #[test]
 fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
     run(61, CONFIGS, |fixture| async move {

@@ -16,6 +16,7 @@ mod creation;
 mod deletions;
 mod epochs;
 mod failovers;
+mod fetchers;
 mod following;
 mod group_versions;
 mod isolation;

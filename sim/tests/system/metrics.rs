@@ -38,7 +38,7 @@ impl Fixture {
 
     /// A node's counters for the topic: records in, bytes in, bytes out, replication bytes in and replication
     /// bytes out.
-    async fn traffic(&self, node: usize) -> [u64; 5] {
+    pub(super) async fn traffic(&self, node: usize) -> [u64; 5] {
         let page = self.page(node).await;
         let names = ["messages_in", "bytes_in", "bytes_out", "replication_bytes_in", "replication_bytes_out"];
         names.map(|name| {
@@ -152,6 +152,8 @@ fn share_group_backlog_is_reported_once_after_leaders_and_coordinators_move() {
             fixture.create("__consumer_offsets", 1, &[]).await;
             fixture.create("__share_group_state", 1, &[]).await;
             fixture.produce(4, 3).await;
+            // A follower learns the last high watermark when its fetch's wait ends.
+            fixture.seconds(1).await;
             fixture.start_share_group().await;
             assert_eq!(fixture.sum(&[0, 1, 2], BACKLOG).await, Some(10));
             for (victim, other) in [(1, 2), (2, 1)] {

@@ -23,12 +23,13 @@ pub(super) struct MetadataTasks {
     pub image_changed: ImageSubscribers,
 }
 
-/// One notification of new images for each type of coordinator.
+/// One notification of new images for each type of coordinator, and one for the fetcher manager.
 pub(super) struct ImageSubscribers {
     pub groups: Arc<Notify>,
     pub transactions: Arc<Notify>,
     pub registry: Arc<Notify>,
     pub shares: Arc<Notify>,
+    pub fetchers: Arc<Notify>,
 }
 
 impl MetadataTasks {
@@ -53,6 +54,7 @@ impl MetadataTasks {
             transactions: publisher.image_changed(),
             registry: publisher.image_changed(),
             shares: publisher.image_changed(),
+            fetchers: publisher.image_changed(),
         };
         let (handle, controller_tasks) = quorum.start(rt, settings, committed, checkpoints, dir_failure);
         rt.spawn_detached("applier", publisher.run());

@@ -78,7 +78,8 @@ impl<R: Runtime> Startup<R> {
             from_shards.corruption,
         );
         let (suspect_leaders, quotas) = (context.suspect_leaders.clone(), context.quotas.clone());
-        fetcher::start(rt, cluster, shards.clone(), suspect_leaders, quotas, from_shards.assignments);
+        let (assignments, changed) = (from_shards.assignments, metadata.image_changed.fetchers.clone());
+        fetcher::start(rt, cluster, shards.clone(), suspect_leaders, quotas, assignments, changed);
     }
 
     fn start_pause_detection(&self, context: Arc<Context>) {

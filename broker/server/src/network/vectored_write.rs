@@ -60,7 +60,8 @@ impl Unwritten {
         };
         // Boxed, to keep every connection's task small.
         let written = Box::pin(S::send_range(writer, &file.range)).await?;
-        if written == 0 {
+        // A follower's response has further bytes after its records, and the follower drops it without them.
+        if written == 0 || file.may_have_changed() {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         self.bytes -= written;

@@ -7,7 +7,7 @@
 //! also mishandles a response that both moves a partition and omits its old leader, so a newly fenced broker
 //! stays listed for a while.
 //!
-//! Each leader's entry has one writer: its replica fetcher.
+//! A leader's fetchers share its entry. A response to any of them shows that the leader is reachable.
 
 use model::time::Duration;
 use model::{BrokerId, Instant};
@@ -35,9 +35,12 @@ pub struct SuspectLeaders {
 }
 
 impl SuspectLeaders {
-    /// Registers a leader and returns the entry for its fetcher to update. Only the fetcher manager calls
+    /// Registers a leader and returns the entry for its fetchers to update. Only the fetcher manager calls
     /// this.
     pub fn register(&self, leader: BrokerId) -> ContactLostAt {
+        if let Some(lost) = self.leaders.load().get(&leader) {
+            return lost.clone();
+        }
         let lost = ContactLostAt::default();
         let mut leaders = BTreeMap::clone(&self.leaders.load());
         leaders.insert(leader, lost.clone());

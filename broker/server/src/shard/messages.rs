@@ -8,7 +8,7 @@ pub use super::produce::messages::{
     VerificationResult, VerificationStart,
 };
 
-use super::cleanup::log_cleaner::IoRateLimit;
+use super::cleanup::io_throttler::IoRateLimit;
 use super::produce::describe_producers::DescribeProducers;
 use crate::shard::cleanup::messages::{CleaningWork, DeleteRecords, DirtyLog};
 use crate::shard::fetch::messages::{DelayFetch, Fetch};
@@ -57,7 +57,7 @@ pub enum Message {
         all_in_sync_at: Option<Instant>,
         /// The cleaner's settings.
         settings: Box<CleanerSettings>,
-        /// The current I/O rate limit.
+        /// The I/O rate limit of all compactions.
         rate: IoRateLimit,
         /// Channel for the job, which the sender runs.
         reply: oneshot::Sender<Option<CleaningWork>>,
@@ -79,6 +79,8 @@ pub enum Message {
     IsrChangeResult(IsrChangeResult),
     /// Update the brokers that are eligible for an ISR.
     Brokers(Arc<BTreeMap<BrokerId, BrokerEpoch>>),
+    /// Send the position of every followed partition to the replica fetchers again.
+    UpdateFetchers,
     /// Apply a new topic config.
     Configure(PartitionKey, Box<TopicConfig>),
     /// Set `producer.id.expiration.ms`.

@@ -6,7 +6,7 @@
 //! therefore grow with the load.
 //!
 //! ```text
-//! inbox ─▶ produce requests ─▶ log.append ─▶ tail cache ─▶ offsets advance ─▶ responses
+//! inbox ─▶ produce requests ─▶ write, or write buffer ─▶ tail cache ─▶ offsets advance ─▶ responses
 //!                                 └▶ journal or group commit ─▶ offsets advance ─▶ responses
 //! ```
 //!
@@ -24,14 +24,17 @@ pub(crate) mod error_codes;
 pub(crate) mod fetch;
 pub(crate) mod flush;
 pub(crate) mod handle;
+mod inbox;
 pub mod messages;
 mod open_files;
 pub(crate) mod outbox;
 mod partition;
+mod pending_appends;
 pub(crate) mod produce;
 pub(crate) mod purgatory;
 pub(crate) mod replica;
 
+pub use inbox::INBOX_MAX;
 pub use produce::placement::produce_rules;
 
 use crate::storage::checkpoints::{Checkpoints, LogOffsets};
@@ -49,12 +52,15 @@ use cleanup::retention::RetentionChecker;
 use corruption::CorruptionReporter;
 use fetch::messages::Wake;
 use fetch::tail_cache::TailCache;
+use flush::background_writes::BackgroundWrites;
 use flush::group_commit::{GroupCommit, SyncOutcome};
 use flush::high_watermarks::HighWatermarkSchedule;
 use flush::journal_commit::JournalCommit;
+use flush::load::Load;
 use flush::recovery_points::PendingRecoveryPoints;
 use flush::scheduled::FlushSchedule;
-use messages::{Message, Produce};
+use inbox::Inbox;
+use messages::Message;
 use model::config::{BrokerSettings, ReplicationSettings};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, PartitionKey};
@@ -74,10 +80,6 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tracing::error;
 
-/// Capacity of a shard's inbox. Further senders wait.
-pub const INBOX_MAX: usize = 1024;
-/// Messages that a shard takes from its inbox at once.
-const DRAIN_MAX: usize = 256;
 /// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
 const DELAYED_MAX: usize = 100_000;
 /// Minimum purgatory size at which abandoned fetches are purged.
@@ -101,6 +103,8 @@ pub struct Shard<R: Runtime> {
     sweep_at: usize,
     group_commit: GroupCommit<R>,
     journal: JournalCommit,
+    background_writes: BackgroundWrites<R>,
+    load: Load,
     open_files: OpenFiles,
     flushes: FlushSchedule,
     log_starts: LogStartAdvancer<R>,
@@ -172,6 +176,9 @@ impl<R: Runtime> Shard<R> {
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
         let retention = RetentionChecker::new(rt.now(), settings, checkpoints.retention_clock());
         let group_commit = GroupCommit::new(&rt, others.stall.clone());
+        let journal = JournalCommit::new(others.journal.clone(), settings.shards, rt.now());
+        let background_writes = BackgroundWrites::new(&rt, settings.write_buffer(), settings.shards);
+        let load = Load::new(settings.write_buffer().rate_min, settings.shards, rt.now());
         Shard {
             rt,
             me: settings.node_id,
@@ -182,7 +189,9 @@ impl<R: Runtime> Shard<R> {
             purgatory: Purgatory::new(DELAYED_MAX),
             sweep_at: SWEEP_MIN,
             group_commit,
-            journal: JournalCommit::new(others.journal.clone(), settings.shards),
+            journal,
+            background_writes,
+            load,
             open_files: OpenFiles::new(others.open_files_max),
             flushes: FlushSchedule::default(),
             log_starts: LogStartAdvancer::new(),
@@ -205,9 +214,9 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Serves the inbox until a `Stop` message, or until all senders are dropped.
-    pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) {
-        let mut drained = Vec::with_capacity(DRAIN_MAX);
+    pub async fn run(mut self, inbox: mpsc::Receiver<Message>) {
         let rt = self.rt.clone();
+        let mut inbox = Inbox::new(&rt, inbox);
         let mut timer = DeadlineTimer::new(&rt);
         let (stall, mut stall_timer) = (self.others.stall.clone(), DeadlineTimer::new(&rt));
         loop {
@@ -215,20 +224,20 @@ impl<R: Runtime> Shard<R> {
             tokio::select! { biased;
                 outcome = self.journal.next() => outcome.into_iter().for_each(|outcome| self.journaled(outcome)),
                 outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
+                outcome = self.background_writes.done(), if self.background_writes.is_running() => self.background_writes_done(outcome),
                 outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
                 outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
                 found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
                 request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
-                taken = inbox.recv_many(&mut drained, DRAIN_MAX) => {
-                    if taken == 0 {
+                is_open = inbox.receive() => {
+                    if !is_open {
                         return;
                     }
                 }
                 () = timer.until(deadline) => {}
             }
             // A segment roll or a truncation fsyncs in this task, and blocks all of its partitions meanwhile.
-            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, self.apply_messages(&mut drained)).await
-            {
+            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, self.apply_messages(&mut inbox)).await {
                 let _ = stopped.send(self.stop().await);
                 return;
             }
@@ -237,6 +246,7 @@ impl<R: Runtime> Shard<R> {
             self.start_retention_checks(now);
             self.start_log_start_job(now);
             self.start_sync(now);
+            self.start_background_writes(now);
             self.start_openings(now);
             self.complete_removals();
             self.expire(now);
@@ -247,34 +257,33 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Handles messages up to the first `Stop`, and returns that one's reply channel.
+    /// Handles the received messages up to the first `Stop`, and returns that one's reply channel. Messages
+    /// that arrive during a write may be left for the next call.
     async fn apply_messages(
         &mut self,
-        drained: &mut Vec<Message>,
+        inbox: &mut Inbox<'_, R>,
     ) -> Option<tokio::sync::oneshot::Sender<bool>> {
-        let mut run: Vec<Produce> = Vec::new();
-        for message in drained.drain(..) {
+        let mut left = inbox.received.len();
+        while left > 0
+            && let Some(message) = inbox.received.pop_front()
+        {
+            left -= 1;
             match message {
                 Message::Produce(produce) => {
-                    // Append a request that has a request quota on its own, so that its client is not
-                    // charged for other clients' batches.
-                    if produce.has_request_quota || run.last().is_some_and(|before| before.has_request_quota)
-                    {
-                        self.produce(std::mem::take(&mut run)).await;
-                    }
-                    run.push(produce);
+                    let run = inbox.take_run(produce);
+                    left = left.saturating_sub(run.len() - 1);
+                    self.produce(inbox, run).await;
                 }
-                other => {
-                    self.produce(std::mem::take(&mut run)).await;
-                    match other {
-                        Message::Stop(stopped) => return Some(stopped),
-                        Message::ReplicatedData(replicated) => self.apply_replicated(replicated).await,
-                        other => self.serve(other),
-                    }
+                Message::Stop(stopped) => return Some(stopped),
+                Message::ReplicatedData(replicated) => self.apply_replicated(inbox, replicated).await,
+                Message::RemoveReplica(removal) => {
+                    // The directory may be kept, as that of a corrupt replica is.
+                    self.write_buffer(removal.partition).await;
+                    self.remove_replica(removal);
                 }
+                other => self.serve(other),
             }
         }
-        self.produce(run).await;
         self.roll_expired().await;
         None
     }
@@ -289,6 +298,8 @@ impl<R: Runtime> Shard<R> {
             .into_iter()
             .chain(self.flushes.due())
             .chain(self.journal.due())
+            .chain(self.group_commit.due())
+            .chain(self.background_writes.due())
             .filter(|_| !self.dir_failure.has_failed());
         let always =
             self.producer_expiry.due().min(self.high_watermark_schedule.due()).min(self.retention.due());
@@ -315,15 +326,18 @@ impl<R: Runtime> Shard<R> {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
             }
             Message::AssignReplica(assignment) => self.assign_replica(*assignment),
-            Message::RemoveReplica(removal) => self.remove_replica(removal),
             Message::CheckCorrupt { partition, is_new, reply } => {
                 let _ = reply.send(self.is_corrupt(partition, is_new));
             }
             Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
             Message::Brokers(brokers) => self.set_eligible_brokers(brokers),
+            Message::UpdateFetchers => self.update_fetchers(),
             Message::Configure(partition, config) => self.configure(partition, *config),
             Message::SetProducerExpiration(ms) => self.producer_expiry.set_expiration(ms),
-            Message::Produce(_) | Message::ReplicatedData(_) | Message::Stop(_) => {
+            Message::Produce(_)
+            | Message::ReplicatedData(_)
+            | Message::RemoveReplica(_)
+            | Message::Stop(_) => {
                 unreachable!("the loop serves these itself")
             }
         }
@@ -343,7 +357,7 @@ impl<R: Runtime> Shard<R> {
         if !self.dir_failure.has_failed() {
             self.flush(now);
             self.start_journal_commit(now);
-            self.group_commit.start(&mut self.partitions);
+            self.group_commit.start(&mut self.partitions, now);
         }
     }
 
@@ -359,13 +373,22 @@ impl<R: Runtime> Shard<R> {
                 return;
             }
         };
+        let now = self.rt.now();
+        self.load.synced(done.len(), now.since(self.group_commit.began()));
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            let before = partition.sync_progress();
-            self.recovery_points.add(key, done.bytes());
+            let (before, no_space) = (partition.sync_progress(), done.no_space().cloned());
+            let bytes = done.bytes();
             let end = partition.log.finish_sync(done);
-            self.became_durable(key, end, before, self.rt.now());
+            if let Some(error) = no_space {
+                self.buffer_has_no_space(key, &error, now);
+                self.group_commit.retry_later(key, now);
+            } else {
+                self.recovery_points.add(key, bytes);
+            }
+            self.track_writes(key, now);
+            self.became_durable(key, end, before, now);
             self.close_file_after_sync(key);
         }
     }
@@ -398,8 +421,10 @@ impl<R: Runtime> Shard<R> {
 
     /// Completes all requested writes to the journal and group commits.
     async fn finish_syncs(&mut self) {
+        // Each log gets one more attempt, or a full disk could keep this loop running.
+        let now = self.rt.now();
         loop {
-            self.start_sync(self.rt.now());
+            self.start_sync(now);
             if self.group_commit.is_running() {
                 let outcome = self.group_commit.done().await;
                 self.synced(outcome);
@@ -421,11 +446,13 @@ impl<R: Runtime> Shard<R> {
             self.opened(outcome);
             unclean += self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
         }
+        self.finish_background_writes().await;
         // Fsync all appends first, so that their requests get responses.
         self.finish_syncs().await;
         // A log that cannot be closed drops its pin, so it must not need the journal by then.
         self.release_journal();
         self.finish_syncs().await;
+        self.keep_needed_journal();
         while self.log_starts.is_running() {
             let outcome = self.log_starts.done().await;
             self.log_start_job_done(outcome);

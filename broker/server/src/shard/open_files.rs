@@ -40,6 +40,13 @@ impl OpenFiles {
 }
 
 impl<R: Runtime> Shard<R> {
+    /// Whether [`Shard::reserve_file`] would close other files. No append may be pending then.
+    pub(crate) fn must_close_files(&self, key: PartitionKey) -> bool {
+        let OpenFiles { limit, by_age, closing, .. } = &self.open_files;
+        by_age.len() + closing.len() >= limit - limit / 4
+            && self.partitions.get(&key).is_some_and(|partition| partition.file_age.is_none())
+    }
+
     /// Makes room for the file of a log that is about to be written.
     pub(crate) async fn reserve_file(&mut self, key: PartitionKey) {
         if self.partitions.get(&key).is_none_or(|partition| partition.file_age.is_some()) {

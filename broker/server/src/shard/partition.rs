@@ -1,13 +1,12 @@
-//! One partition as its shard owns it: the log, the replication state, and the leader's append.
+//! One partition as its shard owns it: the log and the replication state.
 
 use super::corruption::CorruptionReporter;
 use super::error_codes;
-use super::fetch::tail_cache::TailCache;
+use super::fetch::follower_reads::FollowerReads;
 use super::fetch::watchers::Watchers;
-use super::messages::{AppendRejection, AppendedBatch, ProducePart};
-use super::produce::placement::Placement;
+use super::flush::background_writes::WriteProgress;
+use super::messages::AppendRejection;
 use super::produce::sequence_gate::SequenceGate;
-use super::produce::transactions::WriteState;
 use super::produce::verification::Verifications;
 use super::replica::messages::{FetchPosition, Role};
 use super::replica::missing_prefix::MissingPrefix;
@@ -15,10 +14,10 @@ use super::replica::open_log::{OpenedLog, log_config};
 use super::replica::open_queue::PendingReplica;
 use crate::support::file_records::FileRangeLimit;
 use crate::support::topic_stats::TopicStats;
-use log::{AppendBatch, AppendError, Log, PartitionName};
+use log::{Log, PartitionName};
 use model::config::{Durability, TopicConfig};
 use model::time::Duration;
-use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey, Timestamp};
+use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
@@ -48,6 +47,11 @@ pub struct Partition<D: Disk> {
     pub(super) pending_log_start: Option<Offset>,
     /// Set while the log's file counts as open (`open_files`).
     pub(super) file_age: Option<u64>,
+    /// Its place in the shard's background writes.
+    pub(super) write_progress: WriteProgress,
+    /// The mode of the replication state. It stays durable until the write buffer is empty, because the page
+    /// cache mode would acknowledge the buffered records.
+    pub(super) durability: Durability,
     /// Set while the log may have lost its prefix.
     missing_prefix: Option<MissingPrefix>,
     /// The sessions of followers, which watch the log end.
@@ -55,6 +59,8 @@ pub struct Partition<D: Disk> {
     /// The sessions of consumers, which watch the high watermark. The last stable offset moves only with it
     /// or with the log start offset.
     pub(super) committed_watchers: Watchers,
+    /// The followers' latest reads from the segments.
+    pub(super) follower_reads: FollowerReads,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// Its topic's counters.
@@ -84,27 +90,6 @@ enum RoleState {
     /// The ISR and high watermark, in the epoch that is stamped on every batch.
     Leader(Leader),
     Follower(Follower),
-}
-
-/// The result of an append.
-pub struct AppendOutcome {
-    /// One result for each part, in order.
-    pub results: Vec<Result<AppendedBatch, AppendRejection>>,
-    /// The batches that were written, if any.
-    pub new: Option<New>,
-    /// The effects on the high watermark and the ISR.
-    pub step: Step,
-}
-
-/// Batches that were appended.
-#[derive(Clone, Copy, Debug)]
-pub struct New {
-    /// Offset of the first record.
-    pub base: Offset,
-    /// CRC-32C of the last batch.
-    pub crc: u32,
-    /// Whether the append rolled a segment.
-    pub rolled: bool,
 }
 
 /// The offsets of a replica that a completed fsync may advance.
@@ -145,9 +130,12 @@ impl<D: Disk> Partition<D> {
             checkpointed_watermark: None,
             pending_log_start: None,
             file_age: None,
+            write_progress: WriteProgress::default(),
+            durability: config.durability(),
             missing_prefix,
             end_watchers: Watchers::default(),
             committed_watchers: Watchers::default(),
+            follower_reads: FollowerReads::default(),
             config: config.clone(),
             traffic: traffic.clone(),
             open,
@@ -174,7 +162,7 @@ impl<D: Disk> Partition<D> {
             (Role::Leader(leadership), RoleState::Follower(_)) => {
                 self.log.begin_epoch(leadership.epoch);
                 self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
-                let rules = LeaderConfig { durability: self.config.durability(), lag_max: self.host.lag_max };
+                let rules = LeaderConfig { durability: self.durability, lag_max: self.host.lag_max };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
                 let to = leader.high_watermark();
                 self.state = RoleState::Leader(leader);
@@ -183,7 +171,7 @@ impl<D: Disk> Partition<D> {
                 Step { advance, propose: None }
             }
             (Role::Follower { epoch, leader }, _) => {
-                let durability = self.config.durability();
+                let durability = self.durability;
                 self.state = RoleState::Follower(Follower::new(epoch, leader, durability, ends, committed));
                 self.verifications = Verifications::default();
                 Step::default()
@@ -341,14 +329,27 @@ impl<D: Disk> Partition<D> {
     /// Applies a new topic config.
     pub fn configure(&mut self, config: TopicConfig, now: Instant) -> Step {
         self.log.set_config(log_config(&config));
-        let durability = config.durability();
-        self.log.use_journal(self.host.has_journal && durability == Durability::Durable);
+        self.log.use_journal(self.host.has_journal && config.durability() == Durability::Durable);
         let min = config.min_insync_replicas as usize;
         self.config = config;
+        let step = self.apply_durability(now);
         match &mut self.state {
-            RoleState::Leader(leader) => {
-                leader.durability_changed(durability, now).then(leader.min_changed(min, now))
-            }
+            RoleState::Leader(leader) => step.then(leader.min_changed(min, now)),
+            RoleState::Follower(_) => step,
+        }
+    }
+
+    /// Passes the configured mode to the replication state, once the write buffer allows that.
+    fn apply_durability(&mut self, now: Instant) -> Step {
+        let durability = self.config.durability();
+        if durability == self.durability
+            || (durability != Durability::Durable && self.log.buffered_bytes() > 0)
+        {
+            return Step::default();
+        }
+        self.durability = durability;
+        match &mut self.state {
+            RoleState::Leader(leader) => leader.durability_changed(durability, now),
             RoleState::Follower(follower) => {
                 follower.durability_changed(durability);
                 Step::default()
@@ -375,72 +376,6 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Appends `parts`, one batch each, in order and as one write. After a disk error none of them is in the
-    /// log.
-    pub async fn append(
-        &mut self,
-        parts: Vec<ProducePart>,
-        now: Instant,
-        wall: Timestamp,
-        tail: &mut TailCache,
-    ) -> Result<AppendOutcome, AppendError> {
-        if let Err(code) = self.leader() {
-            // This replica may lead when the producer's next batch arrives.
-            parts.iter().for_each(|part| self.expect_retry(&part.batch, code, now));
-            let results = parts.iter().map(|_| Err(code.into())).collect();
-            return Ok(AppendOutcome { results, new: None, step: Step::default() });
-        }
-        let base = self.log.end().0;
-        let segment = self.log.active_base();
-        let mut next = base;
-        let mut results = Vec::with_capacity(parts.len());
-        let (mut appends, mut entries) = (Vec::with_capacity(parts.len()), Vec::with_capacity(parts.len()));
-        // Each part is validated against the producer state that the earlier parts leave, before anything is
-        // written.
-        let mut state = WriteState {
-            producers: self.log.producers().draft(),
-            sequence_gate: std::mem::take(&mut self.sequence_gate),
-            verifications: std::mem::take(&mut self.verifications),
-        };
-        for part in parts {
-            match self.place(part, next, now, wall, &mut state) {
-                Ok(Placement::New { header, entry, placed }) => {
-                    next = placed.end;
-                    let [head, rest] = entry.pieces.clone();
-                    appends.push(AppendBatch { header, head, rest });
-                    entries.push(entry);
-                    results.push(Ok(placed));
-                }
-                Ok(Placement::Duplicate(placed)) => results.push(Ok(placed)),
-                Err(rejection) => results.push(Err(error_codes::with_log_start(rejection, self.log.start()))),
-            }
-        }
-        (self.sequence_gate, self.verifications) = (state.sequence_gate, state.verifications);
-        let Some(last) = appends.last() else {
-            return Ok(AppendOutcome { results, new: None, step: Step::default() });
-        };
-        let crc = last.header.crc;
-        if let Err(error) = self.log.append_at(&appends, wall).await {
-            for batch in &appends {
-                self.sequence_gate.rejected(&batch.header, ErrorCode::KafkaStorageError, now);
-            }
-            return Err(error);
-        }
-        for batch in &appends {
-            self.verifications.appended(&batch.header);
-            self.sequence_gate.appended(&batch.header);
-        }
-        assert_eq!(self.log.end().0, next, "the log of {} ends elsewhere than its last batch", self.key);
-        self.traffic.appended(&appends);
-        for entry in entries {
-            tail.push(self.key, entry, now);
-        }
-        let new = New { base, crc, rolled: self.log.active_base() != segment };
-        let RoleState::Leader(leader) = &mut self.state else { unreachable!("checked above") };
-        let step = leader.local_appended(self.log.end(), now);
-        Ok(AppendOutcome { results, new: Some(new), step })
-    }
-
     /// Offset below which this leader's own log meets `acks=1`.
     pub fn local_end(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
@@ -448,13 +383,14 @@ impl<D: Disk> Partition<D> {
 
     /// Passes the log's new durable end to the replication state.
     pub fn synced(&mut self, end: DurableEnd, now: Instant) -> Step {
-        match &mut self.state {
+        let step = match &mut self.state {
             RoleState::Leader(leader) => leader.local_synced(end, now),
             RoleState::Follower(follower) => {
                 follower.synced(end);
                 Step::default()
             }
-        }
+        };
+        step.then(self.apply_durability(now))
     }
 }
 

@@ -1,7 +1,8 @@
 //! The task that owns the log directory's write-ahead journal (`log::JournalWriter`).
 //!
 //! Shards send tickets at any time. Each round writes all waiting tickets as one frame and fsyncs it, so the
-//! number of fsyncs depends on neither the partitions nor the shards.
+//! number of fsyncs depends on neither the partitions nor the shards. Another task writes the manifest and
+//! prepares the next file meanwhile, so that a round waits for one fsync.
 //!
 //! The journal is only a faster way to durability. While it has its maximum size or the disk is full, it
 //! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full and
@@ -11,7 +12,7 @@ use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
 use super::disk_stall::StallWatch;
 use crate::support::deadline_timer::DeadlineTimer;
-use log::{JournalDone, JournalPin, JournalTicket, JournalWriter};
+use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
@@ -23,11 +24,11 @@ use tracing::error;
 /// The number of files into which `tidemark.journal.bytes` is divided.
 pub const FILES_MAX: u64 = 64;
 /// A round takes no further requests once it has this many bytes.
-const ROUND_BYTES: usize = 1 << 20;
+const ROUND_BYTES: usize = 4 << 20;
 /// Time without a write after which unneeded files are removed.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
-/// Interval between checks for unneeded files. After a write has found no space, tickets are declined for
-/// twice as long.
+/// Interval between updates of the manifest and checks for unneeded files. After a write has found no space,
+/// tickets are declined for twice as long.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The results of one request. After an error the log directory has failed.
@@ -98,8 +99,15 @@ impl Journal {
         let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
         let file_bytes = bytes_max.div_ceil(FILES_MAX);
         let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
-        let task =
-            JournalTask { rt: rt.clone(), writer, health, status: status.clone(), declines_until: None };
+        let task = JournalTask {
+            rt: rt.clone(),
+            writer,
+            health,
+            status: status.clone(),
+            declines_until: None,
+            upkeep: None,
+            written_at: rt.now(),
+        };
         rt.spawn_detached("journal", task.run(inbox));
         Journal { requests, status, seen, file_bytes }
     }
@@ -149,28 +157,44 @@ struct JournalTask<R: Runtime> {
     status: Arc<SharedStatus>,
     /// Set when a write has found no space.
     declines_until: Option<Instant>,
+    /// The end of the last round.
+    written_at: Instant,
+    /// The running upkeep.
+    upkeep: Option<R::Task<UpkeepOutcome<R>>>,
+}
+
+type UpkeepOutcome<R> = Result<UpkeepDone<<R as Runtime>::Disk>, DiskError>;
+
+/// Waits for the upkeep, if one is running. Cancel-safe.
+async fn upkeep_outcome<R: Runtime>(
+    upkeep: &mut Option<R::Task<UpkeepOutcome<R>>>,
+) -> Option<UpkeepOutcome<R>> {
+    let outcome = upkeep.as_mut()?.await.expect("the upkeep is never aborted");
+    *upkeep = None;
+    Some(outcome)
 }
 
 impl<R: Runtime> JournalTask<R> {
     async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Request>) {
         let rt = self.rt.clone();
         let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
-        let (mut written_at, mut check_at) = (rt.now(), rt.now());
+        let mut check_at = rt.now();
         loop {
             let mut request = tokio::select! { biased;
+                Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => {
+                    self.finish_upkeep(outcome);
+                    continue;
+                }
                 () = timer.until(check_at), if !self.writer.is_empty() => {
                     let now = rt.now();
                     check_at = now + CHECK_INTERVAL;
                     if self.health.space.is_short() {
                         self.release_all(now);
                     }
-                    if now >= written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
+                    if now >= self.written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
                         self.remove_spares().await;
                     }
-                    // The update takes two fsyncs, for which a busy journal's tickets should not wait.
-                    if now >= written_at + CHECK_INTERVAL {
-                        self.update_manifest(&mut stall_timer).await;
-                    }
+                    self.start_upkeep(true);
                     continue;
                 }
                 request = inbox.recv() => match request {
@@ -194,7 +218,8 @@ impl<R: Runtime> JournalTask<R> {
                 request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
             }
             self.write_round(round, &mut stall_timer).await;
-            written_at = rt.now();
+            self.written_at = rt.now();
+            self.start_upkeep(false);
         }
     }
 
@@ -219,6 +244,12 @@ impl<R: Runtime> JournalTask<R> {
         tickets: &[JournalTicket],
         timer: &mut DeadlineTimer<'_, R>,
     ) -> Result<Option<JournalPin>, DiskError> {
+        if !self.writer.has_file() {
+            let upkeep = upkeep_outcome::<R>(&mut self.upkeep);
+            if let Some(outcome) = self.health.stall.watch(&self.rt, timer, upkeep).await {
+                self.finish_upkeep(outcome);
+            }
+        }
         let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
         if declines || self.health.failure.has_failed() {
             return Ok(None);
@@ -244,6 +275,9 @@ impl<R: Runtime> JournalTask<R> {
     }
 
     async fn remove_spares(&mut self) {
+        if let Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep).await {
+            self.finish_upkeep(outcome);
+        }
         // After a failure, a log that was dropped may still need its entries.
         while !self.health.failure.has_failed() {
             match self.writer.remove_spare().await {
@@ -254,11 +288,23 @@ impl<R: Runtime> JournalTask<R> {
         }
     }
 
-    async fn update_manifest(&mut self, timer: &mut DeadlineTimer<'_, R>) {
-        if self.health.failure.has_failed() {
-            return;
+    fn start_upkeep(&mut self, is_manifest_due: bool) {
+        if !self.health.failure.has_failed()
+            && let Some(upkeep) =
+                self.writer.begin_upkeep(is_manifest_due, self.may_grow(), || self.rt.draw())
+        {
+            self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
         }
-        match self.health.stall.watch(&self.rt, timer, self.writer.update_manifest()).await {
+    }
+
+    /// Whether a next file is worth its space: not while the journal is idle or gives up its files.
+    fn may_grow(&self) -> bool {
+        let now = self.rt.now();
+        now < self.written_at + CHECK_INTERVAL && self.declines_until.is_none_or(|until| now >= until)
+    }
+
+    fn finish_upkeep(&mut self, outcome: UpkeepOutcome<R>) {
+        match outcome.map(|done| self.writer.finish_upkeep(done)) {
             Ok(true) => {}
             Ok(false) => self.release_all(self.rt.now()),
             Err(error) => self.fail(&error, OfflineReason::WriteFailed),

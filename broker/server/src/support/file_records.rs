@@ -1,7 +1,7 @@
 //! Record batches that a response sends straight from a segment file.
 
 use runtime::FileRange;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Maximum number of file ranges in all responses, since each keeps a file descriptor. Further reads are
@@ -13,8 +13,17 @@ const RANGES_MAX: usize = 64;
 pub struct FileRecords {
     /// The bytes that are not sent yet.
     pub range: FileRange,
+    /// For a replicated log: a token that expires before the log is truncated.
+    pub log: Option<Weak<()>>,
     /// From [`FileRangeLimit::try_acquire`].
     pub _permit: OwnedSemaphorePermit,
+}
+
+impl FileRecords {
+    /// Whether the range may have other bytes than when it was read.
+    pub fn may_have_changed(&self) -> bool {
+        self.log.as_ref().is_some_and(|log| log.strong_count() == 0)
+    }
 }
 
 /// The broker's limit on [`FileRecords`]. Cheap to clone.

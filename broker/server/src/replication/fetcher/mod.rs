@@ -1,5 +1,5 @@
-//! Replica fetcher manager: one fetcher task and one connection for each broker that leads a partition
-//! followed here.
+//! Replica fetcher manager: up to `num.replica.fetchers` fetchers for each broker that leads a partition
+//! followed here. Each is a task with one connection.
 //!
 //! ```text
 //! shards ──assignment──▶ manager ──▶ fetcher for broker 1 ──Fetch──▶ broker 1
@@ -10,13 +10,16 @@
 //! A shard sends a partition's position once each time the partition is ready to fetch. The queued
 //! assignments are therefore bounded by the number of partitions, and a shard never waits for a fetcher.
 
+mod hand_over;
 mod replica_fetcher;
+mod routes;
 mod session;
 mod throttle;
 
 use super::suspect_leaders::SuspectLeaders;
 use crate::quotas::Quotas;
 use crate::shard::handle::Shards;
+use crate::shard::messages::Message;
 use crate::shard::outbox::AssignmentReceiver;
 use crate::shard::replica::messages::{FetchAssignment, FetchPosition};
 use crate::support::node_client::NodeClient;
@@ -25,11 +28,15 @@ use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::{BrokerEpoch, BrokerId, PartitionKey};
 use replica_fetcher::{PositionUpdate, ReplicaFetcher};
+use routes::{FetcherId, Routes};
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use sync::Snapshot;
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
+
+/// Assignments that the manager takes from its channel at once.
+const DRAIN_MAX: usize = 256;
 
 /// This broker's identity and its view of the cluster.
 #[derive(Clone)]
@@ -53,12 +60,12 @@ struct FetcherManager<R: Runtime> {
     shards: Shards,
     suspect_leaders: SuspectLeaders,
     quotas: Quotas,
-    senders: BTreeMap<BrokerId, mpsc::UnboundedSender<PositionUpdate>>,
-    /// The leader that each partition is fetched from. Size limit: the followed partitions.
-    routes: BTreeMap<PartitionKey, BrokerId>,
+    senders: BTreeMap<FetcherId, mpsc::UnboundedSender<PositionUpdate>>,
+    routes: Routes,
 }
 
-/// Starts the manager, which runs until all senders are dropped.
+/// Starts the manager, which runs until all senders are dropped. `image_changed` wakes it after each new
+/// image.
 pub fn start<R: Runtime>(
     rt: &R,
     cluster: Cluster,
@@ -66,37 +73,66 @@ pub fn start<R: Runtime>(
     suspect_leaders: SuspectLeaders,
     quotas: Quotas,
     receiver: AssignmentReceiver,
+    image_changed: Arc<Notify>,
 ) {
-    let (senders, routes) = (BTreeMap::new(), BTreeMap::new());
+    let (senders, routes) = (BTreeMap::new(), Routes::new(cluster.request_settings.load().fetchers()));
     let manager =
         FetcherManager { rt: rt.clone(), cluster, shards, suspect_leaders, quotas, senders, routes };
-    rt.spawn_detached("fetchers", manager.run(receiver));
+    rt.spawn_detached("fetchers", manager.run(receiver, image_changed));
 }
 
 impl<R: Runtime> FetcherManager<R> {
-    async fn run(mut self, mut receiver: AssignmentReceiver) {
-        while let Some(FetchAssignment { partition, from }) = receiver.assignments.recv().await {
-            let leader = from.map(|(leader, _)| leader);
-            if let Some(before) = self.routes.get(&partition).copied()
-                && leader != Some(before)
-            {
-                self.routes.remove(&partition);
-                self.forward(before, partition, None);
-            }
-            if let Some((leader, position)) = from {
-                self.routes.insert(partition, leader);
-                self.forward(leader, partition, Some(position));
+    async fn run(mut self, mut receiver: AssignmentReceiver, image_changed: Arc<Notify>) {
+        let mut assignments = Vec::new();
+        let mut changed = std::pin::pin!(image_changed.notified());
+        loop {
+            tokio::select! { biased;
+                () = &mut changed => {
+                    changed.set(image_changed.notified());
+                    self.resize().await;
+                }
+                received = receiver.assignments.recv_many(&mut assignments, DRAIN_MAX) => {
+                    if received == 0 {
+                        return;
+                    }
+                    assignments.drain(..).for_each(|assignment| self.route(assignment));
+                }
             }
         }
     }
 
-    fn forward(&mut self, leader: BrokerId, partition: PartitionKey, position: Option<FetchPosition>) {
-        let fetcher = self.senders.entry(leader).or_insert_with(|| {
+    /// Replaces all fetchers if `num.replica.fetchers` has changed. Only the shards know the current
+    /// positions.
+    async fn resize(&mut self) {
+        let fetchers = self.cluster.request_settings.load().fetchers();
+        if fetchers == self.routes.fetchers() {
+            return;
+        }
+        self.routes = Routes::new(fetchers);
+        self.senders.clear();
+        for shard in 0..self.shards.count() {
+            self.shards.send(shard, Message::UpdateFetchers).await;
+        }
+    }
+
+    fn route(&mut self, FetchAssignment { partition, from }: FetchAssignment) {
+        let (leader, position) = from.unzip();
+        let (left, current) = self.routes.update(partition, leader);
+        if let Some(left) = left {
+            self.forward(left, partition, None);
+        }
+        if let Some(current) = current {
+            self.forward(current, partition, position);
+        }
+    }
+
+    fn forward(&mut self, to: FetcherId, partition: PartitionKey, position: Option<FetchPosition>) {
+        let fetcher = self.senders.entry(to).or_insert_with(|| {
             let (sender, updates) = mpsc::unbounded_channel();
-            let (lost, quotas) = (self.suspect_leaders.register(leader), self.quotas.clone());
+            let (lost, quotas) = (self.suspect_leaders.register(to.leader), self.quotas.clone());
             let fetcher = ReplicaFetcher::new(
                 self.rt.clone(),
-                leader,
+                to.leader,
                 self.cluster.clone(),
                 self.shards.clone(),
                 lost,
@@ -105,7 +141,7 @@ impl<R: Runtime> FetcherManager<R> {
             self.rt.spawn_detached("fetcher", fetcher.run(updates));
             sender
         });
-        // A fetcher ends only when this task does.
+        // A fetcher ends only when its sender is dropped.
         let _ = fetcher.send((partition, position));
     }
 }
@@ -118,5 +154,6 @@ fn link<R: Runtime>(rt: &R, cluster: &Cluster, to: BrokerId) -> Option<(BrokerEp
     let listener = &cluster.settings.inter_broker_listener;
     let at = broker.endpoints.iter().find(|endpoint| endpoint.name == *listener)?;
     let client_id = format!("broker-{}-fetcher", cluster.settings.node_id);
-    Some((broker.epoch, NodeClient::for_broker(rt.clone(), &cluster.security, at.clone(), client_id)))
+    let client = NodeClient::for_broker(rt.clone(), &cluster.security, at.clone(), client_id);
+    Some((broker.epoch, client.with_receive_buffer(cluster.settings.socket_buffers().replica_receive)))
 }

@@ -14,16 +14,15 @@
 //! After a long network partition a connection stays silent about as long again, because TCP retransmission
 //! backs off. If an assignment arrives while a response is overdue, the fetcher therefore reconnects.
 
+use super::hand_over::HandOver;
 use super::session::{FollowerSession, SessionRequest};
 use super::throttle::FollowerThrottle;
 use super::{Cluster, link};
 use crate::quotas::Quotas;
 use crate::replication::suspect_leaders::ContactLostAt;
 use crate::shard::handle::Shards;
-use crate::shard::messages::Message;
-use crate::shard::replica::messages::{
-    FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
-};
+use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
+use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::idle_fetch_wait::idle_fetch_wait;
 use crate::support::node_client::{NodeClient, NodeClientError};
 use client::CallError;
@@ -37,11 +36,11 @@ use protocol::messages::fetch::{
 };
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use runtime::Runtime;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::future::Future;
 use std::ops::RangeInclusive;
 use std::pin::Pin;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 /// Versions of Fetch. Version 15 is the first with the follower's broker epoch.
@@ -50,7 +49,7 @@ const FETCH: RangeInclusive<i16> = 15..=17;
 const LIST_OFFSETS: RangeInclusive<i16> = 4..=9;
 /// Maximum number of fetches in flight.
 const IN_FLIGHT_MAX: usize = 2;
-/// How long the next fetch waits for the fsync of the previous response's records.
+/// How long the next fetch waits for the shards to append and fsync the previous response's records.
 const FSYNC_WAIT_MAX: Duration = Duration::from_millis(10);
 /// Request timeout, in addition to the fetch's maximum wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -87,7 +86,7 @@ pub(super) struct ReplicaFetcher<R: Runtime> {
     rt: R,
     leader: BrokerId,
     cluster: Cluster,
-    shards: Shards,
+    hand_over: HandOver,
     lost: ContactLostAt,
     /// The connection to the leader, and the leader's broker epoch when it was created.
     link: Option<(BrokerEpoch, NodeClient<R>)>,
@@ -120,7 +119,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             rt,
             leader,
             cluster,
-            shards,
+            hand_over: HandOver::new(shards),
             lost,
             link: None,
             session_state: FollowerSession::default(),
@@ -137,6 +136,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
     /// Fetches until the assignment channel closes.
     pub(super) async fn run(mut self, mut wanted: mpsc::UnboundedReceiver<PositionUpdate>) {
         let rt = self.rt.clone();
+        let mut timer = DeadlineTimer::new(&rt);
         let mut has_new_position = false;
         loop {
             let now = self.rt.now();
@@ -177,6 +177,13 @@ impl<R: Runtime> ReplicaFetcher<R> {
                         next = wanted.try_recv().ok();
                     }
                 }
+                reply = self.hand_over.next_reply() => {
+                    for (part, next) in reply {
+                        if part.resume(&mut self.session_state, next) {
+                            self.back_off(part.partition, part.requested);
+                        }
+                    }
+                }
                 reply_future = reply_future => {
                     let InFlightFetch { number, begins, .. } = self.in_flight.pop_front().expect("the response belongs to a fetch in flight");
                     match reply_future {
@@ -197,7 +204,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                     self.has_reconnected = true;
                     self.disconnect();
                 }
-                () = rt.sleep_until(deadline.unwrap_or_default()), if deadline.is_some() => {}
+                () = timer.until(deadline.unwrap_or_default()), if deadline.is_some() => {}
             }
         }
     }
@@ -228,7 +235,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
     /// The earliest time for the next fetch.
     fn not_before(&self) -> Instant {
         let session = &self.session_state;
-        match session.is_processing_small() || (self.is_sequential() && session.is_processing()) {
+        match session.is_awaiting() || (self.is_sequential() && session.is_processing()) {
             true => self.backoff_until.max(self.handed_over + FSYNC_WAIT_MAX),
             false => self.backoff_until,
         }
@@ -320,7 +327,8 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 }
             }
         }
-        self.hand_over(parts).await;
+        self.throttling.record_fetched(&self.cluster, &parts, self.rt.now()).await;
+        self.hand_over.send(&mut self.session_state, number, parts).await;
         self.handed_over = self.rt.now();
     }
 
@@ -399,44 +407,6 @@ impl<R: Runtime> ReplicaFetcher<R> {
         };
         let partition = response.topics.first()?.partitions.first()?;
         (partition.error_code == 0 && partition.offset >= 0).then_some(Offset(partition.offset))
-    }
-
-    /// Passes fetched data to the shards and applies the next position of each partition. No assignments are
-    /// read meanwhile, which keeps a shard's messages in order.
-    async fn hand_over(&mut self, parts: Vec<(ReplicatedPart, FetchPosition)>) {
-        let mut by_shard: BTreeMap<usize, Vec<ReplicatedPart>> = BTreeMap::new();
-        let mut requested = BTreeMap::new();
-        self.throttling.record_fetched(&self.cluster, &parts, self.rt.now()).await;
-        for (part, position) in parts {
-            requested.insert(part.partition, position);
-            match &part.found {
-                ReplicatedPayload::Records(bytes) if bytes.is_empty() => {}
-                ReplicatedPayload::Records(bytes) => {
-                    self.session_state.processing(part.partition, bytes.len() <= log::TICKET_BYTES_MAX)
-                }
-                _ => self.session_state.processing(part.partition, false),
-            }
-            by_shard.entry(self.shards.shard_of(part.partition)).or_default().push(part);
-        }
-        let mut replies = Vec::new();
-        for (shard, parts) in by_shard {
-            let (reply, reply_future) = oneshot::channel();
-            self.shards.send(shard, Message::ReplicatedData(ReplicatedData { parts, reply })).await;
-            replies.push(reply_future);
-        }
-        for reply_future in replies {
-            for (key, next) in reply_future.await.unwrap_or_default() {
-                let position = requested[&key];
-                match next {
-                    FetchContinuation::From(position) => self.session_state.assign(key, position),
-                    FetchContinuation::Same => self.session_state.assign(key, position),
-                    FetchContinuation::Again => self.back_off(key, position),
-                    // The shard sends, or has sent, a new assignment.
-                    FetchContinuation::Later => {}
-                    FetchContinuation::Stop => self.session_state.remove(key),
-                }
-            }
-        }
     }
 }
 

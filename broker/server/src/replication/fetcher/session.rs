@@ -30,6 +30,15 @@ pub struct SessionRequest {
     pub forgotten: Vec<PartitionKey>,
 }
 
+/// Fetched data that a shard is processing.
+#[derive(Debug)]
+struct Processing {
+    /// The number of the request that fetched it.
+    number: u64,
+    /// Whether the next request waits for the new position.
+    is_awaited: bool,
+}
+
 /// Fetch session state for one leader.
 #[derive(Debug, Default)]
 pub struct FollowerSession {
@@ -39,11 +48,11 @@ pub struct FollowerSession {
     /// Partitions that may differ from the session, so that a request need not scan the others. Size limit:
     /// the partitions ever followed.
     changed: BTreeSet<PartitionKey>,
-    /// Partitions whose data a shard is still processing, usually in an fsync, and whether that data is
-    /// small. Size limit: the followed partitions.
-    processing: BTreeMap<PartitionKey, bool>,
-    /// The number of those with small data.
-    processing_small: usize,
+    /// Partitions whose data a shard is still processing, usually in an fsync. Size limit: the followed
+    /// partitions.
+    processing: BTreeMap<PartitionKey, Processing>,
+    /// The number of those that the next request waits for.
+    awaited: usize,
     /// Partitions that are backing off, with the end of the backoff.
     delayed: BTreeMap<PartitionKey, (Instant, FetchPosition)>,
     /// Position and count of a partition's failed fetches and appends. Each failure doubles the backoff.
@@ -105,6 +114,11 @@ impl FollowerSession {
         self.assigned.iter().map(|(key, position)| (*key, *position))
     }
 
+    /// The position to fetch a partition from now.
+    pub fn position(&self, key: PartitionKey) -> Option<FetchPosition> {
+        self.assigned.get(&key).copied()
+    }
+
     /// The earliest end of a backoff.
     pub fn next_deadline(&self) -> Option<Instant> {
         self.delayed.values().map(|(until, _)| *until).min()
@@ -137,6 +151,10 @@ impl FollowerSession {
     pub fn next_fetch(&mut self) -> Option<SessionRequest> {
         if self.assigned.is_empty() {
             return None;
+        }
+        if std::mem::take(&mut self.awaited) > 0 {
+            // These are slow, so they must not delay every further request.
+            self.processing.values_mut().for_each(|processing| processing.is_awaited = false);
         }
         self.number += 1;
         let number = self.number;
@@ -171,16 +189,28 @@ impl FollowerSession {
         self.clear_session();
     }
 
-    /// Records that a shard is processing fetched data for the partition.
-    pub fn processing(&mut self, key: PartitionKey, is_small: bool) {
+    /// Records that a shard is processing the data that request `number` has fetched for the partition.
+    pub fn processing(&mut self, key: PartitionKey, number: u64) {
         self.set(key, None);
-        self.processing.insert(key, is_small);
-        self.processing_small += usize::from(is_small);
+        self.processing.insert(key, Processing { number, is_awaited: true });
+        self.awaited += 1;
     }
 
-    /// Whether a shard is processing small data for any partition.
-    pub fn is_processing_small(&self) -> bool {
-        self.processing_small > 0
+    /// Whether a shard is processing the data of request `number`, and has assigned no position since.
+    pub fn is_processing_of(&self, key: PartitionKey, number: u64) -> bool {
+        self.processing.get(&key).is_some_and(|processing| processing.number == number)
+    }
+
+    /// Lets the next request proceed without the partition's new position.
+    pub fn stop_awaiting(&mut self, key: PartitionKey) {
+        if let Some(processing) = self.processing.get_mut(&key) {
+            self.awaited -= usize::from(std::mem::take(&mut processing.is_awaited));
+        }
+    }
+
+    /// Whether a new position is expected soon, which the next request should include.
+    pub fn is_awaiting(&self) -> bool {
+        self.awaited > 0
     }
 
     /// Whether a shard is processing any partition, which it will soon assign again.
@@ -195,7 +225,7 @@ impl FollowerSession {
     }
 
     fn set(&mut self, key: PartitionKey, position: Option<FetchPosition>) {
-        self.processing_small -= usize::from(self.processing.remove(&key) == Some(true));
+        self.awaited -= usize::from(self.processing.remove(&key).is_some_and(|it| it.is_awaited));
         let before = match position {
             Some(position) => self.assigned.insert(key, position),
             None => {

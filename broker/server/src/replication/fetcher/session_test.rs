@@ -43,17 +43,30 @@ fn incremental_fetch_omits_unchanged_partitions() {
 #[test]
 fn partition_leaves_session_while_its_data_is_processed() {
     let mut state = begun();
-    state.processing(key(1), false);
+    state.processing(key(1), 1);
     assert_eq!(next_request(&mut state), (9, 1, vec![], vec![1]));
     state.assign(key(1), at(6));
     assert_eq!(next_request(&mut state), (9, 2, vec![(1, 6)], vec![]));
-    state.processing(key(1), false);
+    state.processing(key(1), 1);
     state.assign(key(1), at(8));
     assert_eq!(
         next_request(&mut state),
         (9, 3, vec![(1, 8)], vec![]),
         "assigned again before the next request"
     );
+}
+
+#[test]
+fn slow_partition_delays_only_one_request() {
+    let mut state = begun();
+    state.processing(key(1), 1);
+    assert!(state.is_awaiting());
+    next_request(&mut state);
+    state.processing(key(2), 2);
+    state.assign(key(2), at(8));
+    assert!(!state.is_awaiting() && state.is_processing_of(key(1), 1));
+    state.assign(key(1), at(6));
+    assert!(!state.is_awaiting() && !state.is_processing());
 }
 
 #[test]
@@ -138,7 +151,7 @@ proptest! {
             match step {
                 0 | 1 => state.assign(key(index), at(from)),
                 2 => state.remove(key(index)),
-                3 => state.processing(key(index), index % 2 == 0),
+                3 => state.processing(key(index), 1),
                 4 => state.delay(key(index), at(from), Instant(1)),
                 5 => state.wake(Instant(1)),
                 6 => {

@@ -1,9 +1,9 @@
-//! The shard's part of log compaction. The log cleaner runs the job in its own task, and sends the shard a
+//! The shard's part of log compaction. The log cleaner runs each job in its own task, which sends the shard a
 //! request for every change to the log itself.
 //!
 //! ```text
 //! Dirty ─▶ the logs that may need compaction
-//! Clean ─▶ a job for the cleaner task ──▶ Swap      readers switch to the new segments
+//! Clean ─▶ a job for a separate task  ──▶ Swap      readers switch to the new segments
 //!                                     ──▶ Swapped   their files are in place
 //!                                     ──▶ Finished
 //! ```
@@ -11,7 +11,7 @@
 //! No file of the log is removed until the job has finished. While files are being swapped, the log is
 //! neither truncated nor closed. All other operations continue.
 
-use super::log_cleaner::{IoRateLimit, IoThrottler};
+use super::io_throttler::{IoRateLimit, IoThrottler};
 use super::messages::{CleaningWork, DirtyLog};
 use crate::shard::Shard;
 use crate::storage::dir_failure::LogDirFailure;
@@ -21,6 +21,7 @@ use model::config::{CleanerSettings, TopicConfig};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::{Disk, Event, OfflineReason, Runtime};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
@@ -38,15 +39,15 @@ pub(crate) enum CompactionRequest<D: Disk> {
     Finished(Result<Cleaned, CleanerError>),
 }
 
-/// The shard's running compaction, if any.
+/// The shard's running compactions.
 pub(crate) struct CompactionState<D: Disk> {
-    running: Option<RunningCompaction>,
-    sender: mpsc::Sender<CompactionRequest<D>>,
-    receiver: mpsc::Receiver<CompactionRequest<D>>,
+    /// Size limit: `log.cleaner.threads`.
+    running: BTreeMap<PartitionKey, RunningCompaction>,
+    sender: mpsc::Sender<(PartitionKey, CompactionRequest<D>)>,
+    receiver: mpsc::Receiver<(PartitionKey, CompactionRequest<D>)>,
 }
 
 struct RunningCompaction {
-    partition: PartitionKey,
     /// Whether files are being swapped.
     swapping: bool,
     /// Set to cancel the job.
@@ -55,34 +56,35 @@ struct RunningCompaction {
 
 impl<D: Disk> CompactionState<D> {
     pub(crate) fn new() -> CompactionState<D> {
-        // Space for one request and the final `Finished`.
-        let (sender, request) = mpsc::channel(2);
-        CompactionState { running: None, sender, receiver: request }
+        // The shard receives a job's `Finished` before the cleaner's next message, because it prefers this
+        // channel to its inbox.
+        let (sender, receiver) = mpsc::channel(2);
+        CompactionState { running: BTreeMap::new(), sender, receiver }
     }
 
     /// Whether a compaction is running.
     pub(crate) fn is_running(&self) -> bool {
-        self.running.is_some()
+        !self.running.is_empty()
     }
 
     /// Whether files of `partition` are being read or written.
     pub(crate) fn covers(&self, partition: PartitionKey) -> bool {
-        self.running.as_ref().is_some_and(|running| running.partition == partition)
+        self.running.contains_key(&partition)
     }
 
     /// Whether files of `partition` are being swapped.
     pub(crate) fn swaps(&self, partition: PartitionKey) -> bool {
-        self.running.as_ref().is_some_and(|running| running.partition == partition && running.swapping)
+        self.running.get(&partition).is_some_and(|running| running.swapping)
     }
 
-    /// Waits for the job's next request. Cancel-safe.
-    pub(crate) async fn next_request(&mut self) -> CompactionRequest<D> {
+    /// Waits for the next request of a job. Cancel-safe.
+    pub(crate) async fn next_request(&mut self) -> (PartitionKey, CompactionRequest<D>) {
         self.receiver.recv().await.expect("self has a sender")
     }
 
     /// Cancels the compaction of `partition`, which is being removed.
     pub(crate) fn cancel(&self, partition: PartitionKey) {
-        if let Some(running) = self.running.as_ref().filter(|running| running.partition == partition) {
+        if let Some(running) = self.running.get(&partition) {
             let _ = running.cancelled.set(());
         }
     }
@@ -117,7 +119,7 @@ impl<R: Runtime> Shard<R> {
         settings: CleanerSettings,
         rate: IoRateLimit,
     ) -> Option<CleaningWork> {
-        if self.dir_failure.has_failed() || self.cleaning.is_running() || self.may_delete_for_size(key) {
+        if self.dir_failure.has_failed() || self.cleaning.covers(key) || self.may_delete_for_size(key) {
             return None;
         }
         let now = self.retention_time();
@@ -145,7 +147,7 @@ impl<R: Runtime> Shard<R> {
         let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
         let (dir_failure, shard) = (self.dir_failure.clone(), self.cleaning.sender.clone());
         let mut host = CompactionHost { partition: key, throttler, dir_failure, shard };
-        self.cleaning.running = Some(RunningCompaction { partition: key, swapping: false, cancelled });
+        self.cleaning.running.insert(key, RunningCompaction { swapping: false, cancelled });
         Some(Box::pin(async move {
             let cleaned = cleaning.run(options, &mut host).await;
             host.send(CompactionRequest::Finished(cleaned.clone())).await;
@@ -153,10 +155,12 @@ impl<R: Runtime> Shard<R> {
         }))
     }
 
-    /// Handles a request from the compaction job.
-    pub(crate) fn handle_compaction_request(&mut self, request: CompactionRequest<R::Disk>) {
-        let running = self.cleaning.running.as_mut().expect("a compaction is running");
-        let key = running.partition;
+    /// Handles a request from the compaction job of a partition.
+    pub(crate) fn handle_compaction_request(
+        &mut self,
+        (key, request): (PartitionKey, CompactionRequest<R::Disk>),
+    ) {
+        let running = self.cleaning.running.get_mut(&key).expect("a compaction is running");
         // The partition may have been removed meanwhile.
         let partition = self.partitions.get_mut(&key).filter(|_| !self.dir_failure.has_failed());
         match request {
@@ -173,7 +177,7 @@ impl<R: Runtime> Shard<R> {
                 }
             }
             CompactionRequest::Finished(cleaned) => {
-                self.cleaning.running = None;
+                self.cleaning.running.remove(&key);
                 if let Err(CleanerError::Failed(error)) = &cleaned {
                     error!(partition = %key, %error, "log compaction failed");
                     return self.fail_dir(OfflineReason::WriteFailed);
@@ -203,13 +207,14 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Cancels the compaction, and waits until any file swap in progress has finished.
+    /// Cancels the compactions, and waits until all file swaps in progress have finished.
     pub(crate) async fn stop_cleaning(&mut self) {
-        let Some(key) = self.cleaning.running.as_ref().map(|running| running.partition) else { return };
-        if let Some(partition) = self.partitions.get_mut(&key) {
-            partition.log.end_cleaning(None);
+        for key in self.cleaning.running.keys() {
+            if let Some(partition) = self.partitions.get_mut(key) {
+                partition.log.end_cleaning(None);
+            }
         }
-        while self.cleaning.swaps(key) {
+        while self.cleaning.running.values().any(|running| running.swapping) {
             let request = self.cleaning.next_request().await;
             self.handle_compaction_request(request);
         }
@@ -234,13 +239,13 @@ struct CompactionHost<R: Runtime> {
     partition: PartitionKey,
     throttler: IoThrottler<R>,
     dir_failure: LogDirFailure,
-    shard: mpsc::Sender<CompactionRequest<R::Disk>>,
+    shard: mpsc::Sender<(PartitionKey, CompactionRequest<R::Disk>)>,
 }
 
 impl<R: Runtime> CompactionHost<R> {
     async fn send(&self, request: CompactionRequest<R::Disk>) {
         // A stopped shard has closed its logs and needs no more requests.
-        let _ = self.shard.send(request).await;
+        let _ = self.shard.send((self.partition, request)).await;
     }
 }
 

@@ -1,11 +1,12 @@
-//! The log cleaner task. It compacts logs (`cleanup.policy=compact`) one at a time, dirtiest first, like
-//! Kafka's `LogCleaner` with one thread.
+//! The log cleaner task. It compacts logs (`cleanup.policy=compact`) dirtiest first, up to
+//! `log.cleaner.threads` at a time. As in Kafka, they share the dedupe buffer and the I/O rate limit.
 //!
-//! It collects the dirty logs from the shards and runs the compaction job that a shard returns. With nothing
-//! to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`, and the shard's part is
-//! in `compaction`. A corrupt log is reported once and skipped until the next start, or until it
-//! is replicated again (`corruption`).
+//! It collects the dirty logs from the shards, and runs each compaction job that a shard returns in a task of
+//! its own. With nothing to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`,
+//! and the shard's part is in `compaction`. A corrupt log is reported once and skipped until the next start,
+//! or until it is replicated again (`corruption`).
 
+use super::io_throttler::IoRateLimit;
 use super::messages::DirtyLog;
 use crate::shard::corruption;
 use crate::shard::corruption::CorruptionReporter;
@@ -17,19 +18,16 @@ use log::cleaner::{Cleaned, CleanerError, CleanerThresholds, Due};
 use model::config::{BrokerSettings, CleanerSettings, Overrides};
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp};
-use runtime::{DiskErrorKind, Runtime, YIELD_BYTES, yield_now};
+use runtime::{DiskErrorKind, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 use sync::Snapshot;
-use tokio::sync::{SetOnce, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tracing::{info, warn};
 
-/// How far a compaction may run ahead of its rate limit before it sleeps.
-const AHEAD_MAX: Duration = Duration::from_millis(50);
-
-/// Maximum sleep before the rate limit is read again, since it may have been raised.
-const RATE_RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum interval between checks of `log.cleaner.threads` while no further compaction may start.
+const THREADS_RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time for which a log is skipped after its compaction ran out of disk space. Other logs may need less space
 /// and free some.
@@ -37,9 +35,6 @@ const DISK_FULL_BACKOFF_MS: i64 = 60_000;
 
 /// Time for which a log is skipped after a read error that may be temporary.
 const READ_ERROR_BACKOFF_MS: i64 = 5_000;
-
-/// Returns the current `log.cleaner.io.max.bytes.per.second`, which covers reads and writes.
-pub type IoRateLimit = Arc<dyn Fn() -> f64 + Send + Sync>;
 
 /// Returns a time at which the controllers had all replicas of a partition in its ISR, unless this broker
 /// knows that they have not.
@@ -57,6 +52,10 @@ pub fn start<R: Runtime>(
 ) {
     let (unreadable, waiting) = (BTreeSet::new(), BTreeMap::new());
     let (rt, me, given) = (rt.clone(), settings.node_id, settings.given.clone());
+    let (latest, fixed) = (image.clone(), given.clone());
+    let rate = IoRateLimit::new(move || {
+        CleanerSettings::resolve(&latest.load().layers_below(me, &fixed)).bytes_per_second
+    });
     let cleaner = Cleaner {
         rt,
         me,
@@ -65,6 +64,9 @@ pub fn start<R: Runtime>(
         shards,
         corruption,
         all_in_sync_at,
+        rate,
+        running: BTreeMap::new(),
+        outcomes: mpsc::unbounded_channel(),
         stopped: false,
         unreadable,
         waiting,
@@ -83,6 +85,11 @@ struct Cleaner<R: Runtime> {
     shards: Shards,
     corruption: CorruptionReporter,
     all_in_sync_at: AllInSyncAt,
+    rate: IoRateLimit,
+    /// The logs under compaction, each with its bytes of the dedupe buffer.
+    running: BTreeMap<PartitionKey, u64>,
+    /// Size limit: the running compactions.
+    outcomes: (mpsc::UnboundedSender<Outcome>, mpsc::UnboundedReceiver<Outcome>),
     /// Whether the shards are stopping.
     stopped: bool,
     /// Logs that are skipped because they are unreadable. Size limit: the dirty logs.
@@ -101,21 +108,50 @@ struct CompactionTarget {
     dirty_state: (Offset, CleanerThresholds),
 }
 
+/// The end of a compaction's task.
+struct Outcome {
+    target: CompactionTarget,
+    /// The result and the duration. `None` if the shard could not begin the compaction.
+    result: Option<(Result<Cleaned, CleanerError>, Duration)>,
+}
+
 impl<R: Runtime> Cleaner<R> {
     /// The current cleaner settings.
     fn settings(&self) -> CleanerSettings {
         CleanerSettings::resolve(&self.image.load().layers_below(self.me, &self.given))
     }
 
+    fn backoff(&self) -> Duration {
+        Duration::from_millis(self.settings().backoff_ms)
+    }
+
     async fn run(mut self) {
+        let rt = self.rt.clone();
+        let mut next_scan = rt.now() + self.backoff();
         while !self.stopped {
-            let backoff = Duration::from_millis(self.settings().backoff_ms);
-            self.rt.sleep_until(self.rt.now() + backoff).await;
-            while let Some(next) = self.dirtiest().await {
-                if !self.clean(next).await {
-                    break;
+            tokio::select! { biased;
+                Some(outcome) = self.outcomes.1.recv() => {
+                    let pause = if self.finish(outcome) { Duration::ZERO } else { self.backoff() };
+                    next_scan = next_scan.min(rt.now() + pause);
+                }
+                () = rt.sleep_until(next_scan) => {
+                    let pause = self.start_compactions().await;
+                    next_scan = rt.now() + pause;
                 }
             }
+        }
+    }
+
+    /// Starts as many compactions as are due and allowed. Returns the time until the next scan.
+    async fn start_compactions(&mut self) -> Duration {
+        loop {
+            let settings = self.settings();
+            let threads = CleanerSettings::threads(&self.image.load().layers_below(self.me, &self.given));
+            let Some(memory_bytes) = memory_share(settings.memory_bytes, threads, &self.running) else {
+                return self.backoff().max(THREADS_RECHECK_INTERVAL);
+            };
+            let Some(target) = self.dirtiest().await else { return self.backoff() };
+            self.start_compaction(target, CleanerSettings { memory_bytes, ..settings });
         }
     }
 
@@ -135,7 +171,7 @@ impl<R: Runtime> Cleaner<R> {
         for DirtyLog { partition, up_to, when, check_due, .. } in found {
             let waits = self.waiting.get(&partition);
             let waits = waits.is_some_and(|(to, of, until)| (*to, *of) == (up_to, when) && now <= *until);
-            if waits || self.unreadable.contains(&partition) {
+            if waits || self.unreadable.contains(&partition) || self.running.contains_key(&partition) {
                 continue;
             }
             match check_due.await {
@@ -152,23 +188,34 @@ impl<R: Runtime> Cleaner<R> {
         None
     }
 
-    /// Compacts a log. Returns whether to continue with the next one at once.
-    async fn clean(&mut self, next: CompactionTarget) -> bool {
-        let CompactionTarget { partition: key, up_to, dirty_state: (all, when) } = next;
-        let (reply, response) = oneshot::channel();
-        let (me, given, image) = (self.me, self.given.clone(), self.image.clone());
-        let rate: IoRateLimit = Arc::new(move || {
-            CleanerSettings::resolve(&image.load().layers_below(me, &given)).bytes_per_second
+    fn start_compaction(&mut self, target: CompactionTarget, settings: CleanerSettings) {
+        let CompactionTarget { partition, up_to, .. } = target;
+        self.running.insert(partition, settings.memory_bytes);
+        let (rt, shards, rate) = (self.rt.clone(), self.shards.clone(), self.rate.clone());
+        let (all_in_sync_at, outcomes) = ((self.all_in_sync_at)(partition), self.outcomes.0.clone());
+        self.rt.spawn_detached("compaction", async move {
+            let (settings, all_in_sync_at) = (Box::new(settings), all_in_sync_at.await);
+            let (reply, response) = oneshot::channel();
+            let clean = Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply };
+            shards.send(shards.shard_of(partition), clean).await;
+            let mut result = None;
+            if let Ok(Some(work)) = response.await {
+                let begun = rt.now();
+                result = Some((work.await, rt.now().since(begun)));
+            }
+            // The cleaner ends when the shards stop.
+            let _ = outcomes.send(Outcome { target, result });
         });
-        let settings = Box::new(self.settings());
-        let all_in_sync_at = (self.all_in_sync_at)(key).await;
-        let clean = Message::Clean { partition: key, up_to, all_in_sync_at, settings, rate, reply };
-        self.shards.send(self.shards.shard_of(key), clean).await;
-        let Ok(Some(work)) = response.await else { return false };
-        let begun = self.rt.now();
-        match work.await {
+    }
+
+    /// Handles the end of a compaction. Returns whether to continue with the next log at once.
+    fn finish(&mut self, Outcome { target, result }: Outcome) -> bool {
+        let CompactionTarget { partition: key, dirty_state: (all, when), .. } = target;
+        self.running.remove(&key);
+        let Some((result, took)) = result else { return false };
+        match result {
             Ok(Cleaned { to, read, written }) => {
-                let took_ms = self.rt.now().since(begun).as_millis();
+                let took_ms = took.as_millis();
                 info!(partition = %key, %to, read, written, took_ms, "compacted a log");
                 true
             }
@@ -204,48 +251,13 @@ impl<R: Runtime> Cleaner<R> {
     }
 }
 
-/// I/O throttler for one compaction.
-pub struct IoThrottler<R: Runtime> {
-    rt: R,
-    rate: IoRateLimit,
-    /// Bytes transferred that the rate limit has not covered yet.
-    owed: f64,
-    /// When `owed` was last updated.
-    since: Instant,
-    /// Bytes transferred since the last yield.
-    bytes_since_yield: u64,
-    /// Set when the compaction is cancelled.
-    pub cancelled: Arc<SetOnce<()>>,
+/// The part of a dedupe buffer of `bytes` for a further compaction, if one may start. After `threads` has
+/// been raised, the `running` ones may still have all of the buffer.
+fn memory_share(bytes: u64, threads: usize, running: &BTreeMap<PartitionKey, u64>) -> Option<u64> {
+    let share = (running.len() < threads).then(|| bytes / threads as u64)?;
+    (running.values().sum::<u64>() + share <= bytes).then_some(share)
 }
 
-impl<R: Runtime> IoThrottler<R> {
-    /// Creates a throttler that starts now.
-    pub fn new(rt: R, rate: IoRateLimit, cancelled: Arc<SetOnce<()>>) -> IoThrottler<R> {
-        let since = rt.now();
-        IoThrottler { rt, rate, owed: 0.0, since, bytes_since_yield: 0, cancelled }
-    }
-
-    /// Accounts for `bytes` read or written, and sleeps as long as the rate limit requires.
-    pub async fn throttle(&mut self, bytes: u64) {
-        self.bytes_since_yield += bytes;
-        if self.bytes_since_yield < YIELD_BYTES as u64 {
-            return;
-        }
-        yield_now().await;
-        self.owed += std::mem::take(&mut self.bytes_since_yield) as f64;
-        loop {
-            let (now, rate) = (self.rt.now(), (self.rate)());
-            self.owed = (self.owed - now.since(self.since).as_secs_f64() * rate).max(0.0);
-            self.since = now;
-            // A rate of zero would never finish, so it means no limit.
-            if rate <= 0.0 || self.owed <= AHEAD_MAX.as_secs_f64() * rate {
-                return;
-            }
-            let wait = Duration::from_secs_f64((self.owed / rate).min(RATE_RECHECK_INTERVAL.as_secs_f64()));
-            tokio::select! { biased;
-                _ = self.cancelled.wait() => return,
-                () = self.rt.sleep_until(now + wait) => {}
-            }
-        }
-    }
-}
+#[cfg(test)]
+#[path = "log_cleaner_test.rs"]
+mod tests;

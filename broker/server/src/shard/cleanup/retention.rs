@@ -19,7 +19,7 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
 use runtime::{Disk, Event, OfflineReason, Runtime};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use tracing::{error, warn};
 
@@ -39,8 +39,8 @@ pub(crate) struct RetentionChecker<R: Runtime> {
     /// Logs whose records have expired up to an offset in the active segment. Size limit: the shard's
     /// partitions.
     expired: VecDeque<(PartitionKey, Offset, Weak<()>)>,
-    /// A log whose check waits for the end of its compaction.
-    deferred: Option<PartitionKey>,
+    /// Logs whose check waits for the end of their compaction. Size limit: the shard's partitions.
+    deferred: BTreeSet<PartitionKey>,
     clock: RetentionClock,
 }
 
@@ -88,7 +88,7 @@ impl<R: Runtime> RetentionChecker<R> {
             remaining,
             task: None,
             expired,
-            deferred: None,
+            deferred: BTreeSet::new(),
             clock,
         }
     }
@@ -133,7 +133,7 @@ impl<R: Runtime> Shard<R> {
             |partition: &Partition<_>| partition.retention().is_some_and(|of| of.bytes.is_some());
         self.partitions.get(&key).is_some_and(|partition| has_size_limit(partition))
             && (self.retention.is_running()
-                || self.retention.deferred == Some(key)
+                || self.retention.deferred.contains(&key)
                 || self.retention.expired.iter().any(|(expired, _, _)| *expired == key)
                 || self.log_starts.is_pending(key))
     }
@@ -149,7 +149,7 @@ impl<R: Runtime> Shard<R> {
         if self.retention.is_running() {
             return;
         }
-        if let Some(key) = self.retention.deferred.take_if(|key| !self.cleaning.covers(*key)) {
+        for key in self.retention.deferred.extract_if(.., |key| !self.cleaning.covers(*key)) {
             self.retention.remaining.push_front(key);
         }
         if self.retention.remaining.is_empty() {
@@ -163,7 +163,7 @@ impl<R: Runtime> Shard<R> {
             let Some(partition) = self.partitions.get(&key) else { continue };
             let Some(retention) = partition.retention() else { continue };
             if retention.bytes.is_some() && self.cleaning.covers(key) {
-                self.retention.deferred = Some(key);
+                self.retention.deferred.insert(key);
                 continue;
             }
             if let Some(check) = partition.log.plan_retention(retention, wall, partition.high_watermark()) {

@@ -1,6 +1,7 @@
 //! Reads from a shard's partitions: delayed fetches and the tail cache.
 
 pub(crate) mod delayed_fetch;
+pub(crate) mod follower_reads;
 pub(crate) mod messages;
 pub(crate) mod offset_messages;
 pub(crate) mod read;

@@ -1,5 +1,6 @@
 //! Reads of a partition: records for consumers and followers, and offset lookups.
 
+use super::follower_reads::PlannedRead;
 use super::messages::{FetchPart, LogDivergence, PartitionRead, Records, ReplicaFetch, ServingReplicas};
 use super::offset_messages::{FoundOffset, Listing, OffsetQuery, OffsetRequester, Target};
 use super::tail_cache::TailCache;
@@ -239,28 +240,35 @@ impl<D: Disk> Partition<D> {
         }
         let slice = self.log.slice(from, below, bytes_max, at_least_one);
         let validator = self.validator();
-        // With other replicas, the validator must read the bytes to check them, and a truncation could change
-        // them while they are sent.
         let is_local = matches!(
             part.served_by,
             ServingReplicas::LocalCoordinator | ServingReplicas::LocalSharePartition
         );
-        let may_send_file = !validator.has_others && !is_local;
+        // `follower_reads` has the reasons for a follower. A consumer may not check the bytes, and cannot ask
+        // for another replica's. So with other replicas, the validator must read them.
+        let follower_read = part.replica.map(|replica| self.follower_reads.plan(replica.id, from));
+        let may_send_file = match part.replica {
+            Some(_) => part.last == self.epoch() && part.epoch == self.epoch(),
+            None => !validator.has_others && !is_local,
+        };
         let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
         let read = Box::pin(async move {
-            let permit = file_ranges.and_then(|limit| limit.try_acquire());
+            let verifies = follower_read.map_or(validator.has_others, PlannedRead::begin);
+            let permit = file_ranges.filter(|_| !verifies).and_then(|limit| limit.try_acquire());
             let read = match slice.read_batches(permit.is_some()).await {
                 Err(ReadError::Replaced) => return validator.read(Ok(Records::Replaced)),
                 read => read,
             };
             Ok(match validator.read(read)? {
                 ReadBatches::Bytes(batches) => {
-                    let to = validator.last_of(&batches)?.map_or(from, |header| header.next_offset());
+                    let to =
+                        validator.last_of(&batches, verifies)?.map_or(from, |header| header.next_offset());
                     Records::from_bytes(batches, to)
                 }
                 ReadBatches::Range(range, to) => {
                     let _permit = permit.expect("a range is returned only on request");
-                    Records::File { records: FileRecords { range, _permit }, to }
+                    let log = validator.has_others.then_some(validator.open);
+                    Records::File { records: FileRecords { range, log, _permit }, to }
                 }
             })
         });
@@ -346,18 +354,15 @@ impl ReadValidator {
         })
     }
 
-    /// The header of the last of consecutive whole batches. If other replicas exist, every checksum is
-    /// verified, so that the client can read an intact copy there instead. Otherwise the check is left to the
-    /// client.
-    fn last_of(&self, batches: &[u8]) -> Result<Option<BatchHeader>, ErrorCode> {
+    /// The header of the last of consecutive whole batches. With `verifies`, every checksum is verified, so
+    /// that the client can read an intact copy on another replica. Otherwise the check is left to the client.
+    fn last_of(&self, batches: &[u8], verifies: bool) -> Result<Option<BatchHeader>, ErrorCode> {
         let mut rest = batches;
         let mut last = None;
         while let Ok(header) = BatchHeader::parse(rest)
             && let Some((batch, behind)) = rest.split_at_checked(header.total_len())
         {
-            if self.has_others
-                && let Err(error) = check_crc(batch)
-            {
+            if verifies && let Err(error) = check_crc(batch) {
                 error!(partition = %self.key, offset = %header.base_offset, %error, "the log is corrupt");
                 return Err(self.report_corruption(ErrorCode::CorruptMessage));
             }

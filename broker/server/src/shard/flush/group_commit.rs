@@ -10,8 +10,9 @@ use crate::shard::partition::Partition;
 use crate::storage::disk_stall::StallWatch;
 use crate::support::deadline_timer::DeadlineTimer;
 use log::{SyncDone, SyncTicket};
-use model::PartitionKey;
 use model::config::Durability;
+use model::time::Duration;
+use model::{Instant, PartitionKey};
 use runtime::{Disk, DiskError, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -20,6 +21,9 @@ use tokio::sync::mpsc;
 /// Maximum number of logs that join a group commit although no request waits for them. More would delay the
 /// others, and the journal's fsyncs.
 const BACKGROUND_MAX: usize = 16;
+
+/// Time after which a log whose buffer has found no space joins another group commit.
+const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// The fsyncs that a group commit completed. After an error, none of its data may be trusted.
 pub type SyncOutcome = Result<Vec<(PartitionKey, SyncDone)>, DiskError>;
@@ -32,6 +36,11 @@ pub struct GroupCommit<R: Runtime> {
     background: BTreeSet<PartitionKey>,
     /// The last partition that was taken from `background`. The next group continues after it.
     cursor: Option<PartitionKey>,
+    /// Partitions that become dirty at `retry_at`. Size limit: the shard's partitions.
+    retries: BTreeSet<PartitionKey>,
+    retry_at: Instant,
+    /// The start of the last group commit.
+    began: Instant,
     /// Requests to the fsync task.
     groups: mpsc::Sender<SyncGroup<R::Disk>>,
     /// Results from the fsync task.
@@ -60,6 +69,9 @@ impl<R: Runtime> GroupCommit<R> {
             dirty: BTreeSet::new(),
             background: BTreeSet::new(),
             cursor: None,
+            retries: BTreeSet::new(),
+            retry_at: rt.now(),
+            began: rt.now(),
             groups,
             outcomes,
             is_running: false,
@@ -77,6 +89,24 @@ impl<R: Runtime> GroupCommit<R> {
         self.background.insert(partition);
     }
 
+    /// Marks `partition` as dirty after a delay.
+    pub fn retry_later(&mut self, partition: PartitionKey, now: Instant) {
+        if self.retries.is_empty() {
+            self.retry_at = now + RETRY_AFTER;
+        }
+        self.retries.insert(partition);
+    }
+
+    /// The time of the next retry.
+    pub fn due(&self) -> Option<Instant> {
+        (!self.retries.is_empty() && !self.is_running).then_some(self.retry_at)
+    }
+
+    /// The start of the last group commit.
+    pub fn began(&self) -> Instant {
+        self.began
+    }
+
     /// Removes and returns the next background partition. Taking turns keeps busy partitions from starving
     /// others.
     fn next_background(&mut self) -> Option<PartitionKey> {
@@ -87,9 +117,12 @@ impl<R: Runtime> GroupCommit<R> {
     }
 
     /// Starts a group commit of all dirty logs, unless one is running or none is dirty.
-    pub fn start(&mut self, partitions: &mut BTreeMap<PartitionKey, Box<Partition<R::Disk>>>) {
+    pub fn start(&mut self, partitions: &mut BTreeMap<PartitionKey, Box<Partition<R::Disk>>>, now: Instant) {
         if self.is_running {
             return;
+        }
+        if now >= self.retry_at {
+            self.dirty.append(&mut self.retries);
         }
         let (mut keys, mut tickets) = (Vec::new(), Vec::new());
         // No request waits for the fsync of a topic in page-cache mode.
@@ -99,7 +132,7 @@ impl<R: Runtime> GroupCommit<R> {
             if let Some(ticket) = partition.log.begin_sync() {
                 keys.push(key);
                 tickets.push(ticket);
-                awaited |= partition.config.durability() == Durability::Durable;
+                awaited |= partition.durability == Durability::Durable;
             }
         }
         let size_max = keys.len() + BACKGROUND_MAX;
@@ -116,6 +149,7 @@ impl<R: Runtime> GroupCommit<R> {
         if keys.is_empty() {
             return;
         }
+        self.began = now;
         self.covered = keys.iter().copied().collect();
         self.is_running = self.groups.try_send(SyncGroup { keys, tickets, awaited }).is_ok();
         assert!(self.is_running, "the fsync task is idle and is never aborted");

@@ -8,9 +8,12 @@
 //! A log's segments are fsynced once the journal has grown by [`BYTES_PER_LOG`] for each pinning log, within
 //! limits. So the number of fsyncs per gigabyte does not grow with the partitions until the journal is half
 //! full, and a broker with few busy partitions keeps its journal, and its recovery, short.
+//!
+//! Many logs become due at once. Their fsyncs are spread over time, unless the journal needs its files back.
 
+use super::pace::Pace;
 use crate::shard::Shard;
-use crate::storage::journal::{FILES_MAX, Journal, JournalOutcome};
+use crate::storage::journal::{FILES_MAX, Journal, JournalOutcome, JournalStatus};
 use log::JournalTicket;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
@@ -24,6 +27,10 @@ const BYTES_PER_LOG: u64 = 1 << 20;
 const PINNED_FILES: (u64, u64) = (FILES_MAX / 16, FILES_MAX / 2);
 /// Maximum time for which a log pins a file.
 const PIN_AGE_MAX: Duration = Duration::from_secs(60);
+/// The time over which the fsyncs of the due logs are spread, at most.
+const RELEASE_PERIOD: Duration = Duration::from_secs(10);
+/// The files by which the journal may grow while a due log waits for its fsync.
+const RELEASE_FILES: u64 = FILES_MAX / 8;
 /// Bytes of a shard's outstanding tickets beyond which appends use a group commit.
 const OUTSTANDING_BYTES_MAX: usize = 16 << 20;
 
@@ -42,10 +49,11 @@ pub(crate) struct JournalCommit {
     pinning: VecDeque<(PartitionKey, u64, Instant)>,
     /// The logs in `pinning`.
     is_pinning: BTreeSet<PartitionKey>,
+    pace: Pace,
 }
 
 impl JournalCommit {
-    pub(crate) fn new(journal: Journal, shards: u32) -> JournalCommit {
+    pub(crate) fn new(journal: Journal, shards: u32, now: Instant) -> JournalCommit {
         JournalCommit {
             journal,
             shards: shards.into(),
@@ -55,6 +63,7 @@ impl JournalCommit {
             replies: mpsc::unbounded_channel(),
             pinning: VecDeque::new(),
             is_pinning: BTreeSet::new(),
+            pace: Pace::new(1, RELEASE_PERIOD, now),
         }
     }
 
@@ -85,22 +94,32 @@ impl JournalCommit {
         }
     }
 
-    /// When the oldest pin reaches its maximum age.
+    /// When the oldest pin must be released, unless the journal's status changes.
     pub(crate) fn due(&self) -> Option<Instant> {
-        self.pinning.front().map(|(_, _, since)| *since + PIN_AGE_MAX)
+        let (_, file, since) = *self.pinning.front()?;
+        let is_old = file < self.old_below(self.journal.status());
+        Some(if is_old { self.pace.next() } else { self.pace.next().max(since + PIN_AGE_MAX) })
     }
 
-    /// Removes and returns the oldest pinning log, if its segments should be fsynced now.
-    fn next_to_release(&mut self, now: Instant) -> Option<PartitionKey> {
-        let (key, file, since) = *self.pinning.front()?;
-        let status = self.journal.status();
+    /// The number of the oldest file that a log may go on pinning.
+    fn old_below(&self, status: JournalStatus) -> u64 {
         let files = self.pinning.len() as u64 * self.shards * BYTES_PER_LOG / self.journal.file_bytes();
-        let is_old = file + files.clamp(PINNED_FILES.0, PINNED_FILES.1) < status.next_file;
-        if !is_old && file >= status.release_below && now < since + PIN_AGE_MAX {
-            return None;
+        status.next_file.saturating_sub(files.clamp(PINNED_FILES.0, PINNED_FILES.1))
+    }
+
+    /// The number of the oldest pinning logs whose segments should be fsynced now.
+    fn count_to_release(&mut self, now: Instant) -> usize {
+        let Some(&(_, oldest, since)) = self.pinning.front() else { return 0 };
+        let status = self.journal.status();
+        let old_below = self.old_below(status);
+        if oldest >= old_below.max(status.release_below) && now < since + PIN_AGE_MAX {
+            return 0;
         }
-        self.pinning.pop_front();
-        self.is_pinning.take(&key)
+        let urgent_below = old_below.saturating_sub(RELEASE_FILES).max(status.release_below);
+        let urgent = self.pinning.partition_point(|(_, file, _)| *file < urgent_below);
+        let due =
+            self.pinning.partition_point(|(_, file, since)| *file < old_below || *since + PIN_AGE_MAX <= now);
+        urgent.max(self.pace.take(due, now))
     }
 }
 
@@ -134,7 +153,9 @@ impl<R: Runtime> Shard<R> {
             commit.outstanding.push_back(tickets.iter().map(JournalTicket::bytes).sum());
             commit.journal.write(keys, tickets, commit.replies.0.clone());
         }
-        while let Some(key) = commit.next_to_release(now) {
+        let count = commit.count_to_release(now);
+        for (key, ..) in commit.pinning.drain(..count) {
+            commit.is_pinning.remove(&key);
             if self.partitions.get(&key).is_some_and(|partition| partition.log.journal_pin().is_some()) {
                 self.group_commit.mark_background(key);
             }
@@ -162,6 +183,13 @@ impl<R: Runtime> Shard<R> {
             }
             self.became_durable(key, end, before, now);
         }
+    }
+
+    /// Keeps the journal files that the logs still need until the process ends. A log needs them after its
+    /// last group commit if the disk had no space for its buffer.
+    pub(crate) fn keep_needed_journal(&self) {
+        let pins = self.partitions.values().filter_map(|partition| partition.log.journal_pin());
+        pins.cloned().for_each(std::mem::forget);
     }
 
     /// Adds all logs that need the journal to the next group commit.

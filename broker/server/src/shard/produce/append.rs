@@ -1,12 +1,14 @@
 //! Appends a run of produce requests, with one write for each partition in it.
 
-use crate::shard::messages::{AppendRejection, AppendedBatch, Produce, ProducePart, TransactionCheck};
-use crate::shard::partition::{AppendOutcome, New};
+use super::leader_append::{PartResult, PlacedParts};
+use crate::shard::inbox::Inbox;
+use crate::shard::messages::{AppendRejection, Produce, ProducePart, TransactionCheck};
+use crate::shard::pending_appends::{Append, Finished, PendingAppends};
 use crate::shard::produce::delayed_produce::DelayedProduce;
 use crate::shard::{Shard, error_codes};
 use log::AppendError;
 use model::time::Duration;
-use model::{PartitionKey, Timestamp};
+use model::{Instant, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use runtime::{Acks, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
@@ -27,12 +29,43 @@ struct PartitionParts {
     from: Vec<(usize, usize)>,
 }
 
+impl PartitionParts {
+    /// Removes and returns the parts that do not fit into the first write, if there are any.
+    fn split_after_write(&mut self) -> Option<PartitionParts> {
+        let mut bytes = 0;
+        let fits = |part: &&ProducePart| {
+            bytes += part.batch.len();
+            bytes <= WRITE_BYTES_MAX
+        };
+        let count = self.parts.iter().take(WRITE_BATCHES_MAX).take_while(fits).count().max(1);
+        (count < self.parts.len())
+            .then(|| PartitionParts { parts: self.parts.split_off(count), from: self.from.split_off(count) })
+    }
+}
+
+/// The state of an append during its write: its parts, and where they are from.
+type Placed = (PlacedParts, Vec<(usize, usize)>);
+
+/// Adds the results of one partition's parts to their requests.
+fn report(
+    requests: &mut [DelayedProduce],
+    key: PartitionKey,
+    from: Vec<(usize, usize)>,
+    results: impl IntoIterator<Item = PartResult>,
+) {
+    for ((request, slot), result) in from.into_iter().zip(results) {
+        requests[request].add(key, slot, result);
+    }
+}
+
+/// The same error for any number of parts.
+fn all_failed(code: ErrorCode) -> impl Iterator<Item = PartResult> {
+    std::iter::repeat_with(move || Err(code.into()))
+}
+
 impl<R: Runtime> Shard<R> {
     /// Appends a run of produce requests: one write for each partition in it.
-    pub(crate) async fn produce(&mut self, run: Vec<Produce>) {
-        if run.is_empty() {
-            return;
-        }
+    pub(crate) async fn produce(&mut self, inbox: &mut Inbox<'_, R>, run: Vec<Produce>) {
         let (began, has_request_quota) = (self.rt.now(), run[0].has_request_quota);
         let mut delayed_produces = Vec::with_capacity(run.len());
         let mut replies = Vec::with_capacity(run.len());
@@ -52,11 +85,8 @@ impl<R: Runtime> Shard<R> {
                 grouped.parts.push(part);
             }
         }
-        for (key, PartitionParts { parts, from }) in by_partition {
-            let results = self.append(key, parts).await;
-            for ((request, slot), result) in from.into_iter().zip(results) {
-                delayed_produces[request].add(key, slot, result);
-            }
+        while !by_partition.is_empty() {
+            by_partition = self.append_round(inbox, by_partition, &mut delayed_produces).await;
         }
         let took = if has_request_quota { self.rt.now().since(began) } else { Duration::ZERO };
         for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
@@ -89,67 +119,93 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Appends batches to one partition in as few writes as possible. Returns one result for each, in order.
-    pub(crate) async fn append(
+    /// Appends to each partition as many parts as fit into one write, and returns the others.
+    async fn append_round(
         &mut self,
-        key: PartitionKey,
-        parts: Vec<ProducePart>,
-    ) -> Vec<Result<AppendedBatch, AppendRejection>> {
-        let mut results = Vec::with_capacity(parts.len());
-        let (mut write, mut bytes) = (Vec::new(), 0);
-        for part in parts {
-            let full = write.len() == WRITE_BATCHES_MAX || bytes + part.batch.len() > WRITE_BYTES_MAX;
-            if full && !write.is_empty() {
-                results.extend(self.append_write(key, std::mem::take(&mut write)).await);
-                bytes = 0;
+        inbox: &mut Inbox<'_, R>,
+        by_partition: BTreeMap<PartitionKey, PartitionParts>,
+        requests: &mut [DelayedProduce],
+    ) -> BTreeMap<PartitionKey, PartitionParts> {
+        let (mut pending, mut later) = (PendingAppends::new(), BTreeMap::new());
+        for (key, mut parts) in by_partition {
+            later.extend(parts.split_after_write().map(|rest| (key, rest)));
+            if self.must_close_files(key) {
+                self.finish_leader_appends(inbox, &mut pending, requests).await;
             }
-            bytes += part.batch.len();
-            write.push(part);
+            self.begin_leader_append(&mut pending, key, parts, requests).await;
         }
-        results.extend(self.append_write(key, write).await);
-        results
+        self.finish_leader_appends(inbox, &mut pending, requests).await;
+        later
     }
 
-    /// Appends batches to one partition as one write.
-    async fn append_write(
+    async fn begin_leader_append(
         &mut self,
+        pending: &mut PendingAppends<R, Placed>,
         key: PartitionKey,
-        parts: Vec<ProducePart>,
-    ) -> Vec<Result<AppendedBatch, AppendRejection>> {
-        let count = parts.len();
-        let all = |code: ErrorCode| (0..count).map(|_| Err(code.into())).collect();
+        PartitionParts { parts, from }: PartitionParts,
+        requests: &mut [DelayedProduce],
+    ) {
         self.reserve_file(key).await;
         if self.dir_failure.has_failed() {
-            return all(ErrorCode::KafkaStorageError);
+            return report(requests, key, from, all_failed(ErrorCode::KafkaStorageError));
         }
         let Some(partition) = self.partitions.get_mut(&key) else {
-            return all(ErrorCode::NotLeaderOrFollower);
+            return report(requests, key, from, all_failed(ErrorCode::NotLeaderOrFollower));
         };
         let (now, wall) = (self.rt.now(), Timestamp(self.rt.wall_ms()));
-        match partition.append(parts, now, wall, &mut self.tail).await {
-            Ok(AppendOutcome { results, new, step }) => {
-                if let Some(New { base, crc, rolled }) = new {
-                    let (epoch, end) = (partition.epoch(), partition.log.end());
-                    self.rt.observe(Event::Appended { partition: key, epoch, base, end, crc });
-                    if rolled {
-                        self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
-                    }
-                    self.schedule_sync(key, rolled);
-                }
-                self.offsets_changed(key, step);
-                results
-            }
-            Err(AppendError::NoSpace(error)) => {
-                if self.full.record(self.rt.now()) {
-                    warn!(partition = %key, %error, "rejecting appends: the disk is full");
-                }
-                all(ErrorCode::KafkaStorageError)
-            }
-            Err(error) => {
-                error!(partition = %key, %error, "append failed");
-                self.fail_dir(OfflineReason::WriteFailed);
-                all(ErrorCode::KafkaStorageError)
-            }
+        let (placed, batches) = partition.place_parts(parts, now, wall);
+        if batches.is_empty() {
+            return report(requests, key, from, placed.results);
+        }
+        let append = Append { key, batches, wall };
+        if let Some(finished) = self.begin_append(pending, append, (placed, from), false, now).await {
+            self.leader_append_done(finished, requests, now);
+        }
+    }
+
+    async fn finish_leader_appends(
+        &mut self,
+        inbox: &mut Inbox<'_, R>,
+        pending: &mut PendingAppends<R, Placed>,
+        requests: &mut [DelayedProduce],
+    ) {
+        for finished in self.write_pending(inbox, pending).await {
+            self.leader_append_done(finished, requests, self.rt.now());
+        }
+    }
+
+    fn leader_append_done(
+        &mut self,
+        finished: Finished<Placed>,
+        requests: &mut [DelayedProduce],
+        now: Instant,
+    ) {
+        let (Append { key, batches, .. }, (mut placed, from), result) = finished;
+        let partition = self.partitions.get_mut(&key).expect("no log is removed during a write");
+        if let Err(error) = result {
+            partition.parts_failed(&batches, now);
+            self.leader_append_failed(key, &error, now);
+            return report(requests, key, from, all_failed(ErrorCode::KafkaStorageError));
+        }
+        let step = partition.parts_appended(&mut placed, &batches, now, &mut self.tail);
+        let (epoch, end, segment) = (partition.epoch(), partition.log.end(), partition.log.active_base());
+        let crc = batches.last().expect("an append has batches").header.crc;
+        self.rt.observe(Event::Appended { partition: key, epoch, base: placed.base, end, crc });
+        let rolled = segment != placed.segment;
+        if rolled {
+            self.rt.observe(Event::Rolled { partition: key, base: segment });
+        }
+        self.schedule_sync(key, rolled);
+        self.offsets_changed(key, step);
+        report(requests, key, from, placed.results);
+    }
+
+    fn leader_append_failed(&mut self, key: PartitionKey, error: &AppendError, now: Instant) {
+        if !matches!(error, AppendError::NoSpace(_)) {
+            error!(partition = %key, %error, "append failed");
+            self.fail_dir(OfflineReason::WriteFailed);
+        } else if self.full.record(now) {
+            warn!(partition = %key, %error, "rejecting appends: the disk is full");
         }
     }
 }

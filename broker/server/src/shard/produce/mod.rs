@@ -3,6 +3,7 @@
 pub(crate) mod append;
 pub(crate) mod delayed_produce;
 pub(crate) mod describe_producers;
+mod leader_append;
 pub(crate) mod messages;
 pub(crate) mod pauses;
 pub(crate) mod placement;

@@ -11,27 +11,62 @@
 //! Data fetched for an earlier role is dropped. A log is not truncated during a group commit or a log start
 //! update (`syncs`, `log_start`); the fetcher retries.
 
+use super::follower_append::LogBefore;
 use super::messages::{
     FetchAssignment, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
 };
 use crate::shard::Shard;
+use crate::shard::inbox::Inbox;
+use crate::shard::pending_appends::PendingAppends;
 use bytes::Bytes;
-use log::{AppendBatch, AppendError, SPAN_MAX, TruncateError};
-use model::{Offset, PartitionKey, Timestamp};
-use records::batch::{BatchHeader, ExpectedRange, check_replicated};
+use log::TruncateError;
+use model::{Offset, PartitionKey};
+use records::batch::BatchHeader;
 use replica::{FetchOutcome, FollowerAction, LeaderResponse, Step};
 use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use tracing::{error, info, warn};
 
+/// A leader's response for one partition, and the follower's decision.
+struct Decision {
+    key: PartitionKey,
+    action: FollowerAction,
+    response: LeaderResponse,
+}
+
+/// The state of an append during its write, with the index of its part.
+type Appending = (usize, Decision, LogBefore);
+
+/// The next step for each part of a response.
+type Continuations = Vec<(PartitionKey, FetchContinuation)>;
+
 impl<R: Runtime> Shard<R> {
-    pub(crate) async fn apply_replicated(&mut self, replicated: ReplicatedData) {
-        let mut next = Vec::with_capacity(replicated.parts.len());
+    pub(crate) async fn apply_replicated(&mut self, inbox: &mut Inbox<'_, R>, replicated: ReplicatedData) {
+        let mut next: Continuations = Vec::with_capacity(replicated.parts.len());
+        let mut pending = PendingAppends::new();
         for part in replicated.parts {
             let key = part.partition;
-            next.push((key, self.apply_part(part).await));
+            if pending.contains(key) || self.must_close_files(key) {
+                self.finish_follower_appends(inbox, &mut pending, &mut next).await;
+            }
+            let continuation = self.apply_part(part, &mut pending, next.len()).await;
+            next.push((key, continuation));
         }
+        self.finish_follower_appends(inbox, &mut pending, &mut next).await;
         // If the fetcher has stopped, the partition has moved to another one.
         let _ = replicated.reply.send(next);
+    }
+
+    /// Writes the pending appends, and replaces the continuations of their parts.
+    async fn finish_follower_appends(
+        &mut self,
+        inbox: &mut Inbox<'_, R>,
+        pending: &mut PendingAppends<R, Appending>,
+        next: &mut Continuations,
+    ) {
+        for (append, (index, decision, before), result) in self.write_pending(inbox, pending).await {
+            let applied = self.replicated(append, before, result);
+            next[index].1 = self.part_applied(&decision, applied);
+        }
     }
 
     /// Sends a partition's current fetch position to the fetchers, or unassigns it if it has none.
@@ -40,7 +75,20 @@ impl<R: Runtime> Shard<R> {
         self.others.assignments.assign(FetchAssignment { partition: key, from });
     }
 
-    async fn apply_part(&mut self, part: ReplicatedPart) -> FetchContinuation {
+    /// Sends all current fetch positions to the fetchers.
+    pub(crate) fn update_fetchers(&self) {
+        for (key, partition) in &self.partitions {
+            self.others.assignments.assign(FetchAssignment { partition: *key, from: partition.position() });
+        }
+    }
+
+    /// Applies the part with this index. If its append becomes pending, the result is provisional.
+    async fn apply_part(
+        &mut self,
+        part: ReplicatedPart,
+        pending: &mut PendingAppends<R, Appending>,
+        index: usize,
+    ) -> FetchContinuation {
         let key = part.partition;
         if !matches!(&part.found, ReplicatedPayload::Records(bytes) if bytes.is_empty()) {
             self.reserve_file(key).await;
@@ -69,22 +117,15 @@ impl<R: Runtime> Shard<R> {
         let action = follower.handle_response(&response);
         // An assignment that the fetcher received late can have replaced a newer position.
         let is_current = follower.position() == Some(response.from);
-        let busy = self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key);
-        let applied = match (action, part.found) {
-            (FollowerAction::Append, ReplicatedPayload::Records(bytes)) => {
-                self.append_replicated(key, bytes).await
-            }
-            (FollowerAction::Cut(_) | FollowerAction::StartOver(_) | FollowerAction::AppendFrom(_), _)
-                if busy =>
-            {
-                Ok(false)
-            }
-            (FollowerAction::AppendFrom(at), ReplicatedPayload::Records(bytes)) => {
-                match self.start_over(key, at).await {
-                    Ok(true) => self.append_replicated(key, bytes).await,
-                    other => other,
-                }
-            }
+        let removes_records = matches!(
+            action,
+            FollowerAction::Cut(_) | FollowerAction::StartOver(_) | FollowerAction::AppendFrom(_)
+        );
+        if removes_records && !self.may_truncate(key).await {
+            return FetchContinuation::Again;
+        }
+        let applied = match (action, &part.found) {
+            (FollowerAction::AppendFrom(at), ReplicatedPayload::Records(_)) => self.start_over(key, at).await,
             (FollowerAction::Cut(to), _) if self.truncation_may_lose_keys(key, to) => {
                 self.start_over(key, part.log_start).await
             }
@@ -94,6 +135,48 @@ impl<R: Runtime> Shard<R> {
             (FollowerAction::Nothing, ReplicatedPayload::OutOfRange) if is_current => Ok(false),
             _ => Ok(true),
         };
+        let decision = Decision { key, action, response };
+        match (applied, action, &part.found) {
+            (
+                Ok(true),
+                FollowerAction::Append | FollowerAction::AppendFrom(_),
+                ReplicatedPayload::Records(bytes),
+            ) => self.append_replicated(decision, bytes, pending, index).await,
+            _ => self.part_applied(&decision, applied),
+        }
+    }
+
+    /// Whether nothing uses the log's files, and they have all batches.
+    async fn may_truncate(&mut self, key: PartitionKey) -> bool {
+        let busy = self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key);
+        !busy && self.write_buffer(key).await && !self.dir_failure.has_failed()
+    }
+
+    /// Begins the append of a leader's batches.
+    async fn append_replicated(
+        &mut self,
+        decision: Decision,
+        bytes: &Bytes,
+        pending: &mut PendingAppends<R, Appending>,
+        index: usize,
+    ) -> FetchContinuation {
+        let (append, before) = match self.plan_replicated(decision.key, bytes) {
+            Some((append, before)) if !append.batches.is_empty() => (append, before),
+            planned => return self.part_applied(&decision, Ok(planned.is_some())),
+        };
+        let begun = self.begin_append(pending, append, (index, decision, before), true, self.rt.now()).await;
+        let Some((append, (_, decision, _), result)) = begun else { return FetchContinuation::Again };
+        let applied = self.replicated(append, before, result);
+        self.part_applied(&decision, applied)
+    }
+
+    /// The fetcher's next step. `applied` is false if the data cannot be applied now.
+    fn part_applied(
+        &mut self,
+        decision: &Decision,
+        applied: Result<bool, OfflineReason>,
+    ) -> FetchContinuation {
+        let Decision { key, action, ref response } = *decision;
         match applied {
             Ok(true) => {}
             Ok(false) => return FetchContinuation::Again,
@@ -102,54 +185,9 @@ impl<R: Runtime> Shard<R> {
                 return FetchContinuation::Stop;
             }
         }
-        self.adopt_leader_offsets(key, &response);
+        self.adopt_leader_offsets(key, response);
         let position = self.partitions[&key].position().map(|(_, position)| position);
         next(action, response.from, position)
-    }
-
-    /// Appends a leader's batches. Returns false if the disk is full or they do not continue the log.
-    async fn append_replicated(&mut self, key: PartitionKey, bytes: Bytes) -> Result<bool, OfflineReason> {
-        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
-        let from = partition.log.end().0;
-        let latest = partition.log.latest_epoch().unwrap_or(model::LeaderEpoch(0));
-        let place = ExpectedRange { from, epochs: latest..=partition.epoch(), holes: true };
-        let batches = match check_replicated(&bytes, place) {
-            Ok(batches) => batches,
-            Err(invalid) => {
-                warn!(partition = %key, %invalid, "the fetched batches do not continue the log; fetching again");
-                return Ok(false);
-            }
-        };
-        let whole = |(header, batch)| AppendBatch::whole(header, batch);
-        let mut batches: Vec<AppendBatch> = batches.into_iter().map(whole).collect();
-        // A few bytes can span many offsets, after compaction or through a producer's header. The rest is
-        // fetched again.
-        let first = batches.first().map_or(from, |first| first.header.base_offset);
-        batches.truncate(batches.partition_point(|batch| batch.header.next_offset().0 - first.0 <= SPAN_MAX));
-        let Some(AppendBatch { header: last, .. }) = batches.last() else { return Ok(true) };
-        let (epoch, crc) = (last.leader_epoch, last.crc);
-        let segment = partition.log.active_base();
-        match partition.log.append_at(&batches, Timestamp(self.rt.wall_ms())).await {
-            Ok(()) => {}
-            Err(AppendError::NoSpace(error)) => {
-                self.no_space(key, &error);
-                return Ok(false);
-            }
-            Err(error) => {
-                error!(partition = %key, %error, "append failed");
-                return Err(OfflineReason::WriteFailed);
-            }
-        }
-        partition.traffic.replicated(&batches);
-        let end = partition.log.end();
-        partition.follower_mut().expect("checked by the caller").appended(end);
-        self.rt.observe(Event::Appended { partition: key, epoch, base: from, end, crc });
-        let rolled = partition.log.active_base() != segment;
-        if rolled {
-            self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
-        }
-        self.schedule_sync(key, rolled);
-        Ok(true)
     }
 
     /// Whether a truncation to `to` may leave the log without records that the leader has. Compaction may
@@ -248,7 +286,7 @@ impl<R: Runtime> Shard<R> {
         Ok(false)
     }
 
-    fn no_space(&mut self, key: PartitionKey, error: &DiskError) {
+    pub(super) fn no_space(&mut self, key: PartitionKey, error: &DiskError) {
         if self.full.record(self.rt.now()) {
             warn!(partition = %key, %error, "cannot replicate: the disk is full");
         }

@@ -14,7 +14,20 @@ pub struct ReplicatedData {
     /// The leader's response for each partition.
     pub parts: Vec<ReplicatedPart>,
     /// Channel for each partition's next step.
-    pub reply: oneshot::Sender<Vec<(PartitionKey, FetchContinuation)>>,
+    pub reply: ContinuationSender,
+}
+
+/// The next step for each part of a [`ReplicatedData`], in the same order.
+pub type Continuations = Vec<(PartitionKey, FetchContinuation)>;
+
+/// Passes a fetcher those next steps that it does not expect, so that the others do not wake it.
+pub struct ContinuationSender(pub Box<dyn FnOnce(Continuations) -> bool + Send>);
+
+impl ContinuationSender {
+    /// Returns false if the fetcher has stopped.
+    pub fn send(self, next: Continuations) -> bool {
+        self.0(next)
+    }
 }
 
 /// A leader's response for one partition.

@@ -3,6 +3,7 @@
 pub(crate) mod close;
 mod describe;
 pub(crate) mod follower;
+mod follower_append;
 pub(crate) mod isr;
 pub(crate) mod messages;
 pub(crate) mod missing_prefix;

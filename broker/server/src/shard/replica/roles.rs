@@ -179,8 +179,9 @@ impl<R: Runtime> Shard<R> {
         }
         self.open_queue.cancel(key);
         self.open_queue.incomplete.remove(&key);
-        let file_age = self.partitions.remove(&key).and_then(|partition| partition.file_age);
-        self.open_files.remove(key, file_age);
+        let removed = self.partitions.remove(&key);
+        removed.iter().for_each(|partition| self.background_writes.remove(&partition.write_progress));
+        self.open_files.remove(key, removed.and_then(|partition| partition.file_age));
         self.corrupt.remove(&key);
         self.log_starts.cancel(key);
         self.flushes.remove(key);
