@@ -112,6 +112,12 @@ impl<D: Disk> Log<D> {
         }
     }
 
+    /// Whether an append of these batches rolls the active segment first.
+    #[doc(hidden)]
+    pub fn will_roll(&self, batches: &[AppendBatch], now: Option<Timestamp>) -> bool {
+        AppendSummary::new(batches, self.end.0, now).is_some_and(|summary| self.must_roll(&summary))
+    }
+
     async fn prepare_segment(&mut self, summary: &AppendSummary) -> Result<(), DiskError> {
         self.truncate_partial_write().await?;
         self.replace_if_sync_unreliable().await?;

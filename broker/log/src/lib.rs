@@ -69,6 +69,8 @@ pub use read::{ReadBatches, ReadError, Slice};
 pub use retention::{Retention, RetentionCheck, RetentionResult};
 pub use search::{TimedOffset, TimestampSearch};
 pub use swap::{Replacement, Swap, Swapped};
+#[doc(hidden)]
+pub use sync::group_commit_descriptors;
 pub use sync::{SyncDone, SyncTicket, group_commit};
 pub use truncate::TruncateError;
 #[doc(hidden)]

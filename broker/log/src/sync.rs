@@ -383,7 +383,19 @@ async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Res
     Ok(())
 }
 
+/// The number of files that [`group_commit`] opens at a time for these tickets.
+#[doc(hidden)]
+pub fn group_commit_descriptors<D: Disk>(tickets: &[SyncTicket<D>]) -> usize {
+    tickets.iter().filter(|ticket| !ticket.is_done()).take(CONCURRENT_LOGS_MAX).count()
+}
+
 impl<D: Disk> Log<D> {
+    /// Whether a sealed segment stays open until the next ticket has finished.
+    #[doc(hidden)]
+    pub fn has_open_sealed_segment(&self) -> bool {
+        !self.durability.sealed.is_empty()
+    }
+
     /// Runs a ticket at once, if one is needed. None may be outstanding.
     pub(crate) async fn sync_now(&mut self) -> Result<(), DiskError> {
         self.write_buffer().await?;

@@ -175,7 +175,8 @@ async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<
 
 fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBudget {
     let has_quorum = settings.roles.controller && !settings.controller_listeners.is_empty();
-    let descriptors = FdBudget::new(descriptors_max, settings.connections_max, has_quorum);
+    let descriptors =
+        FdBudget::new(descriptors_max, settings.connections_max, has_quorum).with_shards(settings.shards);
     if let Some(warning) = descriptors.warning(settings.connections_max) {
         warn!("{warning}");
     }

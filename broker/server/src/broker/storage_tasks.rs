@@ -14,6 +14,7 @@ use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
 use crate::support::fd_budget::FdBudget;
+use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
 use log::{Directory, MetaProperties, Predecessor};
 use model::Uuid;
@@ -84,7 +85,7 @@ impl StorageTasks {
             StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
         let health =
             DiskHealth { failure: dir_failure.clone(), space: space.clone(), stall: stall_watch.clone() };
-        let journal = Journal::start(rt, first_journal_file, settings.journal_bytes, health);
+        let journal = Journal::start(rt, first_journal_file, settings, health);
 
         let (assignment_sender, assignments) = AssignmentSender::new();
         let (proposal_sender, proposals) = ProposalSender::new();
@@ -98,6 +99,7 @@ impl StorageTasks {
             journal: journal.clone(),
             file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
+            fd_permits: FdPermits::new(descriptors.transient_max),
             corruption: corruption.clone(),
             pauses: pauses.clone(),
         };

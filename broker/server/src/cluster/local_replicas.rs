@@ -269,7 +269,7 @@ impl<R: Runtime> LocalReplicas<R> {
         match renamed {
             Ok(()) => Ok(()),
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "cannot rename partition directories: the disk is full; will retry");
+                warn!(%error, "cannot rename partition directories: {}; will retry", error.shortage());
                 Ok(())
             }
             Err(error) => {

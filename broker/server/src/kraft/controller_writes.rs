@@ -12,6 +12,7 @@ use super::driver::{DriverError, KraftDriver};
 use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
 use super::replica_limit::{limit_error_message, topics_over_limit};
 use crate::quotas::Mutator;
+use crate::storage::disk_full::client_message;
 use controller::{
     ApiError, BrokerRegistration, ClusterImage, CreatePartitions, CreateTopics, Decision, PartitionsOutcome,
     Permits, RECORDS_MAX, Reason, TimedAction, TopicOutcome, features,
@@ -127,8 +128,8 @@ impl<R: Runtime> KraftDriver<R> {
                     return Ok(false);
                 }
                 Err(DriverError::Append(AppendError::NoSpace(error))) => {
-                    warn!(%error, "rejecting a metadata change: the disk is full");
-                    let message = "The disk is full.".to_owned();
+                    warn!(%error, "rejecting a metadata change: {}", error.shortage());
+                    let message = client_message(&error);
                     done(Err(ApiError { reason: Reason::Storage, message }));
                     self.resign_on_full_disk().await?;
                     return Ok(false);

@@ -454,7 +454,7 @@ impl<R: Runtime> KraftDriver<R> {
             // The task that failed the directory has logged the reason.
             DriverError::DirFailed => return,
             DriverError::Full(error) => {
-                warn!(%error, "stopping without closing the metadata log: the disk is full");
+                warn!(%error, "stopping without closing the metadata log: {}", error.shortage());
                 return;
             }
             DriverError::Disk(_) => OfflineReason::SyncFailed,
@@ -491,7 +491,7 @@ impl<R: Runtime> KraftDriver<R> {
                 let _ = stopped.send(());
             }
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "cannot close the metadata log: the disk is full; the next start will recover it");
+                warn!(%error, "cannot close the metadata log: {}; the next start will recover it", error.shortage());
             }
             Err(error) => {
                 error!(%error, "the metadata log can't be closed");

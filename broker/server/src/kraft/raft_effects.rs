@@ -151,8 +151,8 @@ impl<R: Runtime> KraftDriver<R> {
             }
             Err(DriverError::Append(AppendError::NoSpace(error))) => {
                 self.record_write_result(false);
-                if self.full.record(self.rt.now()) {
-                    warn!(%error, "cannot append to the metadata log: the disk is full");
+                if self.full.record(self.rt.now(), &error) {
+                    warn!(%error, "cannot append to the metadata log: {}", error.shortage());
                 }
                 Ok(Input::AppendFailed)
             }
@@ -186,8 +186,8 @@ impl<R: Runtime> KraftDriver<R> {
         if error.kind != DiskErrorKind::NoSpace {
             return Err(DriverError::Disk(error));
         }
-        if self.full.record(self.rt.now()) {
-            warn!(%error, "the disk is full; this node pauses its quorum participation until it has space");
+        if self.full.record(self.rt.now(), &error) {
+            warn!(%error, "{}; this node pauses its quorum participation until it can write", error.shortage());
         }
         self.record_write_result(false);
         let retry_at = self.rt.now() + DISK_FULL_RETRY_INTERVAL;

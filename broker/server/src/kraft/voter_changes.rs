@@ -9,6 +9,7 @@ use super::driver::{DriverError, KraftDriver};
 use super::error_codes;
 use super::handle::{Handle, Request};
 use super::members::voter_addresses::{AddressCheck, FoundVoter};
+use crate::storage::disk_full::client_message;
 use controller::{ApiError, Direction, Reason, UpdateFeatures, features};
 use log::AppendError;
 use model::config::Endpoint;
@@ -265,9 +266,9 @@ impl<R: Runtime> KraftDriver<R> {
         };
         match self.append_batches(batch).await {
             Ok(()) => self.controller.appended_control_records(placed.end),
-            Err(DriverError::Append(AppendError::NoSpace(_))) => {
+            Err(DriverError::Append(AppendError::NoSpace(error))) => {
                 self.quorum.withdraw(placed);
-                return Ok(Err((ErrorCode::KafkaStorageError, "The disk is full.".to_owned())));
+                return Ok(Err((ErrorCode::KafkaStorageError, client_message(&error))));
             }
             Err(error) => return Err(error),
         }

@@ -44,6 +44,7 @@ use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::StallWatch;
 use crate::storage::journal::Journal;
 use crate::support::deadline_timer::DeadlineTimer;
+use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
 use cleanup::compaction::CompactionState;
 use cleanup::delete_records::DelayedDeleteRecords;
@@ -144,6 +145,8 @@ pub struct ShardHandles {
     pub journal: Journal,
     /// The number of segment files that each shard may keep open.
     pub open_files_max: usize,
+    /// The limit on the descriptors of opens, closes, rolls and group commits.
+    pub fd_permits: FdPermits,
     /// The limit on records that responses send from files.
     pub file_ranges: FileRangeLimit,
     /// Reports of corrupt logs.
@@ -175,7 +178,7 @@ impl<R: Runtime> Shard<R> {
         let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
         let retention = RetentionChecker::new(rt.now(), settings, checkpoints.retention_clock());
-        let group_commit = GroupCommit::new(&rt, others.stall.clone());
+        let group_commit = GroupCommit::new(&rt, others.stall.clone(), others.fd_permits.clone());
         let journal = JournalCommit::new(others.journal.clone(), settings.shards, rt.now());
         let background_writes = BackgroundWrites::new(&rt, settings.write_buffer(), settings.shards);
         let load = Load::new(settings.write_buffer().rate_min, settings.shards, rt.now());
@@ -198,7 +201,7 @@ impl<R: Runtime> Shard<R> {
             retention,
             cleaning: CompactionState::new(),
             deleting_until: None,
-            open_queue: OpenQueue::new(),
+            open_queue: OpenQueue::new(others.fd_permits.clone()),
             pending_removals: PendingRemovals::new(),
             corrupt: BTreeSet::new(),
             checkpoints,

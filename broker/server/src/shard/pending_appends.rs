@@ -49,10 +49,10 @@ impl<R: Runtime> Shard<R> {
         is_shared: bool,
         now: Instant,
     ) -> Option<Finished<T>> {
-        let log = &mut self.partitions.get_mut(&append.key).expect("checked by the caller").log;
-        if let Err(error) = log.prepare_append(&append.batches, Some(append.wall)).await {
+        if let Err(error) = self.prepare_append(append.key, &append.batches, append.wall).await {
             return Some((append, state, Err(error)));
         }
+        let log = &mut self.partitions.get_mut(&append.key).expect("checked by the caller").log;
         let bytes: usize = append.batches.iter().map(|batch| batch.header.total_len()).sum();
         self.load.appended(bytes as u64, now);
         let uses_journal = log.choose_journal(bytes, self.load.journal_bytes_max());

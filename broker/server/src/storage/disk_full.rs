@@ -3,6 +3,7 @@
 
 use super::disk_space::DiskSpaceMonitor;
 use model::time::{Duration, Instant};
+use runtime::DiskError;
 
 /// Minimum interval between disk-full log messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
@@ -22,10 +23,10 @@ impl DiskFullReporter {
         DiskFullReporter { last_logged: None, space: Some(space) }
     }
 
-    /// Records a disk-full error. Returns whether the caller should log it.
-    pub fn record(&mut self, now: Instant) -> bool {
+    /// Records a `NoSpace` error. Returns whether the caller should log it.
+    pub fn record(&mut self, now: Instant, error: &DiskError) -> bool {
         if let Some(space) = &self.space {
-            space.write_failed();
+            space.write_failed(error);
         }
         let should_log = self.last_logged.is_none_or(|last_logged| now.since(last_logged) >= REPORT_INTERVAL);
         if should_log {
@@ -33,6 +34,11 @@ impl DiskFullReporter {
         }
         should_log
     }
+}
+
+/// The message of the response to a request that failed with a `NoSpace` error.
+pub fn client_message(error: &DiskError) -> String {
+    if error.lacks_descriptor() { "Too many files are open." } else { "The disk is full." }.to_owned()
 }
 
 #[cfg(test)]

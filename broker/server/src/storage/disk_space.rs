@@ -16,7 +16,7 @@
 use controller::ClusterImage;
 use model::BrokerId;
 use model::time::Duration;
-use runtime::{Disk, Runtime};
+use runtime::{Disk, DiskError, Runtime};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc};
@@ -34,7 +34,7 @@ const QUIET_PERIOD: Duration = Duration::from_millis(1250);
 /// Handle to the disk space monitor. Cheap to clone.
 #[derive(Clone)]
 pub struct DiskSpaceMonitor {
-    write_failed: mpsc::Sender<()>,
+    write_failed: mpsc::Sender<DiskError>,
     short: Arc<Snapshot<bool>>,
     changed: Arc<Notify>,
 }
@@ -54,10 +54,10 @@ impl DiskSpaceMonitor {
         space
     }
 
-    /// Reports a write that failed for lack of space.
-    pub fn write_failed(&self) {
+    /// Reports a write that failed for lack of space or of a file descriptor.
+    pub fn write_failed(&self, error: &DiskError) {
         // A full channel already holds a notification; a closed one means that the process is ending.
-        let _ = self.write_failed.try_send(());
+        let _ = self.write_failed.try_send(error.clone());
     }
 
     /// Whether the disk has been full long enough for the broker to resign.
@@ -73,17 +73,17 @@ impl DiskSpaceMonitor {
 
 async fn watch<R: Runtime>(
     rt: R,
-    mut failures: mpsc::Receiver<()>,
+    mut failures: mpsc::Receiver<DiskError>,
     short: Arc<Snapshot<bool>>,
     changed: Arc<Notify>,
 ) {
-    while failures.recv().await.is_some() {
+    while let Some(mut error) = failures.recv().await {
         let since = rt.now();
         let mut latest = since;
         loop {
             rt.sleep_until(rt.now() + POLL_INTERVAL).await;
-            if failures.try_recv().is_ok() {
-                latest = rt.now();
+            if let Ok(next) = failures.try_recv() {
+                (error, latest) = (next, rt.now());
             }
             // If the free space is unknown, only failed writes count.
             let free = rt.disk().free().await.unwrap_or(u64::MAX);
@@ -92,13 +92,21 @@ async fn watch<R: Runtime>(
             }
             let still = free < ENOUGH_BYTES || latest > since;
             if still && !*short.load() && rt.now() >= since + SHORT_AFTER {
-                warn!("the disk has been full for a second; resigning leaderships until it has space");
+                if error.lacks_descriptor() && free >= ENOUGH_BYTES {
+                    warn!(%error, "too many files have been open for a second; resigning leaderships until writes succeed");
+                } else {
+                    warn!("the disk has been full for a second; resigning leaderships until it has space");
+                }
                 short.publish(true);
                 changed.notify_one();
             }
         }
         if *short.load() {
-            info!("the disk has space again");
+            if error.lacks_descriptor() {
+                info!("files can be opened again");
+            } else {
+                info!("the disk has space again");
+            }
             short.publish(false);
             changed.notify_one();
         }

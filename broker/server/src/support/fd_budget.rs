@@ -1,14 +1,17 @@
 //! Divides the process's file descriptor limit between connections, segment files and a reserve.
 //!
 //! Each connection uses one descriptor, and so does each log that is being written (`shard::open_files`).
-//! The broker's other work must never run out: an fsync that cannot open a directory fails the log directory.
-//! Index files and sealed segments are open only while in use, and count against the reserve.
+//! Index files and directories are open only while in use, and count against the reserve.
 
-/// Descriptors that neither connections nor active segments may use. They cover the process itself (listener,
-/// lock, poll, metadata log), each shard's segment rolls and group commits (three descriptors each) and log
-/// opens (sixteen at a time), sealed segments that await an fsync, cold reads, responses that send from a
-/// file, and the log that is being compacted.
+use super::fd_permits::PER_SHARD_MAX;
+
+/// Descriptors that neither connections nor segment files may use. Half of them are for opens, closes, rolls
+/// and group commits (`fd_permits`). The others cover the process itself (listeners, lock, poll, metadata
+/// log, journal), cold reads, responses that send from a file, and the logs that are being compacted.
 const RESERVE: u64 = 256;
+
+/// The segment files of each shard that are never traded for more concurrent opens and rolls.
+const SEGMENT_FILES_KEPT: u64 = 16;
 
 /// Minimum number of connections allowed on the controller listener.
 const CONTROLLERS_MIN: u32 = 64;
@@ -30,8 +33,10 @@ pub struct FdBudget {
     pub controllers_max: u32,
     /// Maximum connections that are not admitted: probes, and clients that wait at a connection limit.
     over_limit_max: u64,
-    /// Maximum active segment files that are open at a time.
+    /// Maximum segment files that are open for writes or for their last fsync.
     pub segment_files_max: u64,
+    /// Maximum descriptors of opens, closes, rolls and group commits.
+    pub transient_max: u64,
 }
 
 impl FdBudget {
@@ -46,7 +51,21 @@ impl FdBudget {
         let over_limit_max = (limit / 64).min(OVER_LIMIT_MAX);
         let segment_files_max =
             shared.saturating_sub(u64::from(connections_max) + u64::from(controllers_max) + over_limit_max);
-        FdBudget { limit, connections_max, controllers_max, over_limit_max, segment_files_max }
+        let transient_max = (limit - shared) / 2;
+        FdBudget { limit, connections_max, controllers_max, over_limit_max, segment_files_max, transient_max }
+    }
+
+    /// Lets `shards` open, close and roll more logs at a time, with up to a quarter of the segment files
+    /// beyond [`SEGMENT_FILES_KEPT`].
+    pub fn with_shards(self, shards: u32) -> FdBudget {
+        let wanted = (u64::from(shards) * PER_SHARD_MAX).saturating_sub(self.transient_max);
+        let spare = self.segment_files_max.saturating_sub(u64::from(shards) * SEGMENT_FILES_KEPT);
+        let moved = wanted.min(spare / 4);
+        FdBudget {
+            segment_files_max: self.segment_files_max - moved,
+            transient_max: self.transient_max + moved,
+            ..self
+        }
     }
 
     /// The number of connections that each of `listeners` may have beyond the connection limits. A probe

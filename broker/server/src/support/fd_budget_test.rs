@@ -48,3 +48,18 @@ fn low_limit_produces_startup_warning() {
     );
     assert_eq!((warning(65_536, no_limit), warning(65_536, 100)), (None, None));
 }
+
+#[test]
+fn more_shards_get_transient_descriptors_only_from_spare_segment_files() {
+    for limit in [16, 256, 1024, 4096, 65_536, 1 << 20, u64::MAX] {
+        for shards in [1, 2, 64, 1024] {
+            let before = FdBudget::new(limit, u32::MAX, false);
+            let after = before.with_shards(shards);
+            let files = |budget: FdBudget| budget.segment_files_max + budget.transient_max;
+            assert_eq!((files(after), after.connections_max), (files(before), before.connections_max));
+            assert!(after.segment_files_max >= before.segment_files_max / 4 * 3);
+        }
+    }
+    let transient = |limit| FdBudget::new(limit, u32::MAX, false).with_shards(64).transient_max;
+    assert_eq!((transient(1024), transient(1 << 20)), (128, 64 * PER_SHARD_MAX));
+}

@@ -4,6 +4,7 @@ pub(crate) mod client_pools;
 pub(crate) mod deadline_timer;
 pub(crate) mod decompression;
 pub(crate) mod fd_budget;
+pub(crate) mod fd_permits;
 pub(crate) mod file_records;
 pub(crate) mod frame_pool;
 pub(crate) mod idle_fetch_wait;

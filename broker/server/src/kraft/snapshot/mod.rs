@@ -158,7 +158,7 @@ impl<R: Runtime> KraftDriver<R> {
         match self.checkpoints.record_durably(points).await {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "cannot advance the metadata log's start offset: the disk is full");
+                warn!(%error, "cannot advance the metadata log's start offset: {}", error.shortage());
                 return Ok(false);
             }
             Err(error) => return Err(DriverError::Disk(error)),
@@ -250,7 +250,7 @@ impl<R: Runtime> KraftDriver<R> {
         match replaced {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(snapshot = %id, %error, "cannot install the leader's snapshot: the disk is full");
+                warn!(snapshot = %id, %error, "cannot install the leader's snapshot: {}", error.shortage());
                 self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
             }

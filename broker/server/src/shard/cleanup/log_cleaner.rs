@@ -221,8 +221,8 @@ impl<R: Runtime> Cleaner<R> {
             }
             // The log changed during compaction. The next scan checks it again.
             Err(CleanerError::Over) => true,
-            Err(error @ CleanerError::Full(_)) => {
-                warn!(partition = %key, %error, "cannot compact a log: the disk is full");
+            Err(CleanerError::Full(error)) => {
+                warn!(partition = %key, %error, "cannot compact a log: {}", error.shortage());
                 let until = Timestamp(self.rt.wall_ms() + DISK_FULL_BACKOFF_MS);
                 self.waiting.insert(key, (all, when, until));
                 true

@@ -252,8 +252,8 @@ impl<R: Runtime> Shard<R> {
                 }
             }
             LogStartOutcome::Checkpointed(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
-                if self.full.record(now) {
-                    warn!(%error, "the disk is full; deleting old segments before checkpointing the log start offsets");
+                if self.full.record(now, &error) {
+                    warn!(%error, "{}; deleting old segments before checkpointing the log start offsets", error.shortage());
                 }
                 self.make_space(starts);
             }

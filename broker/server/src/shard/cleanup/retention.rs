@@ -214,9 +214,9 @@ impl<R: Runtime> Shard<R> {
         if self.dir_failure.has_failed() || open.strong_count() == 0 {
             return;
         }
-        let Some(partition) = self.partitions.get_mut(&key) else { return };
+        let Some(partition) = self.partitions.get(&key) else { return };
         if partition.log.end().0 == to {
-            match partition.log.roll().await {
+            match self.roll_segment(key).await {
                 Ok(()) => {
                     self.group_commit.mark(key);
                     self.rt.observe(Event::Rolled { partition: key, base: to });
@@ -229,8 +229,9 @@ impl<R: Runtime> Shard<R> {
                 }
             }
         }
-        let to = to.min(partition.log.active_base());
-        if to > partition.log.start() {
+        let log = &self.partitions[&key].log;
+        let to = to.min(log.active_base());
+        if to > log.start() {
             self.log_starts.request(key, to);
         }
     }

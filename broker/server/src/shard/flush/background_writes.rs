@@ -293,8 +293,8 @@ impl<R: Runtime> Shard<R> {
     /// Reports a full disk. The log keeps its buffer, and rejects appends until it can write it.
     pub(crate) fn buffer_has_no_space(&mut self, key: PartitionKey, error: &DiskError, now: Instant) {
         self.background_writes.suspend(now);
-        if self.full.record(now) {
-            warn!(partition = %key, %error, "keeping records in memory and in the journal: the disk is full");
+        if self.full.record(now, error) {
+            warn!(partition = %key, %error, "keeping records in memory and in the journal: {}", error.shortage());
         }
     }
 }

@@ -9,6 +9,7 @@
 use crate::shard::partition::Partition;
 use crate::storage::disk_stall::StallWatch;
 use crate::support::deadline_timer::DeadlineTimer;
+use crate::support::fd_permits::FdPermits;
 use log::{SyncDone, SyncTicket};
 use model::config::Durability;
 use model::time::Duration;
@@ -61,10 +62,10 @@ struct SyncGroup<D: Disk> {
 
 impl<R: Runtime> GroupCommit<R> {
     /// Starts the fsync task.
-    pub fn new(rt: &R, stall: StallWatch) -> GroupCommit<R> {
+    pub fn new(rt: &R, stall: StallWatch, permits: FdPermits) -> GroupCommit<R> {
         let (groups, inbox) = mpsc::channel(1);
         let (done, outcomes) = mpsc::channel(1);
-        rt.spawn_detached("syncs", run_group_commits(rt.clone(), inbox, done, stall));
+        rt.spawn_detached("syncs", run_group_commits(rt.clone(), inbox, done, stall, permits));
         GroupCommit {
             dirty: BTreeSet::new(),
             background: BTreeSet::new(),
@@ -180,10 +181,14 @@ async fn run_group_commits<R: Runtime>(
     mut groups: mpsc::Receiver<SyncGroup<R::Disk>>,
     outcomes: mpsc::Sender<SyncOutcome>,
     stall: StallWatch,
+    permits: FdPermits,
 ) {
     let mut timer = DeadlineTimer::new(&rt);
     while let Some(SyncGroup { keys, tickets, awaited }) = groups.recv().await {
-        let sync = log::group_commit(rt.disk(), tickets);
+        let sync = async {
+            let _permit = permits.group_commit(log::group_commit_descriptors(&tickets)).await;
+            log::group_commit(rt.disk(), tickets).await
+        };
         let done = if awaited { stall.watch(&rt, &mut timer, sync).await } else { sync.await };
         let outcome = done.map(|done| keys.into_iter().zip(done).collect());
         // The shard ends only with the process.

@@ -201,11 +201,12 @@ impl<R: Runtime> Shard<R> {
     }
 
     fn leader_append_failed(&mut self, key: PartitionKey, error: &AppendError, now: Instant) {
-        if !matches!(error, AppendError::NoSpace(_)) {
+        let AppendError::NoSpace(error) = error else {
             error!(partition = %key, %error, "append failed");
-            self.fail_dir(OfflineReason::WriteFailed);
-        } else if self.full.record(now) {
-            warn!(partition = %key, %error, "rejecting appends: the disk is full");
+            return self.fail_dir(OfflineReason::WriteFailed);
+        };
+        if self.full.record(now, error) {
+            warn!(partition = %key, %error, "rejecting appends: {}", error.shortage());
         }
     }
 }

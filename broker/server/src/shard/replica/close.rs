@@ -3,14 +3,12 @@
 use crate::shard::Shard;
 use crate::shard::partition::Partition;
 use crate::storage::checkpoints::LogOffsets;
+use crate::support::fd_permits::LOGS_PER_SHARD_MAX;
 use log::PartitionName;
 use model::{DurableEnd, Offset, PartitionKey};
 use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::VecDeque;
 use tracing::{error, warn};
-
-/// Maximum number of logs that one shard closes concurrently, the same as for opening.
-const CONCURRENCY_MAX: usize = 16;
 
 /// A log that a task is closing.
 struct Closing<R: Runtime> {
@@ -26,10 +24,10 @@ impl<R: Runtime> Shard<R> {
     /// failure it recovers all of them.
     pub(crate) async fn close_logs(&mut self) -> usize {
         let mut open = std::mem::take(&mut self.partitions).into_iter();
-        let mut in_progress: VecDeque<Closing<R>> = VecDeque::with_capacity(CONCURRENCY_MAX);
+        let mut in_progress: VecDeque<Closing<R>> = VecDeque::with_capacity(LOGS_PER_SHARD_MAX);
         let mut unclean = 0;
         loop {
-            while in_progress.len() < CONCURRENCY_MAX
+            while in_progress.len() < LOGS_PER_SHARD_MAX
                 && !self.dir_failure.has_failed()
                 && let Some((key, partition)) = open.next()
             {
@@ -39,7 +37,11 @@ impl<R: Runtime> Shard<R> {
                 unclean += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;
                 let log_start = before_loss.unwrap_or(log.start());
-                let task = self.rt.spawn("closing", log.close());
+                let permits = self.others.fd_permits.clone();
+                let task = self.rt.spawn("closing", async move {
+                    let _permit = permits.open_or_close().await;
+                    log.close().await
+                });
                 in_progress.push_back(Closing { key, name, log_start, task });
             }
             let Some(Closing { key, name, log_start, task }) = in_progress.pop_front() else {
@@ -51,7 +53,7 @@ impl<R: Runtime> Shard<R> {
                     self.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
                 Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                    warn!(partition = %key, %error, "cannot close a log: the disk is full; the next start will recover it");
+                    warn!(partition = %key, %error, "cannot close a log: {}; the next start will recover it", error.shortage());
                     unclean += 1;
                 }
                 Err(error) => {

@@ -287,8 +287,8 @@ impl<R: Runtime> Shard<R> {
     }
 
     pub(super) fn no_space(&mut self, key: PartitionKey, error: &DiskError) {
-        if self.full.record(self.rt.now()) {
-            warn!(partition = %key, %error, "cannot replicate: the disk is full");
+        if self.full.record(self.rt.now(), error) {
+            warn!(partition = %key, %error, "cannot replicate: {}", error.shortage());
         }
     }
 }

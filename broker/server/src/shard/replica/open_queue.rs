@@ -12,6 +12,7 @@
 use super::messages::{AssignReplica, Role};
 use super::open_log::{OpenLogError, OpenedLog, open};
 use crate::storage::checkpoints::Checkpoints;
+use crate::support::fd_permits::{FdPermits, LOGS_PER_SHARD_MAX};
 use crate::support::topic_stats::TopicStats;
 use model::config::TopicConfig;
 use model::time::Duration;
@@ -22,9 +23,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
-/// Maximum number of logs that one shard opens concurrently. That many fsyncs share the device's flushes, and
-/// more gain little (`runtime-tokio/src/round.rs` has the measurements).
-const CONCURRENCY_MAX: usize = 16;
 /// Backoff after a full disk or a read error. A retry costs only a few directory operations.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -39,6 +37,7 @@ pub struct OpenQueue<R: Runtime> {
     /// The ends of the logs that failed with [`OpenLogError::Incomplete`], until they are removed.
     pub incomplete: BTreeMap<PartitionKey, EpochEnd>,
     in_progress: usize,
+    permits: FdPermits,
     /// Has capacity for the result of every running task.
     finished: mpsc::Sender<Finished<R>>,
     outcomes: mpsc::Receiver<Finished<R>>,
@@ -95,8 +94,8 @@ impl PendingReplica {
 
 impl<R: Runtime> OpenQueue<R> {
     /// Creates an empty queue.
-    pub fn new() -> OpenQueue<R> {
-        let (finished, outcomes) = mpsc::channel(CONCURRENCY_MAX);
+    pub fn new(permits: FdPermits) -> OpenQueue<R> {
+        let (finished, outcomes) = mpsc::channel(LOGS_PER_SHARD_MAX);
         OpenQueue {
             pending: BTreeMap::new(),
             queued: BTreeMap::new(),
@@ -104,6 +103,7 @@ impl<R: Runtime> OpenQueue<R> {
             backoffs: BTreeSet::new(),
             incomplete: BTreeMap::new(),
             in_progress: 0,
+            permits,
             finished,
             outcomes,
         }
@@ -170,16 +170,18 @@ impl<R: Runtime> OpenQueue<R> {
             self.backoffs.remove(&(until, key));
             self.queue(key);
         }
-        while self.in_progress < CONCURRENCY_MAX {
+        while self.in_progress < LOGS_PER_SHARD_MAX {
             let Some((_, key)) = self.queued.pop_first() else { return };
             let pending = self.pending.get_mut(&key).expect("a queued partition is pending");
             pending.state = OpenState::InProgress;
             let (topic, config) = (pending.topic.clone(), pending.config.clone());
             let (disk, checkpoints) = (rt.disk().clone(), checkpoints.clone());
-            let finished = self.finished.clone();
+            let (finished, permits) = (self.finished.clone(), self.permits.clone());
             self.in_progress += 1;
             rt.spawn_detached("opening", async move {
+                let permit = permits.open_or_close().await;
                 let result = open(disk, &checkpoints, key, &topic, &config).await;
+                drop(permit);
                 // The shard ends only with the process.
                 let _ = finished.send((key, result)).await;
             });

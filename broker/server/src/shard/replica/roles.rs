@@ -135,8 +135,8 @@ impl<R: Runtime> Shard<R> {
             }
             Err(OpenLogError::NoSpace(error)) => {
                 // Report it like a failed append: a broker without space for a log should not lead.
-                let _ = self.full.record(self.rt.now());
-                warn!(%topic, partition = %key.index, %error, "cannot open a log: the disk is full; will retry");
+                let _ = self.full.record(self.rt.now(), &error);
+                warn!(%topic, partition = %key.index, %error, "cannot open a log: {}; will retry", error.shortage());
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
