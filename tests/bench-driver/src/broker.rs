@@ -3,7 +3,7 @@
 use super::Programs;
 use super::rows::Mode;
 use launcher::storage::CLUSTER_ID;
-use launcher::{Process, free_port, listens, settings};
+use launcher::{Process, Signal, free_port, listens, settings};
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -29,6 +29,7 @@ pub(super) struct LaunchSpec {
     pub(super) command: Vec<String>,
     pub(super) addr: SocketAddr,
     implementation: Implementation,
+    controllers: Vec<u16>,
     dir: PathBuf,
 }
 
@@ -87,13 +88,34 @@ impl LaunchSpec {
                 super::kafka::node(kafka, &dir, config, mode.flush_interval())?
             }
         };
-        Ok(LaunchSpec { command, addr: SocketAddr::from((Ipv4Addr::LOCALHOST, port)), implementation, dir })
+        let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        Ok(LaunchSpec { command, addr, implementation, controllers: config.controllers.clone(), dir })
     }
 
     /// Adds a broker setting, given as `name=value`.
     pub(super) fn set(&mut self, setting: &str) {
         let option = if self.implementation == Implementation::Kafka { "--override" } else { "--set" };
         self.command.extend([option, setting].map(str::to_string));
+    }
+
+    /// Adds a listener with TLS 1.3 and one cipher suite to the node of a single-node cluster.
+    pub(super) fn add_tls_listener(&mut self, port: u16, keystore: &Path) {
+        let listeners = format!("SSL://127.0.0.1:{port},PLAINTEXT://{}", self.addr);
+        for setting in [
+            &format!("listeners={listeners},CONTROLLER://127.0.0.1:{}", self.controllers[0]),
+            &format!("advertised.listeners={listeners}"),
+            &format!("controller.quorum.voters={}", settings::loopback_voters(&self.controllers)),
+            &format!("tidemark.cluster.id={CLUSTER_ID}"),
+            "node.id=1",
+            "controller.listener.names=CONTROLLER",
+            "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "ssl.keystore.type=PEM",
+            &format!("ssl.keystore.location={}", keystore.display()),
+            "ssl.enabled.protocols=TLSv1.3",
+            "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
+        ] {
+            self.set(setting);
+        }
     }
 
     /// By default Tidemark reserves half of its file descriptors for connections, which leaves too few for
@@ -156,8 +178,16 @@ impl Broker {
     /// Whether the log directory has a partition of the topic, including one that is being deleted.
     pub(super) fn has_files_of(&self, topic: &str) -> bool {
         let prefix = format!("{topic}-");
-        let mut entries = fs::read_dir(self.spec.dir.join("data")).into_iter().flatten().flatten();
+        let mut entries = fs::read_dir(self.log_dir()).into_iter().flatten().flatten();
         entries.any(|entry| entry.file_name().to_string_lossy().starts_with(&prefix))
+    }
+
+    pub(super) fn log_dir(&self) -> PathBuf {
+        self.spec.dir.join("data")
+    }
+
+    pub(super) fn signal(&self, signal: Signal) -> Result<(), String> {
+        Ok(self.process.signal(signal)?)
     }
 
     /// Sends SIGKILL, unless the process has exited.

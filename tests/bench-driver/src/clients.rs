@@ -8,15 +8,12 @@ use super::machine::busy_ticks;
 use super::sample::Sample;
 use super::usage::{SECONDS_PER_TICK, Usage};
 use super::workloads::{Library, Traffic};
-use crate::cargo;
+use crate::{Outcome, cargo, tls};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
-
-/// The time that the traffic runs before a measurement, in which the clients connect and fill their buffers.
-pub(super) const RAMP_SECONDS: f64 = 1.0;
 
 /// One run of traffic.
 #[derive(Clone, Copy)]
@@ -46,26 +43,48 @@ impl Clients {
         cluster: &Cluster,
         programs: &Programs,
     ) -> Result<Sample, String> {
-        let Task { traffic: Traffic { library, producers, consumers, catch_up }, topic, .. } = task;
-        let options = format!(
-            "--brokers {} --topic {topic} --partitions {} --producers {producers} --consumers {consumers} \
-             --rate {} --ramp-seconds {RAMP_SECONDS} --seconds {}",
-            cluster.bootstrap(),
-            task.partitions,
-            task.rate,
-            task.seconds,
+        self.run_with(task, &cluster.bootstrap(), programs, |client| client.measure(&cluster.pids()))
+    }
+
+    /// Starts the traffic, and lets `measure` read the client's output up to its result.
+    pub(super) fn run_with(
+        &mut self,
+        task: Task,
+        brokers: &str,
+        programs: &Programs,
+        measure: impl FnOnce(&mut Process) -> Result<Sample, String>,
+    ) -> Result<Sample, String> {
+        let Task { traffic, topic, partitions, rate, seconds } = task;
+        let Traffic { producers, consumers, size, ramp_seconds, .. } = traffic;
+        let mut options = format!(
+            "--brokers {brokers} --topic {topic} --partitions {partitions} --producers {producers} \
+             --consumers {consumers} --rate {rate} --ramp-seconds {ramp_seconds} --seconds {seconds} \
+             --size {size} --end-to-end {}",
+            u8::from(traffic.end_to_end),
         );
-        if library == Library::Librdkafka {
-            let mut command = Command::new(&programs.generator);
-            command.arg("traffic").args(options.split(' '));
-            return Process::spawn(command, "librdkafka", programs)?.measure(cluster);
+        options.extend(traffic.linger_ms.map(|linger| format!(" --linger-ms {linger}")));
+        // An earlier run may have left the file.
+        let _ = fs::remove_file(stop_file(programs));
+        if traffic.library == Library::Librdkafka {
+            let certificate = tls::certificate(&programs.scratch).display().to_string();
+            let mut words: Vec<&str> = ["traffic"].into_iter().chain(options.split(' ')).collect();
+            if traffic.tls {
+                words.extend(["--ca-file", &certificate]);
+            }
+            return measure(&mut Process::generator(&words, "librdkafka", programs)?);
         }
         // After a failure the process is dropped, and the next run starts another.
         let mut java = self.java.take().map_or_else(|| spawn_java("Traffic.java", programs), Ok)?;
-        let sample = java.run(&format!("{options} --catch-up {}", u8::from(catch_up)), cluster)?;
+        java.start(&format!("{options} --catch-up {}", u8::from(traffic.catch_up)))?;
+        let sample = measure(&mut java)?;
         self.java = Some(java);
         Ok(sample)
     }
+}
+
+/// The file whose creation ends a client's run early.
+pub(super) fn stop_file(programs: &Programs) -> PathBuf {
+    programs.scratch.join("stop")
 }
 
 /// Starts a program of `tests/bench/java`.
@@ -73,8 +92,8 @@ pub(super) fn spawn_java(source: &str, programs: &Programs) -> Result<Process, S
     let jars = programs.java_client.as_ref().ok_or("the Java client needs a JDK (17 or later) and Maven")?;
     let mut command = Command::new("java");
     // The parallel collector has no concurrent threads that would compete with the brokers.
-    command.args(["-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "-cp", jars]);
-    command.arg(cargo::root().join("tests/bench/java").join(source));
+    command.args(["-Xms2g", "-Xmx2g", "-XX:+AlwaysPreTouch", "-XX:+UseParallelGC", "-cp", jars]);
+    command.arg(cargo::root().join("tests/bench/java").join(source)).arg(stop_file(programs));
     Process::spawn(command, "java", programs)
 }
 
@@ -96,24 +115,42 @@ impl Process {
         Ok(Process { child, stdout, name, stderr_path })
     }
 
+    /// Starts the load generator.
+    pub(super) fn generator(
+        words: &[&str],
+        name: &'static str,
+        programs: &Programs,
+    ) -> Result<Process, String> {
+        let mut command = Command::new(&programs.generator);
+        command.args(words).arg("--stop-file").arg(stop_file(programs));
+        Process::spawn(command, name, programs)
+    }
+
+    pub(super) fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Measures one run of a program that reads the options of each run from its standard input.
     pub(super) fn run(&mut self, options: &str, cluster: &Cluster) -> Result<Sample, String> {
+        self.start(options)?;
+        self.measure(&cluster.pids())
+    }
+
+    fn start(&mut self, options: &str) -> Outcome {
         let stdin = self.child.stdin.as_mut().expect("stdin is a pipe");
-        writeln!(stdin, "{options}").map_err(|_| self.failure())?;
-        self.measure(cluster)
+        writeln!(stdin, "{options}").map_err(|_| self.failure())
     }
 
     /// Reads the output of one run, and adds the usage of the brokers and the client to its result.
-    fn measure(&mut self, cluster: &Cluster) -> Result<Sample, String> {
+    pub(super) fn measure(&mut self, brokers: &[u32]) -> Result<Sample, String> {
         let mut usage_at = |marker: &str| {
-            while self.line()? != marker {}
-            Ok::<_, String>((Usage::of(&cluster.pids())?, Usage::of(&[self.child.id()])?, busy_ticks()))
+            self.wait_for(marker)?;
+            Ok::<_, String>((Usage::of(brokers)?, Usage::of(&[self.pid()])?, busy_ticks()))
         };
         let (before, after) = (usage_at("begin")?, usage_at("end")?);
         let (brokers, client) = (after.0.ticks - before.0.ticks, after.1.ticks - before.1.ticks);
         let others = after.2.saturating_sub(before.2 + brokers + client);
-        let line = self.line()?;
-        let mut result: Value = serde_json::from_str(&line).map_err(|why| format!("{why}: {line}"))?;
+        let mut result = self.result()?;
         for (key, ticks) in [("broker_cpu", brokers), ("client_cpu", client), ("other_cpu", others)] {
             result[key] = json!(ticks as f64 * SECONDS_PER_TICK);
         }
@@ -121,7 +158,19 @@ impl Process {
         Ok(Sample(result))
     }
 
-    fn line(&mut self) -> Result<String, String> {
+    /// Skips the output up to a line.
+    pub(super) fn wait_for(&mut self, marker: &str) -> Outcome {
+        while self.line()? != marker {}
+        Ok(())
+    }
+
+    /// Parses the next line.
+    pub(super) fn result(&mut self) -> Result<Value, String> {
+        let line = self.line()?;
+        serde_json::from_str(&line).map_err(|why| format!("{why}: {line}"))
+    }
+
+    pub(super) fn line(&mut self) -> Result<String, String> {
         let mut line = String::new();
         match self.stdout.read_line(&mut line) {
             Ok(1..) => Ok(line.trim_end().to_string()),

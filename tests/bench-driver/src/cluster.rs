@@ -9,14 +9,17 @@ use super::machine::{back_page_cache, settle, wait_until_quiet};
 use super::rows::{Load, Loss, Mode};
 use super::run::{Measured, WARMUP, bounds, generate};
 use super::sample::Sample;
-use launcher::free_port;
+use launcher::{Signal, free_port};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 const NODES: usize = 3;
 /// The maximum partitions per topic, because controllers limit the size of one request.
 const TOPIC_PARTITIONS: u64 = 1000;
 /// Time for a cluster to write snapshots and checkpoints after creating partitions, and for the JIT compiler
 /// to finish.
-const SETTLE_TIME: std::time::Duration = std::time::Duration::from_secs(15);
+const SETTLE_TIME: Duration = Duration::from_secs(15);
+const DELETION_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Measures one benchmark `pairs` times, alternating between Tidemark and Kafka.
 pub(super) fn measure(
@@ -259,8 +262,26 @@ impl Cluster {
         self.nodes.iter_mut().try_for_each(Broker::check)
     }
 
-    pub(super) fn has_files_of(&self, topic: &str) -> bool {
-        self.nodes.iter().any(|node| node.has_files_of(topic))
+    /// Deletes a topic, and waits until the brokers have deleted its files.
+    pub(super) fn delete(&self, topic: &str, programs: &Programs) -> Result<(), String> {
+        self.generate("delete", &[("topic", topic)], programs)?;
+        let began = Instant::now();
+        while self.nodes.iter().any(|node| node.has_files_of(topic)) {
+            if began.elapsed() > DELETION_TIMEOUT {
+                return Err(format!("the brokers did not delete the files of topic {topic}"));
+            }
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        Ok(())
+    }
+
+    pub(super) fn signal(&self, signal: Signal) -> Result<(), String> {
+        self.nodes.iter().try_for_each(|node| node.signal(signal))
+    }
+
+    /// The log directory of the first node.
+    pub(super) fn log_dir(&self) -> PathBuf {
+        self.nodes[0].log_dir()
     }
 
     pub(super) fn controllers(&self) -> &[Broker] {

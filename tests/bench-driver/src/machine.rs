@@ -55,16 +55,20 @@ pub(super) fn back_page_cache_of(dir: &Path, bytes: usize) {
     let _ = fs::remove_file(&path);
 }
 
-/// The non-idle ticks of all CPUs.
+/// The non-idle ticks of all CPUs: user, nice, system, irq and softirq.
 pub(super) fn busy_ticks() -> u64 {
+    ticks(&[0, 1, 2, 5, 6])
+}
+
+/// The idle ticks of all CPUs, including those in which a thread waited for I/O.
+pub(super) fn idle_ticks() -> u64 {
+    ticks(&[3, 4])
+}
+
+/// The sum of some columns of the first line of `/proc/stat`.
+fn ticks(columns: &[usize]) -> u64 {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
-    let ticks: Vec<u64> = stat
-        .lines()
-        .next()
-        .unwrap_or_default()
-        .split_whitespace()
-        .filter_map(|word| word.parse().ok())
-        .collect();
-    // user nice system idle iowait irq softirq
-    [0, 1, 2, 5, 6].iter().filter_map(|at| ticks.get(*at)).sum()
+    let words = stat.lines().next().unwrap_or_default().split_whitespace();
+    let ticks: Vec<u64> = words.filter_map(|word| word.parse().ok()).collect();
+    columns.iter().filter_map(|at| ticks.get(*at)).sum()
 }

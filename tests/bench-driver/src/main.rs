@@ -1,8 +1,10 @@
 //! `cargo xtask bench`: compares the release binary's throughput, latency, cost and startup with Apache
-//! Kafka's. The load comes from `tests/bench`. There are two kinds of rows.
+//! Kafka's. The load comes from `tests/bench`. There are three kinds of rows.
+//!
+//! The *comparison* (`comparison.rs`) has the rates and latencies of the README and the manual.
 //!
 //! *Workloads* (`workloads.rs`) compare Tidemark's defaults with Kafka's. They run one system at a time, on
-//! one cluster per size, and the performance targets (`targets.rs`) are computed from them.
+//! one cluster per size. `targets.rs` has the targets for scale and transactions.
 //!
 //! *Paired rows* (`rows.rs`) give both brokers the same durability mode. On shared cores, absolute rates
 //! drift from minute to minute. Each of these rows is therefore measured in interleaved pairs (Tidemark,
@@ -11,7 +13,7 @@
 //! receives, appends and fsyncs.
 //!
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
-//! remain. Their section is updated row by row, and rows that were not measured keep their lines.
+//! remain. The paired rows are only printed.
 //!
 //! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
 //! module and page. The group `builds` compares two Tidemark binaries.
@@ -25,6 +27,7 @@ mod cargo;
 mod charts;
 mod clients;
 mod cluster;
+mod comparison;
 mod console;
 mod consumer_groups;
 mod groups;
@@ -47,6 +50,7 @@ mod steady;
 mod summary;
 mod svg;
 mod targets;
+mod tls;
 mod traffic;
 mod transactions;
 mod usage;
@@ -102,7 +106,8 @@ fn run(args: &[String]) -> Outcome {
     let options = Options::parse_arguments(args)?;
     let programs = prepare(&options)?;
     let (mut results, began) = (Results::default(), Instant::now());
-    let measured = measure_workloads(&options, &programs, &mut results)
+    let measured = comparison::measure(&options, &programs)
+        .and_then(|()| measure_workloads(&options, &programs, &mut results))
         .and_then(|()| security::measure(&options, &programs))
         .and_then(|()| registry::measure(&options, &programs))
         .and_then(|()| console::measure(&options, &programs))
@@ -177,14 +182,11 @@ fn measure_paired_rows(
 ) -> Result<Vec<&'static str>, String> {
     let mut failed = Vec::new();
     for (row, pairs) in options.rows() {
-        println!("\n── {} ──", row.name);
+        println!("\n── {}, {} ──", row.name, row.mode.label());
         match run::row(row, programs, pairs, options.divisor()) {
             Ok(measured) => {
-                let lines = report::lines(row, &measured, &programs.setup.commit);
+                let lines = report::lines(row, &measured);
                 print!("{}", report::terminal(&lines));
-                if options.publishes_rows() {
-                    summary::publish_row(&cargo::root(), row, &measured, &programs.setup)?;
-                }
                 results.paired.push((row.name, measured));
             }
             Err(why) => {
@@ -211,7 +213,7 @@ fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outco
     println!("\nThe report and its charts are in {}.", report_dir().display());
     // Every page needs Kafka's jars, at least for the Java client.
     if programs.java_client.is_some() {
-        for page in Page::WORKLOADS.into_iter().filter(|page| options.publishes(*page)) {
+        for page in Page::PUBLISHED.into_iter().filter(|page| options.publishes(*page)) {
             summary::publish(&cargo::root(), page, results, &programs.setup)?;
             println!("Updated the section {} of {}.", page.name(), page::RESULTS);
         }
@@ -237,7 +239,9 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let baseline = options.baseline.as_ref().filter(|_| options.measures(System::Baseline));
     let baseline = baseline.map(existing).transpose()?;
     let tidemark = options.binary.as_ref().map_or_else(|| build("tidemark", ""), existing)?;
-    let features = if options.selects_security() { "tls" } else { "" };
+    let compared = options.comparison_rows();
+    let features =
+        if options.selects_security() || compared.iter().any(|row| row.traffic.tls) { "tls" } else { "" };
     let generator = match &options.generator {
         Some(path) => existing(path)?,
         None if !options.needs_generator() => PathBuf::new(),
@@ -249,6 +253,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let needs_jars = options.selects_consumer_groups()
         || options.selects_share_groups()
         || (options.measures(System::Kafka) && !options.brings_its_own_clients())
+        || compared.iter().any(|row| row.traffic.library == Library::Java)
         || cases.any(|case| case.library() == Some(Library::Java));
     let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
     if needs_jars && kafka.is_none() {

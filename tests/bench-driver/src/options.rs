@@ -1,8 +1,9 @@
 //! The command line of `cargo xtask bench`, and the rows that it selects.
 
+use super::comparison;
 use super::page::Page;
 use super::rows::{ROWS, Row};
-use super::workloads::{Case, Kind, System, WORKLOADS, Workload};
+use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -11,9 +12,9 @@ use std::path::PathBuf;
 /// The measurements of the runtime's disk costs, which are not rows of the table.
 pub(super) const DISK_COSTS: [&str; 2] = ["sync-many", "inline-write"];
 
-/// The group of rows that the targets need.
+/// The comparison, and the other rows that the targets need.
 const TARGETS: &str = "targets";
-/// The group of [`TARGETS`] and all other workloads.
+/// All workloads, and [`LARGE_BATCH_ROWS`].
 const ALL_WORKLOADS: &str = "workloads";
 /// The group for TLS and ACLs. It runs only if it is named, because its load generator needs OpenSSL.
 const SECURITY: &str = "security";
@@ -27,23 +28,23 @@ const CONSUMER_GROUPS: &str = "consumer-groups";
 const SHARE_GROUPS: &str = "share-groups";
 /// The comparison with `--baseline` that needs no other client. It runs only if it is named.
 const BUILDS: &str = "builds";
-/// The paired rows of [`TARGETS`] and [`ALL_WORKLOADS`].
-pub(super) const LARGE_BATCH_ROWS: [&str; 4] =
+/// The paired rows of [`ALL_WORKLOADS`].
+const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
 /// The number of pairs for [`LARGE_BATCH_ROWS`] in a group.
 const GROUP_PAIRS: usize = 3;
-/// The most partitions for which the targets state a rate or a latency.
+/// The most partitions of a traffic row with `--targets-only`.
 const TARGET_PARTITIONS_MAX: u64 = 1000;
 
 /// Compares the release binary with Apache Kafka, and updates docs/results/benchmarks.md and the README.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but security, registry, console, consumer-groups,
-    /// share-groups and builds. sync-many and inline-write must stand alone
+    /// Rows or groups to measure, by default all but comparison, security, registry, console,
+    /// consumer-groups, share-groups and builds. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
-    /// Number of pairs for every paired row, and of runs for every workload
+    /// Number of pairs for the comparison and every paired row, and of runs for every workload
     #[arg(long, value_name = "N")]
     pub(super) pairs: Option<NonZeroUsize>,
     /// Run a tenth of the load and one pair, and write no page
@@ -55,17 +56,20 @@ pub(super) struct Options {
     /// Systems to measure, separated by commas
     #[arg(long, action = ArgAction::Set, value_delimiter = ',')]
     systems: Vec<System>,
-    /// Partition counts of the workloads, separated by commas
+    /// Partition counts of the comparison and the workloads, separated by commas
     #[arg(long, value_name = "N", action = ArgAction::Set, value_delimiter = ',')]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     partitions: Vec<u64>,
-    /// Run the workloads only on one node, or only on three
+    /// Run the comparison and the workloads only on one node, or only on three
     #[arg(long, value_parser = PossibleValuesParser::new(["1", "3"]).try_map(|word| word.parse::<usize>()))]
     nodes: Option<usize>,
+    /// The client of the comparison's rows, except those for TLS and for 100-byte records
+    #[arg(long)]
+    client: Option<Library>,
     /// Run only those cases of the selected workloads that the targets need
     #[arg(long)]
     targets_only: bool,
-    /// Duration of each run of a workload [default: 4, or 1 with --quick]
+    /// Duration of each run [default: 30 or 90 in the comparison, 4 for a workload, 1 with --quick]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: Option<u64>,
     /// A prebuilt broker to measure, instead of building one
@@ -90,7 +94,8 @@ fn names() -> PossibleValuesParser {
     let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
         .into_iter()
         .chain(Page::WORKLOADS.map(Page::name));
-    PossibleValuesParser::new(groups.chain(rows).chain(DISK_COSTS))
+    let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
+    PossibleValuesParser::new(compared.chain(groups).chain(rows).chain(DISK_COSTS))
 }
 
 /// Accepts a name that fits in a cell of a Markdown table.
@@ -135,11 +140,34 @@ impl Options {
         }
         let mut rows: Vec<(&Row, usize)> = rows.into_iter().map(|row| (row, row.load.pairs())).collect();
         for row in LARGE_BATCH_ROWS.into_iter().filter_map(find) {
-            if self.has_all_targets() && rows.iter().all(|(other, _)| other.name != row.name) {
+            if self.has_name(ALL_WORKLOADS) && rows.iter().all(|(other, _)| other.name != row.name) {
                 rows.push((row, GROUP_PAIRS));
             }
         }
         rows.into_iter().map(|(row, pairs)| (row, self.pairs.map_or(pairs, NonZeroUsize::get))).collect()
+    }
+
+    /// The selected rows of the comparison, with the changes that the options make.
+    pub(super) fn comparison_rows(&self) -> Vec<comparison::rows::Row> {
+        let mut rows = Vec::new();
+        for mut row in comparison::rows::ROWS.iter().copied() {
+            let is_named = [comparison::NAME, TARGETS, row.name].into_iter().any(|name| self.has_name(name));
+            if !is_named || self.nodes.is_some_and(|nodes| nodes != row.nodes) {
+                continue;
+            }
+            if !row.traffic.tls && row.traffic.size == 1024 {
+                row.traffic.library = self.client.unwrap_or(row.traffic.library);
+            }
+            let counts = if self.partitions.is_empty() { &[row.partitions] } else { &self.partitions[..] };
+            rows.extend(counts.iter().map(|&partitions| comparison::rows::Row { partitions, ..row }));
+        }
+        rows
+    }
+
+    /// The systems of the comparison. Tidemark runs without fsync only on request.
+    pub(super) fn compared_systems(&self) -> Vec<System> {
+        let is_wanted = |system: &System| *system != System::NoFsync || !self.systems.is_empty();
+        System::ALL.into_iter().filter(|system| self.measures(*system)).filter(is_wanted).collect()
     }
 
     /// The cases of the selected workloads that `system` runs.
@@ -243,15 +271,13 @@ impl Options {
     }
 
     fn selects(&self, workload: &Workload) -> bool {
+        let is_in_targets = self.has_name(TARGETS) && workload.kind.page() != Page::Traffic;
         self.selects_all_of(workload)
-            || (workload.is_target && (self.has_name(TARGETS) || self.names_workload(workload)))
+            || (workload.is_target && (is_in_targets || self.names_workload(workload)))
     }
 
     /// Whether the names select every row that the targets of a page need.
     fn completes(&self, page: Page) -> bool {
-        if page == Page::Paired {
-            return self.has_all_targets() || LARGE_BATCH_ROWS.into_iter().all(|row| self.has_name(row));
-        }
         let mut needed =
             WORKLOADS.iter().filter(|workload| workload.is_target && workload.kind.page() == page);
         needed.all(|workload| self.selects(workload))
@@ -259,12 +285,7 @@ impl Options {
 
     /// The pages for whose targets the names select every row.
     pub(super) fn complete_pages(&self) -> Vec<Page> {
-        Page::ALL.into_iter().filter(|page| self.completes(*page)).collect()
-    }
-
-    /// Whether the names select every row that the targets need.
-    fn has_all_targets(&self) -> bool {
-        self.names.is_empty() || self.has_name(TARGETS) || self.has_name(ALL_WORKLOADS)
+        Page::PUBLISHED.into_iter().filter(|page| self.completes(*page)).collect()
     }
 
     pub(super) fn measures(&self, system: System) -> bool {
@@ -282,12 +303,22 @@ impl Options {
     }
 
     pub(super) fn seconds(&self) -> u64 {
-        self.seconds.unwrap_or(if self.quick { 1 } else { 4 })
+        self.seconds_or(4)
     }
 
-    /// Whether the paired rows go into the docs, which need the commit of the broker.
+    /// The duration of a run that takes `default` seconds without options.
+    pub(super) fn seconds_or(&self, default: u64) -> u64 {
+        self.seconds.unwrap_or(if self.quick { 1 } else { default })
+    }
+
+    /// Whether results go into the docs, which need the commit of the broker.
     pub(super) fn publishes_rows(&self) -> bool {
         !self.quick && (self.binary.is_none() || self.commit.is_some()) && self.systems.is_empty()
+    }
+
+    /// Whether the rows of the comparison are saved for the docs.
+    pub(super) fn publishes_comparison(&self) -> bool {
+        self.publishes_rows() && !self.no_peer && self.partitions.is_empty() && self.client.is_none()
     }
 
     /// Whether a page of workloads is rewritten. It loses all earlier results, so the run must be complete.

@@ -66,13 +66,14 @@ fn options_narrow_a_workload() {
 #[test]
 fn targets_select_only_the_cases_that_a_verdict_needs() {
     let (ours, theirs) = (cases("targets", System::Tidemark), cases("targets", System::Kafka));
-    assert_eq!(theirs.len(), 4 * 2 * 3 + 3, "{theirs:?}");
+    assert_eq!(theirs.len(), 3, "{theirs:?}");
     assert!(theirs.contains(&("transactions-50", 3, 3)), "{theirs:?}");
     for case in [("idle-partitions", 3, 10_000), ("brokers-500", 500, 2000), ("many-partitions", 1, 100_000)]
     {
         assert!(ours.contains(&case), "{case:?}");
     }
-    assert_eq!(names("targets").unwrap(), LARGE_BATCH_ROWS);
+    assert_eq!(parse("targets").unwrap().comparison_rows(), comparison::rows::ROWS);
+    assert_eq!(names("workloads").unwrap(), LARGE_BATCH_ROWS);
     assert!(cases("workloads", System::Kafka).contains(&("keyed-java", 3, 10_000)));
     assert!(cases("targets", System::Baseline).is_empty());
 }
@@ -98,32 +99,31 @@ fn groups_of_the_pages_divide_the_workloads_and_have_no_paired_row() {
 
 #[test]
 fn targets_only_leaves_the_cases_that_a_verdict_needs() {
-    let line = "traffic scale transactions --targets-only";
+    let line = "scale transactions --targets-only";
     assert_eq!(cases(line, System::Tidemark), cases("targets", System::Tidemark));
     assert_eq!(cases("traffic --targets-only", System::Tidemark).len(), 4 * 2 * 3);
 }
 
 fn published(line: &str) -> Vec<Page> {
     let options = parse(line).unwrap();
-    Page::WORKLOADS.into_iter().filter(|page| options.publishes(*page)).collect()
+    Page::PUBLISHED.into_iter().filter(|page| options.publishes(*page)).collect()
 }
 
 #[test]
 fn page_is_published_when_all_its_target_rows_are_selected() {
     for line in ["", "targets", "workloads --seconds 10 --baseline old"] {
-        assert_eq!(published(line), Page::WORKLOADS, "{line}");
+        assert_eq!(published(line), Page::PUBLISHED, "{line}");
     }
-    for page in Page::WORKLOADS {
+    for page in Page::PUBLISHED {
         assert_eq!(published(page.name()), [page]);
         assert_eq!(parse(page.name()).unwrap().complete_pages(), [page]);
     }
-    assert_eq!(published("traffic --targets-only"), [Page::Traffic]);
+    assert!(published("traffic").is_empty());
     assert_eq!(
         published("keyed-java transactions-1 transactions-50 coordinator-killed"),
         [Page::Transactions]
     );
     assert!(published("transactions-1 transactions-50 idle-partitions keyed-java").is_empty());
-    assert_eq!(parse(&LARGE_BATCH_ROWS.join(" ")).unwrap().complete_pages(), [Page::Paired]);
 }
 
 #[test]
@@ -148,4 +148,34 @@ fn builds_needs_a_baseline_and_no_other_program() {
     assert_eq!(Options::parse_arguments(&words[..1]).unwrap_err(), "builds needs --baseline");
     let options = Options::parse_arguments(&words).unwrap();
     assert!(!options.needs_generator() && options.brings_its_own_clients() && options.rows().is_empty());
+}
+
+#[test]
+fn options_narrow_and_change_the_rows_of_the_comparison() {
+    let labels =
+        |line| parse(line).unwrap().comparison_rows().iter().map(|row| row.label()).collect::<Vec<_>>();
+    assert_eq!(labels("comparison --nodes 3"), ["latency-replicated"]);
+    assert_eq!(labels("latency-3 rate-tls --client java"), ["rate-tls", "latency-3"]);
+    assert_eq!(
+        labels("latency-3 --client librdkafka --partitions 7"),
+        ["latency-3 (Librdkafka, 7 partitions)"]
+    );
+    assert!(labels("").is_empty() && labels("workloads").is_empty());
+    assert!(cases("comparison", System::Tidemark).is_empty() && names("comparison").unwrap().is_empty());
+    let systems = |line| parse(line).unwrap().compared_systems();
+    assert_eq!(systems("comparison"), [System::Tidemark, System::Kafka]);
+    assert_eq!(systems("comparison --no-peer --baseline old"), [System::Tidemark, System::Baseline]);
+    assert_eq!(systems("comparison --systems no-fsync"), [System::NoFsync]);
+}
+
+#[test]
+fn comparison_is_published_only_with_its_own_loads_and_kafka() {
+    let publishes = |option| parse(&format!("latency-3 {option}")).unwrap().publishes_comparison();
+    for option in ["", "--binary b --commit abc", "--seconds 9 --pairs 2", "--baseline old"] {
+        assert!(publishes(option), "{option}");
+    }
+    for option in ["--quick", "--binary b", "--no-peer", "--systems kafka", "--partitions 3", "--client java"]
+    {
+        assert!(!publishes(option), "{option}");
+    }
 }

@@ -5,14 +5,13 @@ use super::run::Measured;
 use super::sample::{Metric, Sample, Spread};
 use crate::cargo;
 
-/// The columns of a [`Line`].
-pub(super) const HEAD: &[&str] =
-    &["row", "mode", "metric", "Tidemark", "Apache Kafka", "ratio", "bound", "pairs", "commit"];
+/// The columns of the [`lines`] of a paired row.
+const HEAD: [&str; 6] = ["metric", "Tidemark", "Apache Kafka", "ratio", "bound", "pairs"];
 
 /// One table line: one metric of a row.
 pub(super) type Line = Vec<String>;
 
-pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
+pub(super) fn lines(row: &Row, measured: &Measured) -> Vec<Line> {
     let kept = measured.tidemark.len();
     let pairs = match (measured.noisy, measured.discarded) {
         (true, _) => format!("{kept}, all disturbed"),
@@ -24,15 +23,12 @@ pub(super) fn lines(row: &Row, measured: &Measured, commit: &str) -> Vec<Line> {
         let Some(ours) = Spread::of(&measured.tidemark, *metric) else { continue };
         let theirs = Spread::of(&measured.kafka, *metric);
         lines.push(vec![
-            row.name.to_string(),
-            row.mode.label().to_string(),
             metric.label().to_string(),
             spread(ours),
             theirs.map_or("–".to_string(), spread),
             theirs.map_or("–".to_string(), |theirs| ratio(*metric, ours.median, theirs.median)),
             bound(row.load, *metric, ours.median, measured),
             pairs.clone(),
-            commit.to_string(),
         ]);
     }
     lines
@@ -102,9 +98,8 @@ pub(super) fn number(value: f64) -> String {
 
 /// Formats the lines as aligned columns.
 pub(super) fn terminal(lines: &[Line]) -> String {
-    let shown = |line: &[String]| line[2..8].to_vec();
-    let mut table = vec![HEAD[2..8].iter().map(|word| word.to_string()).collect::<Vec<String>>()];
-    table.extend(lines.iter().map(|line| shown(line)));
+    let mut table = vec![HEAD.map(str::to_string).to_vec()];
+    table.extend_from_slice(lines);
     aligned(&table)
 }
 

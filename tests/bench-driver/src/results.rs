@@ -9,7 +9,7 @@ use super::workloads::{Case, System, WORKLOADS};
 
 /// A run is marked if other processes used more than this percentage of a core. The limit is above that of
 /// the paired rows, because the kernel's writeback for many files counts as other processes.
-const OTHER_LOAD_MAX: f64 = 30.0;
+pub(super) const OTHER_LOAD_MAX: f64 = 30.0;
 
 /// Ends the sentence about a warm-up whose rate was still rising.
 pub(super) const NOT_STEADY: &str = "**not steady**";

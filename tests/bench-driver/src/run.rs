@@ -246,6 +246,16 @@ pub(super) fn generate(programs: &Programs, words: &[String]) -> Result<Sample, 
     serde_json::from_str(line).map(Sample).map_err(|error| format!("{}: {error}: {line}", words[0]))
 }
 
+/// Runs a program, and returns its standard output.
+pub(super) fn output(command: &mut Command) -> Result<String, String> {
+    let program = command.get_program().display().to_string();
+    let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{program}: {why}"))?;
+    if !output.status.success() {
+        return Err(format!("{program}: {}", String::from_utf8_lossy(&output.stderr).trim_end()));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
 fn shortened(load: Load, quick: u64) -> Load {
     match load {
         Load::Connections { count } => Load::Connections { count: count / quick },

@@ -10,7 +10,7 @@ pub(super) struct Sample(pub(super) Value);
 const OTHERS_MAX: f64 = 0.1;
 
 impl Sample {
-    fn number(&self, key: &str) -> Option<f64> {
+    pub(super) fn number(&self, key: &str) -> Option<f64> {
         self.0[key].as_f64()
     }
 

@@ -1,27 +1,24 @@
 //! Measures the cost of security on one node: TLS beside Apache Kafka, and 10,000 ACLs against none.
+//! The TLS rows are only printed, because the manual has the comparison's row for TLS.
 //!
 //! The two brokers of a row run in pairs, and take turns to be first. A verdict uses the median of the ratios
 //! within the pairs, which cancels the drift of a shared machine.
 
 use super::Programs;
-use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use super::broker::{Broker, Implementation, LaunchSpec};
 use super::machine::{settle, wait_until_quiet};
 use super::options::Options;
 use super::report::{self, Line};
 use super::rows::{Load, Mode};
-use super::run::{self, Measured, generate, make_ready};
+use super::run::{self, Measured, generate, make_ready, output};
 use super::sample::{Metric, Sample, Spread};
 use super::summary::Group;
 use super::targets::{self, Limit};
-use crate::Outcome;
+use crate::{Outcome, tls};
 use launcher::free_port;
-use launcher::settings::loopback_voters;
-use launcher::storage::CLUSTER_ID;
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroUsize;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 const RECORD_BYTES: u64 = 1024;
 const TLS_RECORDS: u64 = 1_000_000;
@@ -47,11 +44,11 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
         return Ok(());
     }
     let [produce, consume] = tls_rows(options, programs)?;
-    let tables = tables(&produce, &consume, &acl_row(options, programs)?);
-    let setup = programs.setup.of_group(&Measured { kafka: produce[1].clone(), ..Measured::default() });
-    let group =
-        Group { name: "security", setup, starves_kafka: programs.setup.starves_kafka(1), tables: &tables };
-    group.write(options.publishes_rows() && programs.kafka.is_some())
+    let tls = figures(&[("produce-tls", &produce), ("consume-tls", &consume)], ["Tidemark", "Apache Kafka"]);
+    print!("\n{}", report::aligned(&tls));
+    let tables = acl_tables(&acl_row(options, programs)?);
+    let setup = programs.setup.of_group(&Measured::default());
+    Group { name: "security", setup, starves_kafka: false, tables: &tables }.write(options.publishes_rows())
 }
 
 /// A broker, and how the load generator connects to it.
@@ -100,53 +97,21 @@ fn pairs(
 /// The rows `produce-tls` and `consume-tls`.
 fn tls_rows(options: &Options, programs: &Programs) -> Result<[Pairs; 2], String> {
     println!("\n── TLS ──");
-    let (key, certificate) = (programs.scratch.join("key.pem"), programs.scratch.join("certificate.pem"));
-    let mut openssl = Command::new("openssl");
-    openssl.args("req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=bench".split(' '));
-    openssl.args(["-addext", "subjectAltName=IP:127.0.0.1", "-keyout"]).arg(&key);
-    let pem = output(&mut openssl)?;
-    let written = fs::read_to_string(&key)
-        .and_then(|key_pem| fs::write(&key, key_pem + &pem))
-        .and_then(|()| fs::write(&certificate, &pem));
-    written.map_err(|why| format!("{}: {why}", programs.scratch.display()))?;
-
+    tls::create(&programs.scratch)?;
     let implementations =
         [Implementation::Tidemark].into_iter().chain(programs.kafka.as_ref().map(|_| Implementation::Kafka));
-    let subjects =
-        implementations.map(|implementation| tls_broker(implementation, &key, &certificate, programs));
+    let subjects = implementations.map(|implementation| tls_broker(implementation, programs));
     let subjects: Vec<Subject> = subjects.collect::<Result<_, _>>()?;
     let (size, count) = (RECORD_BYTES, TLS_RECORDS / options.divisor());
     let produce = pairs(&subjects, Load::Produce { size, count }, TLS_PAIRS, options, programs)?;
     Ok([produce, pairs(&subjects, Load::Consume { size, count }, TLS_PAIRS, options, programs)?])
 }
 
-fn tls_broker(
-    implementation: Implementation,
-    keystore: &Path,
-    certificate: &Path,
-    programs: &Programs,
-) -> Result<Subject, String> {
-    let (port, controller, tls) = (free_port(), free_port(), free_port());
-    let node = NodeConfig { id: 1, port, controllers: vec![controller] };
-    let mut spec = LaunchSpec::for_node(&node, implementation, Mode::PageCache, programs)?;
-    let listeners = format!("SSL://127.0.0.1:{tls},PLAINTEXT://127.0.0.1:{port}");
-    for setting in [
-        &format!("listeners={listeners},CONTROLLER://127.0.0.1:{controller}"),
-        &format!("advertised.listeners={listeners}"),
-        &format!("controller.quorum.voters={}", loopback_voters(&node.controllers)),
-        &format!("tidemark.cluster.id={CLUSTER_ID}"),
-        "node.id=1",
-        "controller.listener.names=CONTROLLER",
-        "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        "ssl.keystore.type=PEM",
-        &format!("ssl.keystore.location={}", keystore.display()),
-        "ssl.enabled.protocols=TLSv1.3",
-        "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
-    ] {
-        spec.set(setting);
-    }
-    let options = ["--ca-file".to_string(), certificate.display().to_string()];
-    Ok(Subject { broker: Broker::start(spec)?, addr: (Ipv4Addr::LOCALHOST, tls).into(), options })
+fn tls_broker(implementation: Implementation, programs: &Programs) -> Result<Subject, String> {
+    let (mut spec, port) = (LaunchSpec::new(implementation, Mode::PageCache, programs)?, free_port());
+    spec.add_tls_listener(port, &tls::keystore(&programs.scratch));
+    let options = ["--ca-file".to_string(), tls::certificate(&programs.scratch).display().to_string()];
+    Ok(Subject { broker: Broker::start(spec)?, addr: (Ipv4Addr::LOCALHOST, port).into(), options })
 }
 
 /// The row `produce-acls`: a broker with ACLs, and one without an authorizer.
@@ -186,15 +151,6 @@ fn create_acls(addr: SocketAddr, programs: &Programs) -> Outcome {
     }
 }
 
-fn output(command: &mut Command) -> Result<String, String> {
-    let program = command.get_program().display().to_string();
-    let output = command.stdin(Stdio::null()).output().map_err(|why| format!("{program}: {why}"))?;
-    if !output.status.success() {
-        return Err(format!("{program}: {}", String::from_utf8_lossy(&output.stderr).trim_end()));
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
 /// The median of Tidemark's figure over the other broker's in the same pair.
 fn median_ratio([ours, theirs]: &Pairs, metric: Metric) -> Option<f64> {
     let ratios = ours
@@ -204,50 +160,32 @@ fn median_ratio([ours, theirs]: &Pairs, metric: Metric) -> Option<f64> {
     Spread::of_values(ratios.collect()).map(|spread| spread.median)
 }
 
-/// The verdicts, the figures for TLS, and those for ACLs.
-fn tables(produce: &Pairs, consume: &Pairs, acls: &Pairs) -> [Vec<Line>; 3] {
-    use Metric::{BrokerCost, ClientCost, Megabytes, OtherLoad};
-    let tls = [("produce-tls", produce), ("consume-tls", consume)];
-    let mut verdicts = vec![targets::HEAD.iter().map(|column| column.to_string()).collect()];
-    for (row, pairs) in tls {
-        verdicts.push(targets::line(
-            row,
-            "rate over Kafka's",
-            Limit::AtLeast(1.5),
-            median_ratio(pairs, Megabytes),
-        ));
-        verdicts.push(targets::line(
-            row,
-            "CPU per GB over Kafka's",
-            Limit::AtMost(0.5),
-            median_ratio(pairs, BrokerCost),
-        ));
-    }
-    let rate = median_ratio(acls, Megabytes);
-    verdicts.push(targets::line("produce-acls", "rate over that without ACLs", Limit::Above(0.95), rate));
-    let figures = |rows: &[(&str, &Pairs)], [ours, theirs]: [&str; 2]| {
-        let mut table = vec![["row", "metric", ours, theirs, "pairs"].map(str::to_string).to_vec()];
-        for (row, pairs) in rows {
-            for metric in [Megabytes, BrokerCost, ClientCost, OtherLoad] {
-                let [ours, theirs] = pairs
-                    .each_ref()
-                    .map(|runs| Spread::of(runs, metric).map_or("–".to_string(), report::spread));
-                table.push(vec![
-                    row.to_string(),
-                    metric.label().to_string(),
-                    ours,
-                    theirs,
-                    pairs[0].len().to_string(),
-                ]);
-            }
+/// The verdict and the figures of `produce-acls`.
+fn acl_tables(acls: &Pairs) -> [Vec<Line>; 2] {
+    let rate = median_ratio(acls, Metric::Megabytes);
+    let verdicts = vec![
+        targets::HEAD.iter().map(|column| column.to_string()).collect(),
+        targets::line("produce-acls", "rate over that without ACLs", Limit::Above(0.95), rate),
+    ];
+    [verdicts, figures(&[("produce-acls", acls)], ["10,000 ACLs", "no authorizer"])]
+}
+
+fn figures(rows: &[(&str, &Pairs)], [ours, theirs]: [&str; 2]) -> Vec<Line> {
+    let mut table = vec![["row", "metric", ours, theirs, "pairs"].map(str::to_string).to_vec()];
+    for (row, pairs) in rows {
+        for metric in [Metric::Megabytes, Metric::BrokerCost, Metric::ClientCost, Metric::OtherLoad] {
+            let [ours, theirs] =
+                pairs.each_ref().map(|runs| Spread::of(runs, metric).map_or("–".to_string(), report::spread));
+            table.push(vec![
+                row.to_string(),
+                metric.label().to_string(),
+                ours,
+                theirs,
+                pairs[0].len().to_string(),
+            ]);
         }
-        table
-    };
-    [
-        verdicts,
-        figures(&tls, ["Tidemark", "Apache Kafka"]),
-        figures(&[("produce-acls", acls)], ["10,000 ACLs", "no authorizer"]),
-    ]
+    }
+    table
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Tests of the verdicts on TLS and ACLs.
+//! Tests of the verdict on ACLs.
 
 use super::*;
 use serde_json::json;
@@ -13,9 +13,7 @@ fn runs(seconds: &[f64]) -> Vec<Sample> {
 
 #[test]
 fn a_verdict_uses_the_median_of_the_ratios_within_pairs() {
-    let produce = [runs(&[1.0, 2.0, 9.0]), runs(&[1.75, 9.0, 9.0])];
-    let without_kafka = [runs(&[1.0]), Vec::new()];
-    let [verdicts, ..] = tables(&produce, &without_kafka, &[runs(&[1.1]), runs(&[1.0])]);
-    let verdicts: Vec<String> = verdicts[1..].iter().map(|line| line[3..].join(" ")).collect();
-    assert_eq!(verdicts, ["1.75 met", "0.57 missed", "– not measured", "– not measured", "0.91 missed"]);
+    let verdict = |acls: Pairs| acl_tables(&acls)[0][1][3..].join(" ");
+    assert_eq!(verdict([runs(&[1.0, 2.0, 9.0]), runs(&[1.75, 9.0, 9.0])]), "1.75 met");
+    assert_eq!(verdict([runs(&[1.1]), runs(&[1.0])]), "0.91 missed");
 }

@@ -33,17 +33,13 @@ impl Setup {
         format!("{}; {peer}; {commits}; runs of {} s.", self.machine, self.seconds)
     }
 
-    /// The setup of a paired row, whose lines have a column for the commit.
-    pub(super) fn of_row(&self, measured: &Measured) -> String {
-        format!("{}; {}", self.machine, self.peer(!measured.kafka.is_empty(), false))
-    }
-
     /// The setup of a group that has its own module.
     pub(super) fn of_group(&self, measured: &Measured) -> String {
-        format!("{}; {}", self.of_row(measured), self.commits(!measured.baseline.is_empty()))
+        let peer = self.peer(!measured.kafka.is_empty(), false);
+        format!("{}; {peer}; {}", self.machine, self.commits(!measured.baseline.is_empty()))
     }
 
-    fn peer(&self, has_broker: bool, has_java_client: bool) -> String {
+    pub(super) fn peer(&self, has_broker: bool, has_java_client: bool) -> String {
         match &self.kafka_version {
             Some(version) if has_broker => format!("Apache Kafka {version}"),
             Some(version) if has_java_client => format!("Java client {version}"),

@@ -7,8 +7,6 @@ use super::charts::{self, Chart};
 use super::page::{self, Page};
 use super::report::{self, Line, markdown};
 use super::results::{NOT_STEADY, Results};
-use super::rows::Row;
-use super::run::Measured;
 use super::setup::Setup;
 use super::targets;
 use super::workloads::System;
@@ -33,20 +31,11 @@ pub(super) fn publish(root: &Path, page: Page, results: &Results, setup: &Setup)
     let table =
         for_manual(&results.table(), |line| line[1].parse().is_ok_and(|nodes| setup.starves_kafka(nodes)));
     let table = markdown(&without_empty_columns(&table));
-    let section = format!("{}{}\n\n{table}", page::WORKLOADS_SETUP, setup.of_workloads(&results));
+    let section = format!("{}{}\n\n{table}", page::SETUP, setup.of_workloads(&results));
     // The reasons for failures stay in the report, because they may contain paths of this machine.
     let warm_ups = results.warm_ups.into_iter().map(|(_, sentence)| sentence);
     let unsteady: Vec<String> = warm_ups.filter(|sentence| sentence.contains(NOT_STEADY)).collect();
     page::record_section(root, page.name(), &(section + &list(&unsteady)))
-}
-
-/// Replaces the lines of a paired row.
-pub(super) fn publish_row(root: &Path, row: &Row, measured: &Measured, setup: &Setup) -> Outcome {
-    let mut table = vec![report::HEAD.iter().map(|column| column.to_string()).collect()];
-    table.extend(report::lines(row, measured, &setup.commit));
-    let nodes = if row.load.uses_three_nodes() { 3 } else { 1 };
-    let table = for_manual(&table, |_| setup.starves_kafka(nodes));
-    page::record_row(root, row.name, &table[1..], &setup.of_row(measured))
 }
 
 /// The results of a group that has its own module.
@@ -93,13 +82,11 @@ fn for_manual(table: &[Line], starves_kafka: impl Fn(&Line) -> bool) -> Vec<Line
             line[kafka] = "–".to_string();
         }
     }
-    with_columns(&table, |column| {
-        !["ratio", "bound", System::Baseline.label()].contains(&table[0][column].as_str())
-    })
+    with_columns(&table, |column| !["ratio", System::Baseline.label()].contains(&table[0][column].as_str()))
 }
 
 fn section(results: &Results, complete: &[Page], setup: &Setup, charts: &[Chart]) -> String {
-    let mut parts = vec![format!("{}{}\n", page::WORKLOADS_SETUP, setup.of_workloads(results))];
+    let mut parts = vec![format!("{}{}\n", page::SETUP, setup.of_workloads(results))];
     parts.push(markdown(&targets::table(results, complete)));
     parts.extend(charts.iter().map(|Chart { file, title, .. }| format!("![{title}]({IMAGES}/{file})\n")));
     parts.push(markdown(&without_empty_columns(&results.table())));
@@ -116,7 +103,7 @@ fn with_columns(table: &[Line], keeps: impl Fn(usize) -> bool) -> Vec<Line> {
     table.iter().map(|line| columns.iter().map(|column| line[*column].clone()).collect()).collect()
 }
 
-fn list(items: &[String]) -> String {
+pub(super) fn list(items: &[String]) -> String {
     let lines: String = items.iter().map(|item| format!("- {item}\n")).collect();
     if lines.is_empty() { lines } else { format!("\n{lines}") }
 }
@@ -127,10 +114,10 @@ fn write_charts(dir: &Path, charts: &[Chart]) -> Outcome {
     charts.iter().try_for_each(|chart| write(&dir.join(chart.file), &chart.svg))
 }
 
-fn write(path: &Path, text: &str) -> Outcome {
+pub(super) fn write(path: &Path, text: &str) -> Outcome {
     fs::write(path, text).map_err(|why| format!("{}: {why}", path.display()))
 }
 
 #[cfg(test)]
 #[path = "summary_test.rs"]
-mod tests;
+pub(super) mod tests;

@@ -1,7 +1,6 @@
 //! Tests that publishing changes only the measured results, on a copy of the checked-in pages.
 
 use super::super::results::tests::{case, rate, sample};
-use super::super::rows::ROWS;
 use super::super::sample::Metric;
 use super::*;
 use serde_json::json;
@@ -9,11 +8,10 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 9] = [
-    "traffic",
+const SECTIONS: [&str; 8] = [
+    "comparison",
     "scale",
     "transactions",
-    "paired",
     "security",
     "registry",
     "console",
@@ -25,7 +23,7 @@ fn read(root: &Path, name: &str) -> String {
     fs::read_to_string(root.join(name)).unwrap()
 }
 
-fn copy_of_pages() -> TempDir {
+pub(crate) fn copy_of_pages() -> TempDir {
     let root = TempDir::new().unwrap();
     fs::create_dir_all(root.path().join("docs/results")).unwrap();
     for name in [page::RESULTS, README] {
@@ -34,12 +32,12 @@ fn copy_of_pages() -> TempDir {
     root
 }
 
-fn generated(root: &Path, section: &str) -> String {
+pub(crate) fn generated(root: &Path, section: &str) -> String {
     page::split(&read(root, page::RESULTS), section).unwrap().1.to_string()
 }
 
 /// The sections, and the README, that differ from the checked-in ones.
-fn changed(root: &Path) -> Vec<&'static str> {
+pub(crate) fn changed(root: &Path) -> Vec<&'static str> {
     let sections =
         SECTIONS.into_iter().filter(|name| generated(root, name) != generated(&cargo::root(), name));
     sections.chain((read(root, README) != read(&cargo::root(), README)).then_some(README)).collect()
@@ -84,17 +82,6 @@ fn published(page: Page, cores: usize) -> (TempDir, String) {
 }
 
 #[test]
-fn traffic_updates_its_section_and_the_readme() {
-    let (root, text) = published(Page::Traffic, 2);
-    assert_eq!(changed(root.path()), ["traffic", README]);
-    let setup = "a machine; Apache Kafka 9.9; commit new; baseline commit old; runs of 4 s.\n";
-    assert!(text.contains(setup), "{text}");
-    assert!(!["idle-partitions", "transactions", "Warm-up"].iter().any(|row| text.contains(row)), "{text}");
-    let readme = read(root.path(), README);
-    assert!(readme.contains("| 3 | 11.0 | 12.0 | 13.0 |\n") && readme.contains(setup), "{readme}");
-}
-
-#[test]
 fn scale_shows_failures_and_names_no_kafka_broker() {
     let (root, text) = published(Page::Scale, 2);
     assert_eq!(changed(root.path()), ["scale"]);
@@ -130,20 +117,6 @@ fn report_of_one_page_lists_no_target_of_another() {
     let text = read(dir.path(), "report.md");
     assert!(text.contains("| brokers-200 | living brokers fenced | ≤ 0 | – | not measured |"), "{text}");
     assert!(!["keyed", "transactions", "produce-100b"].iter().any(|row| text.contains(row)), "{text}");
-}
-
-#[test]
-fn paired_row_has_no_ratio_and_no_figure_of_a_starved_kafka() {
-    let (root, runs) = (copy_of_pages(), |megabytes| vec![rate(megabytes, 1.0).unwrap()]);
-    let measured = Measured { tidemark: runs(200.0), kafka: runs(100.0), ..Measured::default() };
-    for (name, kafka) in [("produce-1k", "100 (100–100)"), ("replicated-1k", "–")] {
-        let row = ROWS.iter().find(|row| row.name == name).unwrap();
-        publish_row(root.path(), row, &measured, &setup(2)).unwrap();
-        let text = generated(root.path(), "paired");
-        let line = format!("| {name} | page cache | MB/s | 200 (200–200) | {kafka} | 1 | new |");
-        assert!(text.contains(&line), "{text}");
-    }
-    assert_eq!(changed(root.path()), ["paired"]);
 }
 
 #[test]

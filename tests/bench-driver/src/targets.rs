@@ -1,19 +1,15 @@
 //! The performance targets, and whether the results of one command meet them.
 
-use super::options::LARGE_BATCH_ROWS;
 use super::page::Page;
 use super::report::Line;
-use super::results::{Figure, Results, nodes_label};
-use super::run::Measured;
-use super::sample::{Metric, Sample, Spread};
+use super::results::{Figure, Results};
+use super::sample::{Metric, Spread};
 use super::workloads::{Case, System, WORKLOADS};
 use std::fmt;
 
 /// The columns of the verdicts.
 pub(super) const HEAD: &[&str] = &["case", "quantity", "target", "measured", "verdict"];
 
-/// The partition counts of the targets for rates and latencies.
-const PARTITIONS: [u64; 3] = [3, 100, 1000];
 /// One tick of CPU time in ten idle seconds, in percent of a core. A smaller load cannot be measured.
 const IDLE_LOAD_MIN: f64 = 0.1;
 
@@ -104,16 +100,14 @@ pub(super) fn table(results: &Results, complete: &[Page]) -> Vec<Line> {
 fn of_page(results: &Results, page: Page) -> Vec<Target> {
     let mut targets = Targets { results, all: Vec::new() };
     match page {
-        Page::Traffic => {
-            targets.rates();
-            targets.latencies();
-        }
+        // The targets for rates and latencies are those of the comparison.
+        Page::Traffic => {}
         Page::Scale => {
             targets.idle_partitions();
             targets.scale();
         }
         Page::Transactions => targets.transactions(),
-        Page::Paired => targets.large_batches(),
+        Page::Paired => targets.baselines(),
     }
     targets.all
 }
@@ -144,43 +138,6 @@ impl Targets<'_> {
         self.results.figure(&Case { workload, nodes, partitions, rate: workload.rates[0] }, system, metric)
     }
 
-    /// Tidemark's figure over that of `other`, for each of [`PARTITIONS`].
-    fn ratios(&self, row: &str, nodes: usize, other: System, metric: Metric) -> [Figure; 3] {
-        PARTITIONS.map(|partitions| {
-            let figure = |system| self.figure(row, nodes, partitions, system, metric);
-            divide(figure(System::Tidemark), figure(other))
-        })
-    }
-
-    fn rates(&mut self) {
-        use Metric::{BrokerCost, Megabytes};
-        for row in ["keyed-java", "keyed-librdkafka"] {
-            let subject = format!("{row}, one node, 3 / 100 / 1,000 partitions");
-            let rates = self.ratios(row, 1, System::Kafka, Megabytes);
-            self.add(&subject, "rate over Kafka's", Limit::AtLeast(1.2), &rates);
-            let costs = self.ratios(row, 1, System::Kafka, BrokerCost);
-            self.add(&subject, "CPU per GB over Kafka's", Limit::AtMost(0.7), &costs);
-            let subject = format!("{row}, three nodes, 3 / 100 / 1,000 partitions");
-            let rates = self.ratios(row, 3, System::Kafka, Megabytes);
-            self.add(&subject, "rate over Kafka's", Limit::AtLeast(2.0), &rates);
-            let subject = format!("{row}, three nodes, 1,000 partitions");
-            let [.., rate] = self.ratios(row, 3, System::NoFsync, Megabytes);
-            self.add(&subject, "rate over that without fsync", Limit::AtLeast(0.7), &[rate]);
-        }
-    }
-
-    fn latencies(&mut self) {
-        for row in ["latency-java", "latency-librdkafka"] {
-            for nodes in [1, 3] {
-                let subject = format!("{row}, {}, 3 / 100 / 1,000 partitions", nodes_label(nodes));
-                let ratios = self.ratios(row, nodes, System::Kafka, Metric::P99);
-                self.add(&subject, "p99 over Kafka's", Limit::AtMost(1.0), &ratios);
-                let ratios = self.ratios(row, nodes, System::NoFsync, Metric::P99);
-                self.add(&subject, "p99 over that without fsync", Limit::AtMost(1.5), &ratios);
-            }
-        }
-    }
-
     fn transactions(&mut self) {
         let subject = "transactions, 1 / 50 producers";
         for (quantity, limit, metric) in [
@@ -207,27 +164,17 @@ impl Targets<'_> {
         self.add(subject, "rate with 10,000 over that without", Limit::Above(0.9), &ratios);
     }
 
-    /// Tidemark's median in a paired row, over that of other runs of the row.
-    fn paired(&self, row: &str, other: fn(&Measured) -> &[Sample], metric: Metric) -> [Figure; 1] {
-        let Some((_, measured)) = self.results.paired.iter().find(|(name, _)| *name == row) else {
-            return [Figure::Missing];
+    /// Compares the paired rows that were also measured with `--baseline`.
+    fn baselines(&mut self) {
+        let median = |samples| {
+            Spread::of(samples, Metric::Megabytes).map_or(Figure::Missing, |all| Figure::Value(all.median))
         };
-        let median =
-            |samples| Spread::of(samples, metric).map_or(Figure::Missing, |all| Figure::Value(all.median));
-        [divide(median(&measured.tidemark), median(other(measured)))]
-    }
-
-    fn large_batches(&mut self) {
-        let with_baseline = self.results.paired.iter().filter(|(_, measured)| !measured.baseline.is_empty());
-        let others = with_baseline.map(|(name, _)| *name).filter(|name| !LARGE_BATCH_ROWS.contains(name));
-        for row in LARGE_BATCH_ROWS.into_iter().chain(others) {
-            let rate = self.paired(row, |measured| &measured.baseline, Metric::Megabytes);
-            self.add(row, "rate over the baseline's", Limit::AtLeast(1.0), &rate);
+        for (row, measured) in
+            self.results.paired.iter().filter(|(_, measured)| !measured.baseline.is_empty())
+        {
+            let rate = divide(median(&measured.tidemark), median(&measured.baseline));
+            self.add(row, "rate over the baseline's", Limit::AtLeast(1.0), &[rate]);
         }
-        let rate = self.paired("produce-100b", |measured| &measured.ceiling, Metric::Megabytes);
-        self.add("produce-100b", "rate over the client's limit (mock)", Limit::AtLeast(0.95), &rate);
-        let cost = self.paired("consume-1k", |measured| &measured.kafka, Metric::BrokerCost);
-        self.add("consume-1k", "CPU per GB over Kafka's", Limit::AtMost(0.25), &cost);
     }
 
     fn scale(&mut self) {

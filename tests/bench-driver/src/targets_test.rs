@@ -1,6 +1,8 @@
 //! Tests the verdicts on the performance targets.
 
 use super::super::results::tests::{case, rate, sample};
+use super::super::run::Measured;
+use super::super::sample::Sample;
 use super::*;
 use serde_json::json;
 
@@ -9,14 +11,18 @@ fn verdicts(results: &Results) -> Vec<String> {
     table(results, &[])[1..].iter().map(|line| line[3..].join(": ")).collect()
 }
 
-/// Results of `keyed-java` on one node, where Kafka has 100 MB/s at 2 s/GB.
-fn keyed(ours: &[Result<Sample, String>]) -> Results {
+/// Results of `transactions-1` and `transactions-50`, where Kafka has 100 commits per second.
+fn transactions(ours: &[Result<Sample, String>]) -> Results {
     let mut results = Results::default();
-    for (partitions, outcome) in PARTITIONS.into_iter().zip(ours) {
-        results.add(case("keyed-java", 1, partitions), System::Tidemark, outcome.clone());
-        results.add(case("keyed-java", 1, partitions), System::Kafka, rate(100.0, 2.0));
+    for (row, outcome) in ["transactions-1", "transactions-50"].into_iter().zip(ours) {
+        results.add(case(row, 3, 3), System::Tidemark, outcome.clone());
+        results.add(case(row, 3, 3), System::Kafka, commits(100));
     }
     results
+}
+
+fn commits(count: u64) -> Result<Sample, String> {
+    sample(json!({ "seconds": 1.0, "commits": count }))
 }
 
 #[test]
@@ -27,32 +33,15 @@ fn no_target_is_met_without_results() {
 }
 
 #[test]
-fn every_partition_count_must_meet_a_target() {
-    let results = keyed(&[rate(120.0, 1.0), rate(150.0, 1.0), rate(200.0, 1.6)]);
-    assert_eq!(verdicts(&results), ["1.20 / 1.50 / 2.00: met", "0.50 / 0.50 / 0.80: missed"]);
-}
-
-#[test]
 fn partial_results_can_miss_a_target_but_not_meet_it() {
-    let results = keyed(&[rate(110.0, 1.0)]);
-    assert_eq!(verdicts(&results), ["1.10 / – / –: missed", "0.50 / – / –: not measured"]);
+    assert_eq!(verdicts(&transactions(&[commits(110)])), ["1.10 / –: missed"]);
+    assert_eq!(verdicts(&transactions(&[commits(200)])), ["2.00 / –: not measured"]);
 }
 
 #[test]
 fn only_a_failure_of_tidemark_misses_a_target() {
-    assert_eq!(verdicts(&keyed(&[Err("timeout".to_string())]))[0], "failed / – / –: missed");
+    assert_eq!(verdicts(&transactions(&[Err("timeout".to_string())]))[0], "failed / –: missed");
     assert_eq!(divide(Figure::Value(1.0), Figure::Failed), Figure::Missing);
-}
-
-#[test]
-fn latency_is_compared_with_kafka_and_with_tidemark_without_fsync() {
-    let mut results = Results::default();
-    for (system, p99) in [(System::Tidemark, 16.0), (System::NoFsync, 10.0), (System::Kafka, 32.0)] {
-        for partitions in PARTITIONS {
-            results.add(case("latency-java", 3, partitions), system, sample(json!({ "p99_ms": p99 })));
-        }
-    }
-    assert_eq!(verdicts(&results), ["0.50 / 0.50 / 0.50: met", "1.60 / 1.60 / 1.60: missed"]);
 }
 
 #[test]
@@ -65,13 +54,12 @@ fn idle_partitions_must_cost_less_than_a_tenth() {
 }
 
 #[test]
-fn paired_row_is_compared_with_the_baseline_and_the_mock_broker() {
+fn paired_row_is_compared_with_the_baseline() {
     let runs = |megabytes| vec![rate(megabytes, 1.0).unwrap()];
-    let measured =
-        Measured { tidemark: runs(96.0), baseline: runs(120.0), ceiling: runs(100.0), ..Measured::default() };
+    let measured = Measured { tidemark: runs(96.0), baseline: runs(120.0), ..Measured::default() };
     let mut results = Results::default();
     results.paired.push(("produce-100b", measured));
-    assert_eq!(verdicts(&results), ["0.80: missed", "0.96: met"]);
+    assert_eq!(verdicts(&results), ["0.80: missed"]);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use super::sample::{Metric, Sample};
 use super::steady::{self, ROUND_SECONDS, WarmUp};
 use super::workloads::{Case, JAVA, Kind, Library, System, Traffic};
 use std::num::NonZeroUsize;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const WARM_UP_PARTITIONS: u64 = 100;
 /// The rate of the first round of a warm-up, in records per second.
@@ -26,7 +26,7 @@ const IDLE_PARTITIONS_RUNS: usize = 3;
 const BACKLOG_FACTOR: u64 = 2;
 /// The longest wait for an idle machine before a run. Three idle JVMs may never become idle enough.
 pub(super) const QUIET_TIMEOUT: Duration = Duration::from_secs(1);
-/// The longest wait for the background work that follows the creation or deletion of a topic.
+/// The longest wait for the background work that follows the creation of a topic.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(30);
 /// From this number of partitions on, brokers are still busy when a topic's first records are acknowledged.
 const LARGE_TOPIC_PARTITIONS: u64 = 5000;
@@ -171,13 +171,7 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Deletes a topic, and waits until the brokers have deleted its files.
     fn delete(&self, topic: &str) -> Result<(), String> {
-        self.cluster.generate("delete", &[("topic", topic)], self.programs)?;
-        let began = Instant::now();
-        while self.cluster.has_files_of(topic) && began.elapsed() < BACKGROUND_TIMEOUT {
-            std::thread::sleep(Duration::from_millis(200));
-        }
-        Ok(())
+        self.cluster.delete(topic, self.programs)
     }
 }

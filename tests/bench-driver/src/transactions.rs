@@ -5,7 +5,7 @@
 //! `tests/bench/java/Transactions.java` describes the options and the output.
 
 use super::Programs;
-use super::clients::{Process, RAMP_SECONDS, spawn_java};
+use super::clients::{Process, spawn_java};
 use super::cluster::Cluster;
 use super::machine::{back_page_cache, settle, wait_until_quiet_for};
 use super::options::Options;
@@ -17,6 +17,8 @@ use super::workloads::{Case, Kind, System};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
+/// The time that the producers run before a measurement, in which they connect.
+const RAMP_SECONDS: u64 = 1;
 /// The default number of kills, because the client's backoff makes single runs differ widely.
 const KILLS: usize = 3;
 /// The load of the warm-up.

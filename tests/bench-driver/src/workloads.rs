@@ -43,13 +43,13 @@ impl System {
 }
 
 /// A client library.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Library {
     Java,
     Librdkafka,
 }
 
-/// Clients that produce keyed records of 1 KiB with default batching.
+/// Clients that produce keyed records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Traffic {
     pub(super) library: Library,
@@ -58,6 +58,16 @@ pub(super) struct Traffic {
     pub(super) consumers: u64,
     /// Whether one more consumer reads the topic from its start, from disk.
     pub(super) catch_up: bool,
+    /// The bytes of a value. The Java client always sends 1,024.
+    pub(super) size: u64,
+    /// The producers' `linger.ms`, unless it is their default.
+    pub(super) linger_ms: Option<u64>,
+    /// Whether the latency is also measured until a consumer receives the record.
+    pub(super) end_to_end: bool,
+    /// Whether the producers connect with TLS, which only librdkafka does.
+    pub(super) tls: bool,
+    /// The time that the traffic runs before the measurement, in which the clients fill their buffers.
+    pub(super) ramp_seconds: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +86,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// The page that has the results.
+    /// The group of the row.
     pub(super) fn page(self) -> Page {
         match self {
             Kind::Traffic(_) => Page::Traffic,
@@ -100,7 +110,7 @@ pub(super) struct Workload {
     pub(super) partitions: &'static [u64],
     /// Records per second. 0 is the maximum rate, or no traffic for a kind that has none.
     pub(super) rates: &'static [u64],
-    /// Whether a target depends on this row.
+    /// Whether `--targets-only` keeps this row.
     pub(super) is_target: bool,
 }
 
@@ -151,9 +161,18 @@ impl Case {
     }
 }
 
-pub(super) const JAVA: Traffic =
-    Traffic { library: Library::Java, producers: 1, consumers: 0, catch_up: false };
-const LIBRDKAFKA: Traffic = Traffic { library: Library::Librdkafka, ..JAVA };
+pub(super) const JAVA: Traffic = Traffic {
+    library: Library::Java,
+    producers: 1,
+    consumers: 0,
+    catch_up: false,
+    size: 1024,
+    linger_ms: None,
+    end_to_end: false,
+    tls: false,
+    ramp_seconds: 1,
+};
+pub(super) const LIBRDKAFKA: Traffic = Traffic { library: Library::Librdkafka, ..JAVA };
 
 const fn row(name: &'static str, kind: Kind, partitions: &'static [u64]) -> Workload {
     Workload { name, kind, partitions, rates: &[0], is_target: false }

@@ -1,6 +1,9 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -29,7 +32,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <p>Each line of standard input has the options of one run. The process serves all runs of a benchmark, so
  * the JIT compiler compiles the client only once. tests/bench/src/traffic.rs is the same load with
- * librdkafka, and describes the options and the output.
+ * librdkafka, and describes the options and the output. The only argument is the path of {@code --stop-file}.
+ * Values always have 1 KiB, and there is no TLS.
  *
  * <p>Only this program has {@code --catch-up 1}: one more consumer reads the topic from its start during the
  * measurement, and the measurement ends early when it has read as many records as the topic had before.
@@ -41,6 +45,7 @@ public final class Traffic {
     private static final int UNACKNOWLEDGED_MAX = 32_768;
     /** Timeout for the outstanding records of a run at a fixed rate. */
     private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long STOP_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(100);
 
     private final String brokers;
@@ -52,20 +57,27 @@ public final class Traffic {
     private final long rampNanos;
     private final long measureNanos;
     private final boolean catchUp;
+    private final boolean endToEnd;
+    /** The producer's linger.ms, or null for its default. */
+    private final String lingerMs;
+    private final Path stopFile;
 
     private final LongAdder acknowledged = new LongAdder();
     private final LongAdder consumed = new LongAdder();
     private final LongAdder caughtUp = new LongAdder();
     /** At a fixed rate, the latency of each record in nanoseconds, or 0 until it is acknowledged. */
     private final AtomicLongArray latencies;
+    /** The same until a consumer receives the record. */
+    private final AtomicLongArray receipts;
     private final AtomicReference<Exception> failure = new AtomicReference<>();
     private final CountDownLatch measuring = new CountDownLatch(1);
     private final CountDownLatch backlogRead = new CountDownLatch(1);
     private final List<Thread> threads = new ArrayList<>();
     private volatile boolean stopped;
-    private long started;
+    private volatile long started;
 
-    private Traffic(String line) {
+    private Traffic(String line, Path stopFile) {
+        this.stopFile = stopFile;
         String[] words = line.trim().split(" +");
         Map<String, String> options = new HashMap<>();
         for (int at = 0; at + 1 < words.length; at += 2) {
@@ -81,6 +93,9 @@ public final class Traffic {
         measureNanos = (long) (Double.parseDouble(options.get("--seconds")) * 1e9);
         catchUp = "1".equals(options.get("--catch-up"));
         latencies = new AtomicLongArray(recordsBefore(rampNanos + measureNanos));
+        endToEnd = "1".equals(options.get("--end-to-end"));
+        receipts = new AtomicLongArray(endToEnd ? latencies.length() : 0);
+        lingerMs = options.get("--linger-ms");
     }
 
     public static void main(String[] arguments) {
@@ -88,7 +103,7 @@ public final class Traffic {
             for (String line = input.readLine(); line != null; line = input.readLine()) {
                 // Collect the previous run's buffers now, so that the collection does not delay this run.
                 System.gc();
-                System.out.println(new Traffic(line).run());
+                System.out.println(new Traffic(line, Path.of(arguments[0])).run());
             }
         } catch (Exception error) {
             System.err.println(error);
@@ -104,8 +119,12 @@ public final class Traffic {
             startCatchUp();
         }
         List<KafkaProducer<byte[], byte[]>> clients = new ArrayList<>();
+        Map<String, Object> settings = new HashMap<>(settings());
+        if (lingerMs != null) {
+            settings.put("linger.ms", lingerMs);
+        }
         for (int number = 0; number < producers; number++) {
-            clients.add(new KafkaProducer<>(settings(), new ByteArraySerializer(), new ByteArraySerializer()));
+            clients.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
         }
         clients.forEach(client -> client.partitionsFor(topic));
         started = System.nanoTime();
@@ -133,7 +152,13 @@ public final class Traffic {
         long consumedBefore = consumed.sum();
         System.out.println("begin");
         measuring.countDown();
-        backlogRead.await(measureNanos, TimeUnit.NANOSECONDS);
+        boolean isOver = false;
+        while (!isOver) {
+            long remaining = begin + measureNanos - elapsed();
+            isOver = backlogRead.await(Math.min(remaining, STOP_CHECK_NANOS), TimeUnit.NANOSECONDS)
+                    || remaining <= STOP_CHECK_NANOS
+                    || Files.exists(stopFile);
+        }
         long end = elapsed();
         long messages = acknowledged.sum() - acknowledgedBefore;
         String counts = String.format(
@@ -144,14 +169,23 @@ public final class Traffic {
                 messages * VALUE_BYTES,
                 (consumed.sum() - consumedBefore) * VALUE_BYTES,
                 caughtUp.sum() * VALUE_BYTES);
+        int due = Math.min(recordsBefore(end), latencies.length());
+        long completed = endToEnd ? Math.min(acknowledged.sum(), consumed.sum()) : acknowledged.sum();
         System.out.println("end");
-        return "{" + counts + (rate == 0 ? "" : percentiles(end)) + "}";
+        if (rate > 0) {
+            counts += ",\"backlog\":" + Math.max(0, due - completed) + percentiles("", latencies, due, end);
+        }
+        if (endToEnd) {
+            counts += percentiles("end_to_end_", receipts, due, end);
+        }
+        return "{" + counts + "}";
     }
 
     /** Waits for the records that were due in the measurement, and formats their latencies. */
-    private String percentiles(long end) throws InterruptedException {
+    private String percentiles(String prefix, AtomicLongArray latencies, int due, long end)
+            throws InterruptedException {
         int first = recordsBefore(rampNanos);
-        long[] nanos = new long[Math.min(recordsBefore(end), latencies.length()) - first];
+        long[] nanos = new long[due - first];
         if (nanos.length == 0) {
             throw new IllegalStateException("no record was due during the measurement");
         }
@@ -169,9 +203,13 @@ public final class Traffic {
         Arrays.sort(nanos);
         return String.format(
                 Locale.ROOT,
-                ",\"p50_ms\":%f,\"p99_ms\":%f,\"late\":%d",
+                ",\"%1$sp50_ms\":%2$f,\"%1$sp99_ms\":%3$f,\"%1$sp999_ms\":%4$f,\"%1$smax_ms\":%5$f"
+                        + ",\"%1$slate\":%6$d",
+                prefix,
                 nanos[(nanos.length - 1) / 2] / 1e6,
                 nanos[(int) ((nanos.length - 1) * 0.99)] / 1e6,
+                nanos[(int) ((nanos.length - 1) * 0.999)] / 1e6,
+                nanos[nanos.length - 1] / 1e6,
                 late);
     }
 
@@ -186,6 +224,8 @@ public final class Traffic {
                 LockSupport.parkNanos(due(record) - elapsed());
             }
             slots.acquire();
+            // The producer copies the value before send returns.
+            ByteBuffer.wrap(value).putLong(record);
             byte[] key = Integer.toString(random.nextInt(KEYS)).getBytes(StandardCharsets.UTF_8);
             producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
                 slots.release();
@@ -208,10 +248,18 @@ public final class Traffic {
         spawn(() -> {
             try (consumer) {
                 while (!stopped) {
-                    consumed.add(consumer.poll(POLL_TIMEOUT).count());
+                    consumer.poll(POLL_TIMEOUT).forEach(record -> receive(record.value()));
                 }
             }
         });
+    }
+
+    private void receive(byte[] value) {
+        consumed.increment();
+        if (endToEnd) {
+            int record = (int) ByteBuffer.wrap(value).getLong();
+            receipts.set(record, Math.max(1, elapsed() - due(record)));
+        }
     }
 
     private void startCatchUp() {

@@ -3,7 +3,9 @@
 use clap::builder::PossibleValue;
 use clap::{Arg, ArgMatches, Command};
 use rdkafka::ClientConfig;
+use std::path::Path;
 use std::str::FromStr;
+use std::time::Duration;
 
 const MEASUREMENTS: &[(&str, &str)] = &[
     ("produce", "producer throughput"),
@@ -25,6 +27,10 @@ const MEASUREMENTS: &[(&str, &str)] = &[
     ("traffic", "throughput or latency of keyed records with default batching, for a fixed time"),
     ("create", "creates a topic and writes one record to each partition"),
     ("delete", "deletes a topic"),
+    ("configure", "replaces the configs of a topic"),
+    ("bandwidth", "the device's sequential write bandwidth"),
+    ("durable-write", "the latency of a small write and its fsync"),
+    ("discard", "serves as a broker that acknowledges and discards every batch"),
     ("evict", "evicts the segment files below a directory from the page cache"),
 ];
 
@@ -39,11 +45,14 @@ const OPTIONS: &[(&str, &str)] = &[
     ("ca-file", "connect with TLS, and trust this PEM file; needs the feature tls"),
     ("client", "a program to run as the producer"),
     ("codec", "the compression type"),
+    ("config", "NAME=VALUE of a topic config"),
     ("consumers", "number of consumers that share the partitions"),
     ("count", "number of messages or connections"),
-    ("dir", "directory for the files of the null broker, or to evict"),
+    ("dir", "directory to write files in, or to evict"),
     ("duty", "what the null broker does with the bytes that it receives"),
+    ("end-to-end", "1 to measure the latency until a consumer receives a record"),
     ("idempotence", "the producer's enable.idempotence"),
+    ("keys", "number of distinct keys"),
     ("linger-ms", "the producer's linger.ms"),
     ("nodes", "ID=ADDRESS=PID,… of the cluster"),
     ("partitions", "partitions per topic"),
@@ -54,6 +63,7 @@ const OPTIONS: &[(&str, &str)] = &[
     ("seconds", "duration of the measurement"),
     ("signal", "the signal to send to the leader"),
     ("size", "bytes per message"),
+    ("stop-file", "end the measurement early when this file exists"),
     ("topic", "the topic name"),
     ("topics", "number of topics"),
     ("warmup", "messages to send before measuring"),
@@ -98,6 +108,16 @@ impl Arguments {
             config.set("security.protocol", "SSL").set("ssl.ca.location", path);
         }
         config
+    }
+
+    /// Whether the file of `--stop-file` exists.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.text("stop-file").is_ok_and(|path| Path::new(path).exists())
+    }
+
+    /// The value of an option in seconds, or `default`.
+    pub(crate) fn duration(&self, name: &str, default: f64) -> Result<Duration, String> {
+        Duration::try_from_secs_f64(self.or(name, default)?).map_err(|why| format!("--{name}: {why}"))
     }
 
     /// The value of a required option.

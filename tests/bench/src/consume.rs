@@ -11,12 +11,18 @@ use std::time::{Duration, Instant};
 /// Maximum time without a message.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N] [--ca-file F]`; the topic holds at
-/// least N messages.
+/// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--count N] [--ca-file F] [--rate 0]
+/// [--stop-file F]`; the topic holds at least N messages.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
     let count: u64 = arguments.or("count", 1_000_000)?;
     let partitions: i32 = arguments.or("partitions", 1)?;
-    let consumer = consumer_with(arguments.client(arguments.text("brokers")?))?;
+    let rate: u64 = arguments.or("rate", 0)?;
+    let mut config = arguments.client(arguments.text("brokers")?);
+    if rate > 0 {
+        // By default, librdkafka fetches 64 MB at once and then pauses for a second.
+        config.set("queued.max.messages.kbytes", "8192").set("fetch.queue.backoff.ms", "10");
+    }
+    let consumer = consumer_with(config)?;
     let mut assignment = TopicPartitionList::new();
     for partition in 0..partitions {
         assignment
@@ -24,7 +30,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
             .map_err(|error| error.to_string())?;
     }
     consumer.assign(&assignment).map_err(|error| error.to_string())?;
-    let mut last = Instant::now();
+    let began = Instant::now();
+    let mut last = began;
     let mut meter = None;
     let (mut messages, mut bytes) = (0, 0);
     while messages < count {
@@ -37,6 +44,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
                 messages += 1;
                 bytes += message.payload_len() as u64;
                 if messages % 1024 == 0 {
+                    if arguments.is_stopped() {
+                        break;
+                    }
+                    let due = Duration::from_micros((messages * 1_000_000).checked_div(rate).unwrap_or(0));
+                    std::thread::sleep(due.saturating_sub(began.elapsed()));
                     last = Instant::now();
                 }
             }

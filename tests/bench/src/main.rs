@@ -13,6 +13,8 @@ mod cluster;
 mod connections;
 mod consume;
 mod deliveries;
+mod device;
+mod discard;
 mod events;
 mod latency;
 mod leader_loss;
@@ -21,6 +23,8 @@ mod null;
 mod null_kafka;
 mod prepare;
 mod produce;
+mod random;
+mod response;
 mod start;
 mod topic;
 mod traffic;
@@ -61,6 +65,10 @@ fn main() -> ExitCode {
         "traffic" => traffic::run(&arguments),
         "create" => prepare::create(&arguments),
         "delete" => prepare::delete(&arguments),
+        "configure" => prepare::configure(&arguments),
+        "bandwidth" => device::bandwidth(&arguments),
+        "durable-write" => device::durable_write(&arguments),
+        "discard" => discard::run(&arguments),
         "evict" => prepare::evict(&arguments),
         _ => Err("unknown measurement".to_string()),
     };

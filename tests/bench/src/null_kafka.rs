@@ -5,11 +5,12 @@
 //! has one partition and one thread per connection, and supports the oldest version of each API that carries
 //! v2 record batches.
 
+use crate::response::{API_VERSIONS, FETCH, LIST_OFFSETS, METADATA, PRODUCE, Response, serve};
 use crate::wire::Reader;
 use std::collections::VecDeque;
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::io::{self, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -17,15 +18,6 @@ use std::time::Duration;
 
 /// The only topic.
 pub(crate) const TOPIC: &str = "null";
-
-/// The broker ID.
-const ID: i32 = 1;
-
-const PRODUCE: i16 = 0;
-const FETCH: i16 = 1;
-const LIST_OFFSETS: i16 = 2;
-const METADATA: i16 = 3;
-const API_VERSIONS: i16 = 18;
 
 /// The supported APIs, with one version each.
 const APIS: &[(i16, i16)] = &[(PRODUCE, 3), (FETCH, 4), (LIST_OFFSETS, 1), (METADATA, 1), (API_VERSIONS, 3)];
@@ -54,7 +46,9 @@ impl Broker {
             while let Ok((stream, _)) = listener.accept() {
                 let log = log.clone();
                 // The thread exits when the client disconnects.
-                std::thread::spawn(move || log.serve(&stream, addr.port()));
+                std::thread::spawn(move || {
+                    serve(&stream, |api, request, response| log.handle(api, request, response, addr.port()))
+                });
             }
         });
         Ok(Broker { addr, path })
@@ -86,40 +80,20 @@ struct Batches {
 }
 
 impl Log {
-    /// Serves a client's requests in order.
-    fn serve(&self, stream: &TcpStream, port: u16) -> io::Result<()> {
-        stream.set_nodelay(true)?;
-        let (mut requests, mut responses) = (BufReader::new(stream), stream);
-        loop {
-            let mut length = [0; 4];
-            requests.read_exact(&mut length)?;
-            let mut request = vec![0; u32::from_be_bytes(length) as usize];
-            requests.read_exact(&mut request)?;
-            let response = self.handle(&mut Reader(&request), port).ok_or(io::ErrorKind::InvalidData)?;
-            responses.write_all(&response)?;
-        }
-    }
-
-    /// Returns the length-prefixed response, or `None` for a request that librdkafka does not send.
-    fn handle(&self, request: &mut Reader<'_>, port: u16) -> Option<Vec<u8>> {
-        let (api, _version, correlation) = (request.short()?, request.short()?, request.int()?);
-        let _client = request.string()?;
-        let mut response = Response(vec![0; 4]);
-        response.ints(&[correlation]);
+    /// Writes the body of a response. Returns `None` for a request that librdkafka does not send.
+    fn handle(&self, api: i16, request: &mut Reader<'_>, response: &mut Response, port: u16) -> Option<()> {
         match api {
-            PRODUCE => self.produce(request, &mut response)?,
-            FETCH => self.fetch(request, &mut response)?,
+            PRODUCE => self.produce(request, response)?,
+            FETCH => self.fetch(request, response)?,
             LIST_OFFSETS => {
-                response.partition();
+                response.partition(TOPIC);
                 response.longs(&[-1, self.batches().end]);
             }
-            METADATA => response.metadata(port),
-            API_VERSIONS => response.api_versions(),
+            METADATA => response.metadata(port, TOPIC, 1),
+            API_VERSIONS => response.api_versions(APIS),
             _ => return None,
         }
-        let length = response.0.len() as u32 - 4;
-        response.0[..4].copy_from_slice(&length.to_be_bytes());
-        Some(response.0)
+        Some(())
     }
 
     /// Appends a batch, and wakes a waiting fetch before responding to the producer.
@@ -143,7 +117,7 @@ impl Log {
         batches.end = end;
         drop(batches);
         self.appended.notify_all();
-        response.partition();
+        response.partition(TOPIC);
         response.longs(&[base, -1]);
         response.ints(&[0]);
         Some(())
@@ -163,7 +137,7 @@ impl Log {
         }
         let bytes: usize = batches.unread.iter().map(|(_, batch)| batch.len()).sum();
         response.ints(&[0]);
-        response.partition();
+        response.partition(TOPIC);
         // All records are committed, and there are no aborted transactions.
         response.longs(&[batches.end, batches.end]);
         response.ints(&[0, bytes as i32]);
@@ -183,63 +157,4 @@ fn skip_partition(request: &mut Reader<'_>) -> Option<()> {
     let (_topics, _name) = (request.int()?, request.string()?);
     let (_partitions, _index) = (request.int()?, request.int()?);
     Some(())
-}
-
-/// A response being encoded.
-struct Response(Vec<u8>);
-
-impl Response {
-    fn shorts(&mut self, values: &[i16]) {
-        self.0.extend(values.iter().flat_map(|value| value.to_be_bytes()));
-    }
-
-    fn ints(&mut self, values: &[i32]) {
-        self.0.extend(values.iter().flat_map(|value| value.to_be_bytes()));
-    }
-
-    fn longs(&mut self, values: &[i64]) {
-        self.0.extend(values.iter().flat_map(|value| value.to_be_bytes()));
-    }
-
-    fn text(&mut self, text: &str) {
-        self.shorts(&[text.len() as i16]);
-        self.0.extend(text.as_bytes());
-    }
-
-    /// Writes the header for one topic and one partition with no error. The partition's fields follow.
-    fn partition(&mut self) {
-        self.ints(&[1]);
-        self.text(TOPIC);
-        self.ints(&[1, 0]);
-        self.shorts(&[0]);
-    }
-
-    /// Writes a Metadata response: this broker has no rack, and is the controller and the partition's only
-    /// replica.
-    fn metadata(&mut self, port: u16) {
-        self.ints(&[1, ID]);
-        self.text("127.0.0.1");
-        self.ints(&[i32::from(port)]);
-        self.shorts(&[-1]);
-        self.ints(&[ID, 1]);
-        self.shorts(&[0]);
-        self.text(TOPIC);
-        self.0.push(0);
-        self.ints(&[1]);
-        self.shorts(&[0]);
-        self.ints(&[0, ID, 1, ID, 1, ID]);
-    }
-
-    /// Writes an ApiVersions response. Compact arrays encode length + 1, and each struct ends with 0 tagged
-    /// fields.
-    fn api_versions(&mut self) {
-        self.shorts(&[0]);
-        self.0.push(APIS.len() as u8 + 1);
-        for &(api, version) in APIS {
-            self.shorts(&[api, version, version]);
-            self.0.push(0);
-        }
-        self.ints(&[0]);
-        self.0.push(0);
-    }
 }

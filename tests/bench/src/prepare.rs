@@ -1,4 +1,4 @@
-//! Creates and deletes the topics of `traffic`, and evicts their files from the page cache.
+//! Creates, configures and deletes the topics of `traffic`, and evicts their files from the page cache.
 
 use crate::arguments::Arguments;
 use crate::nodes::{addresses, nodes};
@@ -48,6 +48,13 @@ pub(crate) fn delete(arguments: &Arguments) -> Result<Value, String> {
     let name = arguments.text("topic")?;
     Admin::connect(&addresses(&nodes(arguments)?))?.delete(name)?;
     Ok(json!({ "deleted": name }))
+}
+
+/// `--nodes N --topic T --config NAME=VALUE`
+pub(crate) fn configure(arguments: &Arguments) -> Result<Value, String> {
+    let name = arguments.text("topic")?;
+    Admin::connect(&addresses(&nodes(arguments)?))?.configure(name, arguments.text("config")?)?;
+    Ok(json!({ "configured": name }))
 }
 
 /// `--dir D`: evicts the clean pages of all segment files below the directory.

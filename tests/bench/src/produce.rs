@@ -4,6 +4,7 @@
 use crate::arguments::Arguments;
 use crate::deliveries::{CountingProducer, Deliveries};
 use crate::nodes::{addresses, nodes};
+use crate::random::random;
 use crate::topic::{self, Admin};
 use crate::usage::Meter;
 use crate::{cluster, events};
@@ -18,7 +19,8 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// `--brokers A --topic T [--broker-pid P] [--partitions 1] [--size 1024] [--count N] [--warmup N] [--acks
-/// -1] [--idempotence false] [--linger-ms 5] [--codec none] [--batch-records 10000] [--ca-file F]`
+/// -1] [--idempotence false] [--linger-ms 5] [--codec none] [--batch-records 10000] [--ca-file F]
+/// [--keys 0]`
 ///
 /// With a codec the messages are JSON log events, and `--size` does not apply.
 pub(crate) fn run(arguments: &Arguments) -> Result<Value, String> {
@@ -57,7 +59,7 @@ pub(crate) fn one_to_each_partition(brokers: &str, topic: &str, partitions: i32)
     let deliveries = Deliveries::default();
     let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
-    send_all(&producer, topic, partitions, &[b"first".to_vec()], partitions as u64)?;
+    send_all(&producer, topic, partitions, &[b"first".to_vec()], 0, partitions as u64)?;
     deliveries.wait(partitions as u64, TIMEOUT)
 }
 
@@ -71,6 +73,7 @@ fn measure(
     let count: u64 = arguments.or("count", 1_000_000)?;
     let warmup: u64 = arguments.or("warmup", 0)?;
     let partitions: i32 = arguments.or("partitions", 1)?;
+    let keys: u64 = arguments.or("keys", 0)?;
     let codec: Option<String> = arguments.maybe("codec")?;
     let mut config = arguments.client(brokers);
     config
@@ -86,27 +89,30 @@ fn measure(
     let producer: CountingProducer = ThreadedProducer::from_config_and_context(&config, deliveries.clone())
         .map_err(|error| error.to_string())?;
     let payloads = if codec.is_some() { events::generate() } else { vec![vec![b'x'; size]] };
-    send_all(&producer, topic, partitions, &payloads, warmup)?;
+    send_all(&producer, topic, partitions, &payloads, keys, warmup)?;
     deliveries.wait(warmup, TIMEOUT)?;
     let bytes = payloads.iter().cycle().take(count as usize).map(|payload| payload.len() as u64).sum();
     let meter = meter()?;
-    send_all(&producer, topic, partitions, &payloads, count)?;
+    send_all(&producer, topic, partitions, &payloads, keys, count)?;
     deliveries.wait(warmup + count, TIMEOUT)?;
     meter.stop(count, bytes)
 }
 
-/// Sends `count` messages as fast as the client accepts them.
+/// Sends `count` messages as fast as the client accepts them, with random keys unless `keys` is 0.
 fn send_all(
     producer: &CountingProducer,
     topic: &str,
     partitions: i32,
     payloads: &[Vec<u8>],
+    keys: u64,
     count: u64,
 ) -> Result<(), String> {
     for (n, payload) in (0..count).zip(payloads.iter().cycle()) {
         let partition = (n % partitions as u64) as i32;
-        let mut record: BaseRecord<'_, (), [u8]> =
+        let key = (keys > 0).then(|| (random(n) % keys).to_string());
+        let mut record: BaseRecord<'_, str, [u8]> =
             BaseRecord::to(topic).payload(&payload[..]).partition(partition);
+        record.key = key.as_deref();
         while let Err((error, back)) = producer.send(record) {
             if !matches!(error, KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)) {
                 return Err(error.to_string());

@@ -1,7 +1,10 @@
 //! Creates and deletes the benchmark topics with an admin client.
 
 use rdkafka::ClientConfig;
-use rdkafka::admin::{AdminClient, AdminOptions, NewPartitions, NewTopic, TopicReplication, TopicResult};
+use rdkafka::admin::{
+    AdminClient, AdminOptions, AlterConfig, NewPartitions, NewTopic, ResourceSpecifier, TopicReplication,
+    TopicResult,
+};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::error::KafkaResult;
 use rdkafka::types::RDKafkaErrorCode;
@@ -73,6 +76,17 @@ impl Admin {
         let request = NewPartitions::new(name, partitions);
         let send = || self.runtime.block_on(self.client.create_partitions([&request], &options(TIMEOUT)));
         outcome("grow", with_retries(TIMEOUT, send))
+    }
+
+    /// Replaces all configs of a topic with one, given as `name=value`.
+    pub(crate) fn configure(&self, name: &str, config: &str) -> Result<(), String> {
+        let (key, value) = config.split_once('=').ok_or_else(|| format!("{config:?} is not NAME=VALUE"))?;
+        let request = AlterConfig::new(ResourceSpecifier::Topic(name)).set(key, value);
+        let response = self.runtime.block_on(self.client.alter_configs([&request], &options(TIMEOUT)));
+        match response.map_err(|error| error.to_string())?.into_iter().find_map(Result::err) {
+            Some((_, code)) => Err(format!("cannot configure topic {name}: {code}")),
+            None => Ok(()),
+        }
     }
 
     pub(crate) fn delete(&self, name: &str) -> Result<(), String> {
