@@ -1,6 +1,8 @@
 """Injects faults into the ext4 file system of a running broker. Needs Linux and root."""
 
 import argparse
+import contextlib
+import resource
 import signal
 import struct
 import sys
@@ -9,8 +11,15 @@ import urllib.request
 from pathlib import Path
 
 from node import Node, node_on_ext4
-from wire import HOST, KAFKA_STORAGE_ERROR, TIMEOUT_SECONDS, TOPIC, Connection
-from workload import PARTITIONS, Ledger, Producer, producer_for
+from wire import (
+    HOST,
+    KAFKA_STORAGE_ERROR,
+    TIMEOUT_SECONDS,
+    TOPIC,
+    BatchTemplate,
+    Connection,
+)
+from workload import PARTITIONS, Ledger, Producer, producer_for, wait_for_end_offset
 
 DISK_MEBIBYTES = 512
 SMALL_FILES = ["tidemark.journal.bytes=8388608", "log.segment.bytes=1048576"]
@@ -72,7 +81,7 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
         return SMALL_FILES + (buffered(1 + number // 2 % 2) if number % 2 else UNBUFFERED)
 
     start_with_topic(node, ledger, settings(0))
-    cuts = lost_bytes = reused_files = 0
+    cuts = lost_bytes = reused_files = only_in_memory = 0
     # Without and with the write buffer.
     replayed = [0, 0]
     for number in range(rounds):
@@ -89,6 +98,7 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
             # the file system shuts down.
             if number % 3 == 1:
                 node.kill()
+                only_in_memory += acknowledged_but_not_in_segments(node, ledger)
             else:
                 node.lose_power()
                 cuts += 1
@@ -102,9 +112,11 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
     print(
         f"{cuts} power cuts and {rounds - cuts} kills; {sum(map(len, ledger.required))} records, {rolls} rolls, "
         f"{reused_files} reused journal files. The cuts took {lost_bytes} bytes from the segments. Only the journal "
-        f"had {replayed[0]} acknowledged records without the write buffer, and {replayed[1]} with it."
+        f"had {replayed[0]} acknowledged records without the write buffer, and {replayed[1]} with it. "
+        f"The kills took {only_in_memory} from the write buffer."
     )
     assert lost_bytes and all(replayed), "the power cuts lost no unsynced data, so the test proves nothing"
+    assert only_in_memory, "no kill lost a buffered append, so the test does not cover the write buffer"
     assert reused_files and rolls > rounds, "the load was too small to reuse journal files and to roll segments"
 
 
@@ -159,6 +171,7 @@ def full_disk(node: Node, ledger: Ledger) -> None:
     start_with_topic(node, ledger, settings)
     with producer_for(ledger, node.port) as producer:
         fill_under_load(node, producer)
+        unwritten = acknowledged_but_not_in_segments(node, ledger)
         ledger.check(node.port)
         node.disk.free()
         producer.run_for(0, batches=10)
@@ -167,17 +180,61 @@ def full_disk(node: Node, ledger: Ledger) -> None:
     for stop in (node.terminate, node.lose_power):
         with producer_for(ledger, node.port) as producer:
             fill_under_load(node, producer)
+            unwritten += acknowledged_but_not_in_segments(node, ledger)
             stop()
         node.disk.free()
         node.start(settings)
         ledger.check(node.port)
     with producer_for(ledger, node.port) as producer:
         producer.run_for(0, batches=10)
+    print(f"The full disk had no space for {unwritten} acknowledged records.")
+    assert unwritten, "the broker had buffered no append when the disk became full, so the test proves nothing"
+
+
+def many_shards(node: Node) -> None:
+    """64 shards open, write, roll and close their logs at once, within a limit of 1,024 open files."""
+    partitions = range(384)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+    node.start(["log.roll.ms=1"], shards=64)
+    with contextlib.ExitStack() as stack:
+        connection, *_ = [stack.enter_context(Connection(node.port)) for _ in range(380)]
+        connection.create_topic(len(partitions))
+        for partition in partitions:
+            wait_for_end_offset(connection, partition)
+        for offset in range(2):
+            connection.send_produce(partitions, BatchTemplate(b"", int(time.time() * 1000) + 10 * offset).build(0))
+            assert connection.read_produce() == [(0, offset)] * len(partitions), "an append was rejected"
+        assert len(segments(node)) == 2 * len(partitions), "the second append did not roll each log"
+        # The connections and the written segments now have nearly all their descriptors.
+        connection.grow_topic(1400)
+        for partition in range(1400):
+            wait_for_end_offset(connection, partition)
+        assert node.terminate() == 0
+    assert "too many" not in node.output.read_text().lower(), "the broker ran out of descriptors"
+
+
+def no_descriptors(node: Node, ledger: Ledger) -> None:
+    """For a while the broker cannot open any file, although it keeps to its limit."""
+    start_with_topic(node, ledger, SMALL_FILES + buffered(8))
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    with producer_for(ledger, node.port) as producer:
+        # The short periods often begin between the creation of a file and the fsync of its directory.
+        for seconds in [0.01] * 20 + [0.5]:
+            producer.run_for(0.02)
+            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+            end = time.monotonic() + seconds
+            while time.monotonic() < end:
+                producer.step()
+            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+        producer.run_for(0, batches=10)
+        producer.drain()
+    ledger.check(node.port)
+    assert "disk is full" not in node.output.read_text(), "the broker names the wrong cause"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk"])
+    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk", "many-shards", "no-descriptors"])
     parser.add_argument("--binary", type=Path, required=True)
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--rounds", type=int, default=12, help="the number of power cuts and kills")
@@ -191,8 +248,12 @@ def main() -> None:
             power_cuts(node, ledger, args.rounds)
         elif args.fault == "frozen":
             frozen(node, ledger)
-        else:
+        elif args.fault == "full-disk":
             full_disk(node, ledger)
+        elif args.fault == "many-shards":
+            many_shards(node)
+        else:
+            no_descriptors(node, ledger)
 
 
 if __name__ == "__main__":

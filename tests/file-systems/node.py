@@ -22,11 +22,11 @@ class Node:
         # Not on the file system under test.
         self.output = disk.path.with_name("output")
 
-    def start(self, settings: list[str]) -> None:
+    def start(self, settings: list[str], shards: int = 2) -> None:
         """Returns when the broker responds."""
         # With two workers, a write that blocks a worker is noticed on a machine of any size.
         environment = {"TOKIO_WORKER_THREADS": "2"}
-        settings = [f"listeners=PLAINTEXT://{HOST}:{self.port}", f"log.dirs={self.data}", "tidemark.shards=2", *settings]
+        settings = [f"listeners=PLAINTEXT://{HOST}:{self.port}", f"log.dirs={self.data}", f"tidemark.shards={shards}", *settings]
         command = [str(self.binary), *(word for setting in settings for word in ("--set", setting))]
         with self.output.open("ab") as output:
             self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment)

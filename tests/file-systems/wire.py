@@ -5,7 +5,7 @@ A test therefore knows exactly which responses had arrived when it injected a fa
 
 import socket
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 HOST = "127.0.0.1"
 TOPIC = "events"
@@ -122,15 +122,20 @@ class Connection(socket.socket):
         response = self.call(19, 2, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
         assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreateTopics failed: {response!r}"
 
-    def send_produce(self, partition: int, batch: bytes) -> None:
+    def grow_topic(self, partitions: int) -> None:
+        topic = string(TOPIC) + struct.pack(">ii", partitions, -1)
+        response = self.call(37, 0, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
+        assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreatePartitions failed: {response!r}"
+
+    def send_produce(self, partitions: Iterable[int], batch: bytes) -> None:
         """Sends a request with acks=all."""
-        data = topic_with([struct.pack(">ii", partition, len(batch)) + batch])
+        data = topic_with([struct.pack(">ii", partition, len(batch)) + batch for partition in partitions])
         self.send_request(0, 3, struct.pack(">hhi", -1, -1, TIMEOUT_SECONDS * 1000) + data)
 
-    def read_produce(self) -> tuple[int, int]:
-        """The error code and the base offset."""
-        error, offset = struct.unpack_from(">hq", self.read_response(), TOPIC_BYTES + 4)
-        return error, offset
+    def read_produce(self) -> list[tuple[int, int]]:
+        """The error code and the base offset of each partition."""
+        partitions = struct.iter_unpack(">ihqq", self.read_response()[TOPIC_BYTES:-4])
+        return [(error, offset) for _, error, offset, _ in partitions]
 
     def end_offset(self, partition: int) -> int | None:
         """None if ListOffsets returns an error."""

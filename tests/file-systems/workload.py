@@ -88,7 +88,7 @@ class Producer:
 
     def send(self, partition: int, small: bool = False) -> None:
         batch = self.ledger.next_batch(partition, small)
-        self.connections[partition].send_produce(partition, batch)
+        self.connections[partition].send_produce([partition], batch)
         self.in_flight[partition].append(serial_of(batch))
         self.next_send = max(self.next_send, time.monotonic() - 0.02) + len(batch) / BYTES_PER_SECOND
 
@@ -97,7 +97,7 @@ class Producer:
         readable = select.select(self.connections, [], [], seconds)[0]
         for connection in readable:
             partition = self.connections.index(connection)
-            error, offset = connection.read_produce()
+            [(error, offset)] = connection.read_produce()
             serial = self.in_flight[partition].popleft()
             if error:
                 self.errors[error] += 1
@@ -106,15 +106,19 @@ class Producer:
                 self.acknowledged[partition] += 1
         return len(readable)
 
+    def step(self) -> int:
+        """Sends the requests that are due, and waits briefly. Returns the number of responses that it has read."""
+        for partition in self.ledger.random.sample(range(PARTITIONS), PARTITIONS):
+            if len(self.in_flight[partition]) < IN_FLIGHT_MAX and time.monotonic() >= self.next_send:
+                self.send(partition)
+        return self.receive(0.001)
+
     def run_until(self, what: str, done: Callable[[], bool]) -> None:
         """Produces until `done` holds directly after a response. Other requests are then still in flight."""
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             assert time.monotonic() < deadline, f"timeout before {what}; error codes: {dict(self.errors)}"
-            for partition in self.ledger.random.sample(range(PARTITIONS), PARTITIONS):
-                if len(self.in_flight[partition]) < IN_FLIGHT_MAX and time.monotonic() >= self.next_send:
-                    self.send(partition)
-            if self.receive(0.001) and done():
+            if self.step() and done():
                 return
 
     def run_for(self, seconds: float, batches: int = 1) -> None:

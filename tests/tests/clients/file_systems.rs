@@ -1,4 +1,5 @@
-//! Tests the broker on a real ext4 file system that loses power, is frozen or becomes full.
+//! Tests the broker on a real ext4 file system that loses power, is frozen or becomes full, and with few
+//! file descriptors.
 //!
 //! `tests/file-systems/faults.py` mounts the file system, starts the broker and checks the records.
 
@@ -26,4 +27,14 @@ fn frozen_file_system_delays_only_produce_requests() {
 #[test]
 fn disk_that_fills_under_buffered_appends_loses_no_acknowledged_record() {
     inject("full-disk", &[]);
+}
+
+#[test]
+fn many_shards_stay_within_the_limit_on_open_files() {
+    inject("many-shards", &[]);
+}
+
+#[test]
+fn lack_of_descriptors_is_neither_a_failed_fsync_nor_a_full_disk() {
+    inject("no-descriptors", &[]);
 }
