@@ -1,4 +1,7 @@
 //! Limits the I/O rate of all compactions together, and lets other tasks run during each.
+//!
+//! Whatever the limit, a compaction pauses for as long as it has worked. It would otherwise occupy a core or
+//! the device, and every produce request would wait behind it.
 
 use model::Instant;
 use model::time::Duration;
@@ -12,6 +15,12 @@ const AHEAD_MAX: Duration = Duration::from_millis(50);
 
 /// Maximum sleep before the rate limit is read again, since it may have been raised.
 const RATE_RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Minimum work before a pause. Timers have a resolution of a millisecond.
+const WORK_MIN: Duration = Duration::from_millis(2);
+
+/// Maximum pause after work.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Bytes that a compaction processes between two yields. It hashes every key, so its bytes take longer than
 /// those that [`YIELD_BYTES`] counts, and a busy worker thread polls its sockets only after dozens of yields.
@@ -73,6 +82,8 @@ pub struct IoThrottler<R: Runtime> {
     bytes_since_yield: u64,
     /// Bytes that are not charged to the limit yet.
     uncharged: u64,
+    /// The end of the latest sleep.
+    working_since: Instant,
     /// Set when the compaction is cancelled.
     pub cancelled: Arc<SetOnce<()>>,
 }
@@ -81,8 +92,9 @@ impl<R: Runtime> IoThrottler<R> {
     /// Creates a throttler that starts now.
     pub fn new(rt: R, limit: IoRateLimit, cancelled: Arc<SetOnce<()>>) -> IoThrottler<R> {
         // The time without compactions covers none of this one's bytes.
-        limit.delay(0.0, rt.now());
-        IoThrottler { rt, limit, bytes_since_yield: 0, uncharged: 0, cancelled }
+        let working_since = rt.now();
+        limit.delay(0.0, working_since);
+        IoThrottler { rt, limit, bytes_since_yield: 0, uncharged: 0, working_since, cancelled }
     }
 
     /// Accounts for `bytes` read or written, and sleeps as long as the rate limit requires.
@@ -97,13 +109,19 @@ impl<R: Runtime> IoThrottler<R> {
             return;
         }
         let total = self.limit.charge(std::mem::take(&mut self.uncharged));
-        while let Some(delay) = self.limit.delay(total, self.rt.now()) {
+        let mut pause = pause_after(self.rt.now().since(self.working_since));
+        while let Some(delay) = self.limit.delay(total, self.rt.now()).max(pause.take()) {
             tokio::select! { biased;
                 _ = self.cancelled.wait() => return,
-                () = self.rt.sleep_until(self.rt.now() + delay) => {}
+                () = self.rt.sleep_until(self.rt.now() + delay) => self.working_since = self.rt.now(),
             }
         }
     }
+}
+
+/// The pause that is due after `worked` without one.
+fn pause_after(worked: Duration) -> Option<Duration> {
+    (worked >= WORK_MIN).then(|| worked.min(PAUSE_MAX))
 }
 
 #[cfg(test)]

@@ -34,3 +34,9 @@ fn zero_and_the_default_rate_never_delay() {
         }
     }
 }
+
+#[test]
+fn compaction_pauses_for_as_long_as_it_has_worked() {
+    let pauses = [1, 3, 60_000].map(|ms| pause_after(Duration::from_millis(ms)));
+    assert_eq!(pauses, [None, Some(Duration::from_millis(3)), Some(PAUSE_MAX)]);
+}
