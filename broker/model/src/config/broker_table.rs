@@ -282,6 +282,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.http.metrics.acl.enable", Kind::Bool, "false").obeyed(),
     Entry::broker("tidemark.jaas.file", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.journal.bytes", Kind::Long, "1073741824").check(Check::AtLeast(0)).obeyed(),
+    Entry::broker("tidemark.journal.linger.ms", Kind::Int, "2").check(Check::Between(0, 100)).obeyed(),
     Entry::broker("tidemark.pending.memory.bytes", Kind::Long, "67108864").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.proxy.excluded.hosts", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.proxy.http", Kind::Text, "").unset().obeyed(),

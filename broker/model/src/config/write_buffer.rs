@@ -1,4 +1,4 @@
-//! The settings of the write buffer, which collects appends into larger writes.
+//! The settings that collect appends into larger writes.
 
 use super::broker::BrokerSettings;
 use super::static_configs::StaticConfigs;
@@ -14,6 +14,12 @@ pub struct WriteBufferSettings {
 }
 
 impl BrokerSettings {
+    /// `tidemark.journal.linger.ms`.
+    #[doc(hidden)]
+    pub fn journal_linger_ms(&self) -> u64 {
+        StaticConfigs(&self.given).number("tidemark.journal.linger.ms") as u64
+    }
+
     /// The settings of the write buffer.
     #[doc(hidden)]
     pub fn write_buffer(&self) -> WriteBufferSettings {

@@ -11,8 +11,10 @@
 use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
 use super::disk_stall::StallWatch;
+use super::journal_linger::{Linger, Wait};
 use crate::support::deadline_timer::DeadlineTimer;
 use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
+use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
@@ -92,12 +94,17 @@ pub struct DiskHealth {
 }
 
 impl Journal {
-    /// Starts the task. Its files have numbers from `first_file` on, and about `bytes_max` together.
-    pub fn start<R: Runtime>(rt: &R, first_file: u64, bytes_max: u64, health: DiskHealth) -> Journal {
+    /// Starts the task. Its files have numbers from `first_file` on.
+    pub fn start<R: Runtime>(
+        rt: &R,
+        first_file: u64,
+        settings: &BrokerSettings,
+        health: DiskHealth,
+    ) -> Journal {
         let (requests, inbox) = mpsc::unbounded_channel();
         let seen = JournalStatus { next_file: first_file, release_below: 0 };
         let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
-        let file_bytes = bytes_max.div_ceil(FILES_MAX);
+        let file_bytes = settings.journal_bytes.div_ceil(FILES_MAX);
         let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
         let task = JournalTask {
             rt: rt.clone(),
@@ -106,6 +113,7 @@ impl Journal {
             status: status.clone(),
             declines_until: None,
             upkeep: None,
+            linger: Linger::new(Duration::from_millis(settings.journal_linger_ms()), rt.now()),
             written_at: rt.now(),
         };
         rt.spawn_detached("journal", task.run(inbox));
@@ -157,6 +165,7 @@ struct JournalTask<R: Runtime> {
     status: Arc<SharedStatus>,
     /// Set when a write has found no space.
     declines_until: Option<Instant>,
+    linger: Linger,
     /// The end of the last round.
     written_at: Instant,
     /// The running upkeep.
@@ -178,9 +187,9 @@ impl<R: Runtime> JournalTask<R> {
     async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Request>) {
         let rt = self.rt.clone();
         let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
-        let mut check_at = rt.now();
+        let (mut check_at, mut linger_timer) = (rt.now(), DeadlineTimer::new(&rt));
         loop {
-            let mut request = tokio::select! { biased;
+            let request = tokio::select! { biased;
                 Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => {
                     self.finish_upkeep(outcome);
                     continue;
@@ -198,29 +207,56 @@ impl<R: Runtime> JournalTask<R> {
                     continue;
                 }
                 request = inbox.recv() => match request {
-                    Some(request) => Some(request),
+                    Some(request) => request,
                     None => return,
                 },
             };
-            let (mut round, mut bytes) = (Vec::new(), 0);
-            while let Some(next) = request {
-                match next {
-                    Request::Write(write) => {
-                        bytes += write.tickets.iter().map(JournalTicket::bytes).sum::<usize>();
-                        round.push(write);
-                    }
-                    Request::Close(reply) => {
-                        self.remove_spares().await;
-                        let _ = reply.send(self.writer.is_empty() && !self.health.failure.has_failed());
-                        return;
-                    }
+            let round = match self.collect_round(request, &mut inbox, &mut linger_timer).await {
+                Ok(round) => round,
+                Err(closed) => {
+                    self.remove_spares().await;
+                    let _ = closed.send(self.writer.is_empty() && !self.health.failure.has_failed());
+                    return;
                 }
-                request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
-            }
+            };
             self.write_round(round, &mut stall_timer).await;
             self.written_at = rt.now();
             self.start_upkeep(false);
         }
+    }
+
+    /// Returns the writes of the round that begins with `first`, or the reply channel of a request to close.
+    async fn collect_round(
+        &mut self,
+        first: Request,
+        inbox: &mut mpsc::UnboundedReceiver<Request>,
+        timer: &mut DeadlineTimer<'_, R>,
+    ) -> Result<Vec<Write>, oneshot::Sender<bool>> {
+        let (mut round, mut bytes, mut wait, mut request) = (Vec::new(), 0, None, Some(first));
+        while let Some(next) = request {
+            match next {
+                Request::Write(write) => {
+                    bytes += write.tickets.iter().map(JournalTicket::bytes).sum::<usize>();
+                    round.push(write);
+                }
+                Request::Close(reply) => return Err(reply),
+            }
+            request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
+            if request.is_some() {
+                continue;
+            }
+            let now = self.rt.now();
+            wait = wait.map(|wait| Wait { last_arrival: now, ..wait });
+            if let Some(deadline) = self.linger.deadline(bytes, now) {
+                wait.get_or_insert(Wait { began: now, last_arrival: now });
+                request = tokio::select! { biased;
+                    request = inbox.recv() => request,
+                    () = timer.until(deadline) => None,
+                };
+            }
+        }
+        self.linger.round_began(wait, self.rt.now());
+        Ok(round)
     }
 
     async fn write_round(&mut self, mut round: Vec<Write>, timer: &mut DeadlineTimer<'_, R>) {

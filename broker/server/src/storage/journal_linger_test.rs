@@ -1,0 +1,69 @@
+//! Runs the decision against models of clients and of a disk.
+
+use super::*;
+use proptest::prelude::*;
+use std::collections::BTreeSet;
+
+const INTERVAL: Duration = Duration::from_millis(2);
+const SECONDS: u64 = 20;
+
+/// Returns the fsyncs, the appends and the longest time from an append to its fsync's end. `respond` may add
+/// an arrival after each response.
+fn run(
+    interval: Duration,
+    fsync: Duration,
+    mut arrivals: BTreeSet<(Instant, usize)>,
+    respond: impl Fn(Instant, usize) -> Option<Instant>,
+) -> (u64, u64, Duration) {
+    let (mut now, mut fsyncs, mut appends, mut longest) = (Instant(0), 0, 0, Duration::ZERO);
+    let mut linger = Linger::new(interval, now);
+    while let Some(&(first, _)) = arrivals.first().filter(|_| now.0 < SECONDS * 1_000_000_000) {
+        let began = now.max(first);
+        let deadline = linger.deadline(100, began);
+        now = deadline.unwrap_or(began);
+        let later = arrivals.split_off(&(now, usize::MAX));
+        let round = std::mem::replace(&mut arrivals, later);
+        let last_arrival = round.last().unwrap().0.max(began);
+        linger.round_began(deadline.map(|_| Wait { began, last_arrival }), now);
+        now = now + fsync;
+        (fsyncs, appends, longest) =
+            (fsyncs + 1, appends + round.len() as u64, longest.max(now.since(first)));
+        arrivals.extend(round.into_iter().filter_map(|(_, client)| Some((respond(now, client)?, client))));
+    }
+    (fsyncs, appends, longest)
+}
+
+#[test]
+fn steady_appends_share_fsyncs_and_wait_at_most_one_interval() {
+    let fsync = Duration::from_micros(150);
+    let steady = || (0..5000).map(|count| (Instant(count * 200_000), 0)).collect();
+    let (fsyncs, appends, longest) = run(INTERVAL, fsync, steady(), |_, _| None);
+    assert!(appends == 5000 && fsyncs < 550 && longest <= INTERVAL + fsync, "{fsyncs} {longest:?}");
+    assert_eq!(run(Duration::ZERO, fsync, steady(), |_, _| None).0, 5000);
+}
+
+#[test]
+fn large_round_does_not_wait() {
+    let mut linger = Linger::new(INTERVAL, Instant(0));
+    (0..SAMPLE_ROUNDS).for_each(|_| linger.round_began(None, Instant(0)));
+    assert_eq!(linger.deadline(ROUND_BYTES_MIN - 1, Instant(1)), Some(Instant(0) + INTERVAL));
+    assert_eq!(linger.deadline(ROUND_BYTES_MIN, Instant(1)), None);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(16))]
+
+    #[test]
+    fn clients_that_wait_for_responses_keep_their_throughput(
+        clients in 1..6usize,
+        fsync_micros in 100..3000u64,
+        think_micros in 20..300u64,
+    ) {
+        let appends = |interval| {
+            let first = (0..clients).map(|client| (Instant(0), client)).collect();
+            let think = |now, client| Some(now + Duration::from_micros(think_micros + 30 * client as u64));
+            run(interval, Duration::from_micros(fsync_micros), first, think).1
+        };
+        prop_assert!(appends(INTERVAL) * 100 >= appends(Duration::ZERO) * 98);
+    }
+}
