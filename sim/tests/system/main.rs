@@ -42,6 +42,7 @@ mod tiered_topics;
 mod unregistered;
 mod voter_addresses;
 mod whole_runs;
+mod write_buffer;
 
 use model::config::BrokerSettings;
 use server::Stopped;

@@ -2,7 +2,7 @@
 
 use super::format::BLOCK;
 use super::removal::ACCEPT_LOSS_FILE;
-use super::tests::{append, commit, joined, journal_files, lose_segment};
+use super::tests::{append, batch, commit, joined, journal_files, lose_segment};
 use crate::memory_disk::{MemoryDisk, finish};
 use crate::{JournalReplay, JournalWriter, Log, LogConfig, Recovery, RestoreError};
 use proptest::prelude::*;
@@ -85,6 +85,26 @@ fn only_the_last_frame_can_be_torn_with_or_without_a_manifest() {
             change(&disk, frame / 3, |bytes| bytes[frame % 3 * FRAME + byte] ^= 1);
             assert_eq!(restored_end(&disk, "t-0"), (frame == 8).then_some(END - 1), "{frame} {byte}");
         }
+    }
+}
+
+#[test]
+fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
+    for is_buffered in [false, true] {
+        let disk = MemoryDisk::default();
+        let mut log = joined(&disk, 0);
+        let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
+        let batches = [batch(log.end().0, 0, b"last")];
+        if is_buffered {
+            log.append_to_buffer(&batches, None);
+        } else {
+            finish(log.append(&batches)).unwrap();
+        }
+        finish(writer.write(&[log.begin_journal().unwrap()], || 1)).unwrap().unwrap();
+        change(&disk, 0, |bytes| bytes[0] ^= 1);
+        let (mut log, journal) = open(&disk, "t-0");
+        let restored = finish(log.restore_from_journal(&journal, true));
+        assert_eq!(matches!(restored, Err(RestoreError::Loss(_))), is_buffered, "{restored:?}");
     }
 }
 

@@ -135,6 +135,14 @@ pub struct JournalDone {
     pin: Option<JournalPin>,
 }
 
+impl JournalDone {
+    /// Whether the journal has taken the ticket.
+    #[doc(hidden)]
+    pub fn is_written(&self) -> bool {
+        self.pin.is_some()
+    }
+}
+
 impl JournalTicket {
     /// The size of its batches.
     pub fn bytes(&self) -> usize {
@@ -177,14 +185,18 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    /// Decides whether a prepared append of this size will get a ticket. It will not if more than
-    /// `waiting_max` of the log's bytes would then wait for the journal, because one fsync of the segment is
-    /// cheaper.
+    /// The size of the appends that wait for the journal.
     #[doc(hidden)]
-    pub fn choose_journal(&mut self, bytes: usize, waiting_max: usize) -> bool {
+    pub fn journal_backlog(&self) -> usize {
+        self.durability.journal.issued_bytes + self.durability.journal.pending_bytes()
+    }
+
+    /// Decides whether a prepared append of this size will get a ticket. Without `is_wanted` it will not.
+    #[doc(hidden)]
+    pub fn choose_journal(&mut self, bytes: usize, is_wanted: bool) -> bool {
         let (durable, end) = (self.durable_end().0, self.end.0);
         let journal = &mut self.durability.journal;
-        if journal.issued_bytes + journal.pending_bytes() + bytes > waiting_max {
+        if !is_wanted {
             journal.skip_next_append();
         }
         let from = journal.pending.as_ref().map_or(end, |pending| pending.from);

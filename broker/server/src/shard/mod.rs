@@ -79,7 +79,7 @@ use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
-use tracing::error;
+use tracing::{error, warn};
 
 /// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
 const DELAYED_MAX: usize = 100_000;
@@ -224,6 +224,8 @@ impl<R: Runtime> Shard<R> {
         let (stall, mut stall_timer) = (self.others.stall.clone(), DeadlineTimer::new(&rt));
         loop {
             let deadline = self.due();
+            // Messages wait while any outcome is ready. They cause outcomes, which would otherwise pile up.
+            let mut message_count = 0;
             tokio::select! { biased;
                 outcome = self.journal.next() => outcome.into_iter().for_each(|outcome| self.journaled(outcome)),
                 outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
@@ -236,11 +238,13 @@ impl<R: Runtime> Shard<R> {
                     if !is_open {
                         return;
                     }
+                    message_count = inbox.received.len();
                 }
                 () = timer.until(deadline) => {}
             }
             // A segment roll or a truncation fsyncs in this task, and blocks all of its partitions meanwhile.
-            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, self.apply_messages(&mut inbox)).await {
+            let applied = self.apply_messages(&mut inbox, message_count);
+            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, applied).await {
                 let _ = stopped.send(self.stop().await);
                 return;
             }
@@ -260,13 +264,13 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Handles the received messages up to the first `Stop`, and returns that one's reply channel. Messages
-    /// that arrive during a write may be left for the next call.
+    /// Handles about `left` received messages up to the first `Stop`, and returns that one's reply channel.
+    /// Messages that arrive during a write may be left for the next call.
     async fn apply_messages(
         &mut self,
         inbox: &mut Inbox<'_, R>,
+        mut left: usize,
     ) -> Option<tokio::sync::oneshot::Sender<bool>> {
-        let mut left = inbox.received.len();
         while left > 0
             && let Some(message) = inbox.received.pop_front()
         {
@@ -281,7 +285,9 @@ impl<R: Runtime> Shard<R> {
                 Message::ReplicatedData(replicated) => self.apply_replicated(inbox, replicated).await,
                 Message::RemoveReplica(removal) => {
                     // The directory may be kept, as that of a corrupt replica is.
-                    self.write_buffer(removal.partition).await;
+                    if !self.write_buffer(removal.partition).await {
+                        warn!(partition = %removal.partition, "removing a replica whose last records could not be written");
+                    }
                     self.remove_replica(removal);
                 }
                 other => self.serve(other),
@@ -377,12 +383,12 @@ impl<R: Runtime> Shard<R> {
             }
         };
         let now = self.rt.now();
-        self.load.synced(done.len(), now.since(self.group_commit.began()));
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let (before, no_space) = (partition.sync_progress(), done.no_space().cloned());
             let bytes = done.bytes();
+            partition.bypasses_journal &= self.load.continues_bypass(bytes);
             let end = partition.log.finish_sync(done);
             if let Some(error) = no_space {
                 self.buffer_has_no_space(key, &error, now);

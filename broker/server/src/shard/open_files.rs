@@ -85,6 +85,10 @@ impl<R: Runtime> Shard<R> {
             if self.group_commit.is_running() {
                 let outcome = self.group_commit.done().await;
                 self.synced(outcome);
+                // On a full disk, a log with a write buffer cannot close its file.
+                if self.group_commit.has_retries() {
+                    break;
+                }
             } else {
                 // No fsync can close these files, because a failed write has left bytes in them.
                 break;

@@ -49,6 +49,8 @@ pub struct Partition<D: Disk> {
     pub(super) file_age: Option<u64>,
     /// Its place in the shard's background writes.
     pub(super) write_progress: WriteProgress,
+    /// Whether its fsyncs are so large that even a small append waits for one (`flush::load`).
+    pub(super) bypasses_journal: bool,
     /// The mode of the replication state. It stays durable until the write buffer is empty, because the page
     /// cache mode would acknowledge the buffered records.
     pub(super) durability: Durability,
@@ -131,6 +133,7 @@ impl<D: Disk> Partition<D> {
             pending_log_start: None,
             file_age: None,
             write_progress: WriteProgress::default(),
+            bypasses_journal: false,
             durability: config.durability(),
             missing_prefix,
             end_watchers: Watchers::default(),

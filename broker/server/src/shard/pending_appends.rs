@@ -10,6 +10,7 @@ use super::inbox::Inbox;
 use log::{AppendBatch, AppendError};
 use model::{Instant, PartitionKey, Timestamp};
 use runtime::{Disk, FileWrite, Runtime};
+use std::collections::BTreeSet;
 
 /// The batches of one append.
 pub(crate) struct Append {
@@ -22,6 +23,7 @@ pub(crate) struct Append {
 pub(crate) struct PendingAppends<R: Runtime, T> {
     writes: Vec<FileWrite<<R::Disk as Disk>::File>>,
     appends: Vec<(Append, T)>,
+    keys: BTreeSet<PartitionKey>,
 }
 
 /// An append that has succeeded or failed, with the caller's state.
@@ -29,12 +31,12 @@ pub(crate) type Finished<T> = (Append, T, Result<(), AppendError>);
 
 impl<R: Runtime, T> PendingAppends<R, T> {
     pub(crate) fn new() -> PendingAppends<R, T> {
-        PendingAppends { writes: Vec::new(), appends: Vec::new() }
+        PendingAppends { writes: Vec::new(), appends: Vec::new(), keys: BTreeSet::new() }
     }
 
     /// Whether the log has a pending append.
     pub(crate) fn contains(&self, key: PartitionKey) -> bool {
-        self.appends.iter().any(|(append, _)| append.key == key)
+        self.keys.contains(&key)
     }
 }
 
@@ -52,12 +54,15 @@ impl<R: Runtime> Shard<R> {
         if let Err(error) = self.prepare_append(append.key, &append.batches, append.wall).await {
             return Some((append, state, Err(error)));
         }
-        let log = &mut self.partitions.get_mut(&append.key).expect("checked by the caller").log;
+        let partition = self.partitions.get_mut(&append.key).expect("checked by the caller");
+        let log = &mut partition.log;
         let bytes: usize = append.batches.iter().map(|batch| batch.header.total_len()).sum();
         self.load.appended(bytes as u64, now);
-        let uses_journal = log.choose_journal(bytes, self.load.journal_bytes_max());
+        partition.bypasses_journal |= self.load.starts_bypass((log.journal_backlog() + bytes) as u64);
+        let uses_journal = log.choose_journal(bytes, !partition.bypasses_journal);
         if !(uses_journal && self.load.is_busy() && self.background_writes.has_room(bytes as u64, now)) {
             pending.writes.push(log.begin_append(&append.batches));
+            pending.keys.insert(append.key);
             pending.appends.push((append, state));
             return None;
         }
@@ -78,6 +83,7 @@ impl<R: Runtime> Shard<R> {
         if pending.writes.is_empty() {
             return Vec::new();
         }
+        pending.keys.clear();
         let disk = self.rt.disk().clone();
         let results =
             self.serve_reads_during(inbox, disk.write_many(std::mem::take(&mut pending.writes))).await;

@@ -169,6 +169,17 @@ fn data_of_failed_fsync_may_be_lost_after_later_successful_fsync() {
 }
 
 #[test]
+fn data_that_was_written_back_may_or_may_not_survive() {
+    let seen = outcomes(|node, rt| async move {
+        let file = durable(&rt, "f", &[b'a'; 1024]).await;
+        write(&file, 0, &[b'b'; 1024]).await;
+        file.start_writeback(0..1024).await;
+        sectors(&node, "f")
+    });
+    assert_eq!(seen, set(&["aa", "ab", "ba", "bb"]));
+}
+
+#[test]
 fn fsync_failing_with_no_space_may_also_lose_data() {
     let seen = outcomes(|node, rt| async move {
         let file = durable(&rt, "f", b"a").await;

@@ -189,18 +189,26 @@ impl<R: Runtime> Shard<R> {
         for (key, to) in &self.log_starts.requested {
             let partition =
                 self.partitions.get_mut(key).expect("requests of removed partitions are cancelled");
-            if partition.log.recovery_point() < *to {
+            let synced = partition.log.recovery_point();
+            if synced < *to && !self.group_commit.will_retry(*key) {
                 self.group_commit.mark(*key);
                 continue;
             }
-            partition.pending_log_start = Some(*to);
-            starts.push((*key, partition.name.clone(), *to));
+            // If the disk has no space for the log's write buffer, the fsynced part goes first and frees
+            // some.
+            let to = synced.min(*to);
+            if to > partition.log.start() {
+                partition.pending_log_start = Some(to);
+                starts.push((*key, partition.name.clone(), to));
+            }
         }
         if starts.is_empty() {
             return;
         }
-        for (key, _, _) in &starts {
-            self.log_starts.requested.remove(key);
+        for (key, _, to) in &starts {
+            if self.log_starts.requested[key] == *to {
+                self.log_starts.requested.remove(key);
+            }
         }
         self.log_starts.checkpoint(&self.rt, &self.checkpoints, starts);
     }

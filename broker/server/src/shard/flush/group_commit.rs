@@ -40,8 +40,6 @@ pub struct GroupCommit<R: Runtime> {
     /// Partitions that become dirty at `retry_at`. Size limit: the shard's partitions.
     retries: BTreeSet<PartitionKey>,
     retry_at: Instant,
-    /// The start of the last group commit.
-    began: Instant,
     /// Requests to the fsync task.
     groups: mpsc::Sender<SyncGroup<R::Disk>>,
     /// Results from the fsync task.
@@ -72,7 +70,6 @@ impl<R: Runtime> GroupCommit<R> {
             cursor: None,
             retries: BTreeSet::new(),
             retry_at: rt.now(),
-            began: rt.now(),
             groups,
             outcomes,
             is_running: false,
@@ -98,14 +95,19 @@ impl<R: Runtime> GroupCommit<R> {
         self.retries.insert(partition);
     }
 
+    /// Whether the last fsync of `partition` has found no space for its buffer.
+    pub fn will_retry(&self, partition: PartitionKey) -> bool {
+        self.retries.contains(&partition)
+    }
+
+    /// Whether that applies to any partition.
+    pub fn has_retries(&self) -> bool {
+        !self.retries.is_empty()
+    }
+
     /// The time of the next retry.
     pub fn due(&self) -> Option<Instant> {
         (!self.retries.is_empty() && !self.is_running).then_some(self.retry_at)
-    }
-
-    /// The start of the last group commit.
-    pub fn began(&self) -> Instant {
-        self.began
     }
 
     /// Removes and returns the next background partition. Taking turns keeps busy partitions from starving
@@ -150,7 +152,6 @@ impl<R: Runtime> GroupCommit<R> {
         if keys.is_empty() {
             return;
         }
-        self.began = now;
         self.covered = keys.iter().copied().collect();
         self.is_running = self.groups.try_send(SyncGroup { keys, tickets, awaited }).is_ok();
         assert!(self.is_running, "the fsync task is idle and is never aborted");

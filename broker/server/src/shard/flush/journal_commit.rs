@@ -42,8 +42,8 @@ pub(crate) struct JournalCommit {
     appended: BTreeSet<PartitionKey>,
     /// Logs whose appends the journal could not take. They wait for the running group commit.
     waiting: BTreeSet<PartitionKey>,
-    /// The bytes of each outstanding request, oldest first.
-    outstanding: VecDeque<usize>,
+    /// The bytes and the start of each outstanding request, oldest first.
+    outstanding: VecDeque<(usize, Instant)>,
     replies: (mpsc::UnboundedSender<JournalOutcome>, mpsc::UnboundedReceiver<JournalOutcome>),
     /// The logs that pin a file, oldest first, with the file's number and the time. Each occurs once.
     pinning: VecDeque<(PartitionKey, u64, Instant)>,
@@ -83,13 +83,10 @@ impl JournalCommit {
     }
 
     /// Waits for the outcome of a request. Returns `None` if the journal's status has changed instead.
-    /// Cancel-safe.
+    /// Pass the outcome to [`Shard::journaled`]. Cancel-safe.
     pub(crate) async fn next(&mut self) -> Option<JournalOutcome> {
         tokio::select! { biased;
-            outcome = self.replies.1.recv() => {
-                self.outstanding.pop_front();
-                outcome
-            }
+            outcome = self.replies.1.recv() => outcome,
             () = self.journal.changed(), if !self.pinning.is_empty() => None,
         }
     }
@@ -131,7 +128,8 @@ impl<R: Runtime> Shard<R> {
             // The group commit that has ended may have made the journal usable for them.
             commit.appended.append(&mut commit.waiting);
         }
-        let mut room = OUTSTANDING_BYTES_MAX.saturating_sub(commit.outstanding.iter().sum());
+        let mut room =
+            OUTSTANDING_BYTES_MAX.saturating_sub(commit.outstanding.iter().map(|(bytes, _)| bytes).sum());
         let (mut keys, mut tickets) = (Vec::new(), Vec::new());
         for key in std::mem::take(&mut commit.appended) {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
@@ -150,7 +148,7 @@ impl<R: Runtime> Shard<R> {
             }
         }
         if !keys.is_empty() {
-            commit.outstanding.push_back(tickets.iter().map(JournalTicket::bytes).sum());
+            commit.outstanding.push_back((tickets.iter().map(JournalTicket::bytes).sum(), now));
             commit.journal.write(keys, tickets, commit.replies.0.clone());
         }
         let count = commit.count_to_release(now);
@@ -164,8 +162,12 @@ impl<R: Runtime> Shard<R> {
 
     /// Applies the outcome of a request to the journal.
     pub(crate) fn journaled(&mut self, outcome: JournalOutcome) {
+        let (bytes, began) = self.journal.outstanding.pop_front().expect("each outcome has a request");
         let Ok(done) = outcome else { return self.fail_dir(OfflineReason::SyncFailed) };
         let now = self.rt.now();
+        if done.first().is_some_and(|(_, done)| done.is_written()) {
+            self.load.journaled(bytes as u64, now.since(began));
+        }
         for (key, done) in done {
             // The partition may have been removed meanwhile.
             let Some(partition) = self.partitions.get_mut(&key) else { continue };

@@ -1,9 +1,10 @@
 //! Measures a shard's appends and fsyncs, and derives from them how to make the next append durable. It
 //! performs no I/O.
 //!
-//! The journal saves fsyncs, and costs a second write. So a log is fsynced directly if it has so many waiting
-//! bytes that such fsyncs would keep up easily. On a disk at its bandwidth limit the waiting bytes grow, and
-//! each byte is then written once.
+//! The journal saves fsyncs, and costs a second write. So a log bypasses it once so many of its bytes are
+//! waiting that fsyncs of that size would keep up with the rate. On a disk at its bandwidth limit the waiting
+//! bytes grow, and each byte is then written once. A log that changed back and forth would pay for both, so
+//! it returns only when its fsyncs have become much smaller.
 
 use model::Instant;
 use model::time::Duration;
@@ -14,10 +15,14 @@ const WINDOW: Duration = Duration::from_secs(1);
 const BUSY_WINDOWS: u32 = 2;
 /// The bytes that count as another append.
 const BYTES_PER_APPEND: u64 = 64 << 10;
-/// Direct fsyncs may take one part in this many of the time.
-const SYNC_SHARE: u64 = 4;
-/// An fsync writes a partial page and the inode again, so below this size it saves the device nothing.
-const DIRECT_BYTES_MIN: u64 = 16 << 10;
+/// The least time that a segment's fsync counts as, so that the fsyncs on a fast disk take little of the CPU.
+const SYNC_TIME_MIN: Duration = Duration::from_millis(1);
+/// Up to this size, a request to the journal measures the disk's latency and not its bandwidth.
+const SMALL_BYTES: u64 = 32 << 10;
+/// The least waiting bytes with which a log starts to bypass the journal.
+const BYPASS_BYTES_MIN: u64 = 64 << 10;
+/// A log returns to the journal after an fsync that is smaller than that limit by this factor.
+const RETURN_FACTOR: u64 = 5;
 
 /// A shard's recent load.
 pub(crate) struct Load {
@@ -29,14 +34,14 @@ pub(crate) struct Load {
     /// The bytes in the previous and in the current window.
     bytes: (u64, u64),
     busy_windows: u32,
-    /// The time per log of a group commit that had little to wait for, if there has been one.
-    sync_time: Option<Duration>,
+    /// The time of a small request to the journal that had little to wait for, if there has been one.
+    latency: Option<Duration>,
 }
 
 impl Load {
     pub(crate) fn new(rate_min: u64, shards: u32, now: Instant) -> Load {
         let (shards, window_end) = (shards.into(), now + WINDOW);
-        Load { rate_min, shards, window_end, appends: 0, bytes: (0, 0), busy_windows: 0, sync_time: None }
+        Load { rate_min, shards, window_end, appends: 0, bytes: (0, 0), busy_windows: 0, latency: None }
     }
 
     /// Counts an append.
@@ -52,11 +57,12 @@ impl Load {
         self.bytes.1 += bytes;
     }
 
-    /// Records a group commit of `logs` logs. Most of a slow one is its data or a queue, which the journal
-    /// would have too. So the estimate falls at once and rises slowly.
-    pub(crate) fn synced(&mut self, logs: usize, took: Duration) {
-        let sample = took / logs.max(1) as u32;
-        self.sync_time = Some(self.sync_time.map_or(sample, |time| sample.min(time + time / 1024)));
+    /// Records a request that the journal has written. A slow one has mostly waited for others, so the
+    /// estimate falls at once and rises slowly.
+    pub(crate) fn journaled(&mut self, bytes: u64, took: Duration) {
+        if bytes <= SMALL_BYTES {
+            self.latency = Some(self.latency.map_or(took, |latency| took.min(latency + latency / 16_384)));
+        }
     }
 
     /// Whether the shard has enough appends to gain from the write buffer.
@@ -69,12 +75,21 @@ impl Load {
         self.appends > 0 && now < self.window_end
     }
 
-    /// The bytes of one log that may wait for the journal.
-    pub(crate) fn journal_bytes_max(&self) -> usize {
-        let Some(sync_time) = self.sync_time.filter(|_| self.is_busy()) else { return usize::MAX };
-        let rate = u128::from(self.bytes.0.max(self.bytes.1) * self.shards * SYNC_SHARE);
-        let bytes = (rate * sync_time.as_nanos() / WINDOW.as_nanos()).max(DIRECT_BYTES_MIN.into());
-        usize::try_from(bytes).unwrap_or(usize::MAX)
+    /// Whether a log with this many bytes waiting should bypass the journal.
+    pub(crate) fn starts_bypass(&self, waiting: u64) -> bool {
+        self.is_busy() && waiting > self.bypass_bytes()
+    }
+
+    /// Whether such a log should go on after an fsync of this many bytes.
+    pub(crate) fn continues_bypass(&self, synced: u64) -> bool {
+        self.is_busy() && synced >= self.bypass_bytes() / RETURN_FACTOR
+    }
+
+    /// The bytes that all shards append during one fsync of a segment, which writes the inode too.
+    fn bypass_bytes(&self) -> u64 {
+        let sync_time = (2 * self.latency.unwrap_or_default()).max(SYNC_TIME_MIN);
+        let rate = u128::from(self.bytes.0.max(self.bytes.1) * self.shards);
+        ((rate * sync_time.as_nanos() / WINDOW.as_nanos()) as u64).max(BYPASS_BYTES_MIN)
     }
 }
 

@@ -25,28 +25,32 @@ fn only_a_lasting_load_is_busy() {
 }
 
 #[test]
-fn slow_group_commits_barely_raise_the_estimate() {
-    let mut load = Load::new(0, 1, Instant(0));
-    assert_eq!(load.journal_bytes_max(), usize::MAX);
-    run(&mut load, Instant(0), 2, 1000, 100_000);
-    load.synced(4, Duration::from_millis(1));
-    assert_eq!(load.journal_bytes_max(), 100_000);
-    (0..50).for_each(|_| load.synced(1, Duration::from_millis(40)));
-    assert!((100_001..110_000).contains(&load.journal_bytes_max()));
+fn slower_disk_needs_larger_fsyncs_but_a_queue_does_not() {
+    let mut load = Load::new(200, 1, Instant(0));
+    assert!(!load.starts_bypass(u64::MAX));
+    run(&mut load, Instant(0), 3, 1000, 100_000);
+    assert!(load.starts_bypass(100_001) && !load.starts_bypass(100_000));
+    assert!(load.continues_bypass(20_000) && !load.continues_bypass(19_999));
+    load.journaled(1 << 20, Duration::from_millis(1));
+    load.journaled(100, Duration::from_millis(4));
+    (0..50).for_each(|_| load.journaled(100, Duration::from_millis(400)));
+    assert!(load.starts_bypass(810_000) && !load.starts_bypass(800_000));
 }
 
 proptest! {
     #[test]
-    fn direct_fsyncs_take_at_most_their_share_of_the_time(
+    fn log_bypasses_the_journal_only_if_such_fsyncs_keep_up(
         shards in 1..64u32,
         per_second in 200..3000u32,
         bytes in 1..200_000u64,
-        sync_micros in 10..20_000u64,
+        latency_micros in 10..20_000u64,
+        waiting in 1..4_000_000u64,
     ) {
         let mut load = Load::new(200, shards, Instant(0));
-        load.synced(1, Duration::from_micros(sync_micros));
+        load.journaled(100, Duration::from_micros(latency_micros));
         run(&mut load, Instant(0), 3, per_second, bytes);
-        let syncs = u64::from(shards * per_second) * bytes / (load.journal_bytes_max() as u64 + 1);
-        prop_assert!(syncs * sync_micros <= 1_000_000 / SYNC_SHARE);
+        let syncs = u64::from(shards * per_second) * bytes / waiting;
+        prop_assert!(!load.starts_bypass(waiting) || (syncs <= 1000 && syncs * 2 * latency_micros <= 1_000_000));
+        prop_assert!(!load.starts_bypass(waiting) || load.continues_bypass(waiting));
     }
 }
