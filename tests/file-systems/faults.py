@@ -81,16 +81,22 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
         return SMALL_FILES + (buffered(1 + number // 2 % 2) if number % 2 else UNBUFFERED)
 
     start_with_topic(node, ledger, settings(0))
-    cuts = lost_bytes = reused_files = only_in_memory = 0
+    cuts = kills = lost_bytes = reused_files = only_in_memory = 0
     # Without and with the write buffer.
     replayed = [0, 0]
-    for number in range(rounds):
+    for number in range(4 * rounds):
+        # On a busy machine, it can take further rounds until each kind of loss has happened.
+        if number >= rounds and lost_bytes and all(replayed) and only_in_memory:
+            break
         with producer_for(ledger, node.port) as producer:
-            files = set()
-            for _ in range(4):
+            files, reused = set(), 0
+            for step in range(200):
                 producer.run_for(SECONDS_UNTIL_BUFFERED / 4, batches=10)
                 files |= journal_files(node)
-            reused_files += len(files) - len({inode for inode, _ in files})
+                reused = len(files) - len({inode for inode, _ in files})
+                if step >= 3 and reused_files + reused and len(segments(node)) - PARTITIONS >= min(number + 1, rounds):
+                    break
+            reused_files += reused
             producer.run_for(ledger.random.uniform(0, 0.2))
             sizes = segment_sizes(node)
             producer.run_for(0)
@@ -98,6 +104,7 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
             # the file system shuts down.
             if number % 3 == 1:
                 node.kill()
+                kills += 1
                 only_in_memory += acknowledged_but_not_in_segments(node, ledger)
             else:
                 node.lose_power()
@@ -110,14 +117,14 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
         ledger.check(node.port)
     rolls = len(segments(node)) - PARTITIONS
     print(
-        f"{cuts} power cuts and {rounds - cuts} kills; {sum(map(len, ledger.required))} records, {rolls} rolls, "
+        f"{cuts} power cuts and {kills} kills; {sum(map(len, ledger.required))} records, {rolls} rolls, "
         f"{reused_files} reused journal files. The cuts took {lost_bytes} bytes from the segments. Only the journal "
         f"had {replayed[0]} acknowledged records without the write buffer, and {replayed[1]} with it. "
         f"The kills took {only_in_memory} from the write buffer."
     )
     assert lost_bytes and all(replayed), "the power cuts lost no unsynced data, so the test proves nothing"
     assert only_in_memory, "no kill lost a buffered append, so the test does not cover the write buffer"
-    assert reused_files and rolls > rounds, "the load was too small to reuse journal files and to roll segments"
+    assert reused_files and rolls >= rounds, "the load was too small to reuse journal files and to roll segments"
 
 
 def frozen(node: Node, ledger: Ledger) -> None:

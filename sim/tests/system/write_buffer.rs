@@ -28,7 +28,8 @@ fn segment_bytes(fixture: &Fixture) -> u64 {
 
 /// Fills several segments, and then produces until a record stays in the buffer. Returns the log end offset.
 async fn end_in_buffer(fixture: &Fixture) -> i64 {
-    let created = fixture.call(9092, 2, &single::create_topic(NAME, 1, &[SMALL], 10_000)).await;
+    let configs = [(SMALL.0.to_owned(), SMALL.1.to_owned())];
+    let created = fixture.call(9092, 2, &single::create_topic(NAME, 1, &configs, 10_000)).await;
     assert_eq!(created.topics[0].error_code, 0);
     fixture.world.sleep(Duration::from_secs(1)).await;
     for offset in 0..100 {
