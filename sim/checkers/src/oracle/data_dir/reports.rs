@@ -14,7 +14,9 @@ use crate::checkers::durability::stored_files::{
 use crate::checkers::quorum::committed;
 use crate::oracle::journal::{Journal, salt};
 use crate::oracle::{compaction, metadata, transactions};
+use bytes::Bytes;
 use model::PartitionKey;
+use records::batch::{BatchHeader, split};
 use runtime::Event;
 use sim_runtime::disk::DiskView;
 use std::collections::BTreeMap;
@@ -273,7 +275,13 @@ impl<'a> Check<'a> {
         let first = disk.live_names(dir).find_map(|name| name.strip_suffix(".log.swap")?.parse().ok());
         if let (Some(first), None) = (first, named(".cleaned").next()) {
             let log = named(".log").inspect(|bytes| self.cost += DECODING_COST * bytes.len() as i64);
-            let difference = compaction::check(log, first, named(".log.swap"));
+            let mut difference = compaction::check(log, first, named(".log.swap"));
+            if difference.is_some() {
+                // The marker of a transaction may be only in the write buffer and in the journal.
+                let end = named(".log").filter_map(end_offset).max().unwrap_or(0);
+                let log = named(".log").chain(self.journaled_after(dir, end));
+                difference = compaction::check(log, first, named(".log.swap"));
+            }
             self.verdicts.push((COMPACTION, difference.map(|why| format!("the cleaner of {dir} {why}"))));
         }
     }
@@ -286,6 +294,14 @@ impl<'a> Check<'a> {
         if has_token(files) {
             continue_from_journal(log, files, &Journal::read(&self.read("", |name| salt(name).is_some())));
         }
+    }
+
+    /// The log's fsynced journal entries that end after `end`.
+    fn journaled_after(&mut self, dir: &str, end: i64) -> Vec<Bytes> {
+        let tokens = self.read(dir, |name| name.ends_with(".journal-token"));
+        let journal = Journal::read(&self.read("", |name| salt(name).is_some()));
+        let later = journal.entries_of(&tokens, dir).filter(|entry| entry.to > end);
+        later.map(|entry| entry.batches.clone()).collect()
     }
 
     fn log_files(&mut self, dir: &str) -> Files {
@@ -317,6 +333,12 @@ impl<'a> Check<'a> {
 
 fn only_log<'a>(files: &'a Files, dir: &'a str) -> Log<'a> {
     logs(files, &BTreeMap::new()).pop().unwrap_or(Log { dir, segments: Vec::new(), start: 0, end: 0 })
+}
+
+/// The offset after the last whole batch of a segment.
+fn end_offset(segment: Bytes) -> Option<i64> {
+    let last = split(segment).map_while(Result::ok).last()?;
+    Some(BatchHeader::parse(&last).ok()?.next_offset().0)
 }
 
 fn has_token(files: &Files) -> bool {
