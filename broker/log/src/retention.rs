@@ -82,9 +82,10 @@ impl<D: Disk> Log<D> {
             Some(first) => (first.size, next_base, cached(first.base)),
             None => (self.active.size, self.end.0, latest.max(cached(self.active.base))),
         };
-        let all = kept.iter().map(|segment| segment.size).sum::<u64>() + self.active.size;
+        let all =
+            kept.iter().map(|segment| segment.size).sum::<u64>() + self.active.size - self.buffered_bytes();
         let too_old = retention.ms.is_some() && known.is_none_or(|latest| retention.is_too_old(latest, now));
-        if size == 0 || ends > committed || !(too_old || retention.exceeds_size(all - size)) {
+        if size == 0 || ends > committed || !(too_old || retention.exceeds_size(all.saturating_sub(size))) {
             return None;
         }
         let (start, end) = (self.start, self.end.0);
@@ -114,7 +115,9 @@ impl<D: Disk> RetentionCheck<D> {
     pub async fn read(self) -> Result<RetentionResult, ReadError> {
         let RetentionCheck { ref view, retention, now, committed, start, end, latest, opened_end } = self;
         let kept: Vec<(SealedSegment, Offset)> = view.sealed_from(start).collect();
-        let mut size = kept.iter().map(|(segment, _)| segment.size).sum::<u64>() + view.active_size;
+        // Buffered batches take no space yet, and a kill may lose them.
+        let written = view.buffered.as_ref().map_or(view.active_size, |pieces| pieces[0].0);
+        let mut size = kept.iter().map(|(segment, _)| segment.size).sum::<u64>() + written;
         let validated =
             if retention.ms.is_some() { validated_from(view, opened_end, size).await } else { opened_end };
         let mut from = start;

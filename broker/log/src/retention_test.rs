@@ -55,6 +55,16 @@ fn segments_expire_while_log_exceeds_retention_bytes() {
 }
 
 #[test]
+fn buffered_batches_count_towards_retention_bytes_once_they_are_written() {
+    let (_, mut log) = written();
+    log.append_to_buffer(&[batch(11)], None);
+    let retention = Retention { bytes: Some(9 * batch(0).head.len() as u64), ms: None };
+    assert_eq!(kept_from(&mut log, retention, 0, 12).0, 0);
+    finish(log.write_buffered()).unwrap();
+    assert_eq!(kept_from(&mut log, retention, 0, 12).0, 3);
+}
+
+#[test]
 fn idle_log_is_checked_without_io() {
     let (disk, mut log) = written();
     assert_eq!(

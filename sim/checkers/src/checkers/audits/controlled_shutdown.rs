@@ -4,7 +4,7 @@
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Operation, Report, Rule, Seen};
-use crate::history::Call;
+use crate::history::{Call, Note};
 use model::{BrokerId, PartitionEpoch, PartitionKey};
 use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +21,8 @@ const NOT_FENCED_AS_DEAD: Rule = Rule::new(
 pub struct ControlledShutdown {
     /// The latest ISR that a leader has applied.
     in_sync: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
+    /// The broker that reported it.
+    leaders: BTreeMap<PartitionKey, i32>,
     /// Topics whose deletion was requested. A broker that was killed meanwhile reports no removal.
     deleted: BTreeSet<String>,
     /// The broker that is shutting down, and the partitions whose ISR still has it.
@@ -54,19 +56,24 @@ impl Checker for ControlledShutdown {
             Seen::Invoked(Operation { call: Call::DeleteTopic { topic }, .. }) => {
                 _ = self.deleted.insert(topic.clone())
             }
-            Seen::Event { event, .. } => self.event(event, context, report),
+            // The next leader reports the ISR again, unless the topic is deleted meanwhile.
+            Seen::Note(Note::Killed { broker } | Note::PowerLost { broker }) => {
+                self.in_sync.retain(|key, _| self.leaders.get(key) != Some(broker));
+            }
+            Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
         }
     }
 }
 
 impl ControlledShutdown {
-    fn event(&mut self, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, reporter: i32, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::InSync { partition, partition_epoch, members, .. }
                 if self.in_sync.get(partition).is_none_or(|(known, _)| known <= partition_epoch) =>
             {
                 self.in_sync.insert(*partition, (*partition_epoch, members.clone()));
+                self.leaders.insert(*partition, reporter);
             }
             // The topic may have been deleted.
             Event::Left { partition } => _ = self.in_sync.remove(partition),

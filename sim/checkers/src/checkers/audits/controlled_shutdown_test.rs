@@ -22,6 +22,20 @@ fn broker_leaves_a_shared_isr_before_it_stops() {
 }
 
 #[test]
+fn isr_of_a_killed_leader_counts_only_if_it_is_reported_again() {
+    let killed = || {
+        HistoryBuilder::with(Checkers::only(ControlledShutdown::default()))
+            .event(in_sync(1, &[1, 2]))
+            .note(Note::Killed { broker: 1 })
+    };
+    let stop = |history: HistoryBuilder| {
+        history.audited(0, Observation::ShutdownRequested(1)).event(Event::Stopped { broker: BrokerId(1) })
+    };
+    stop(killed()).assert_violations(&[]);
+    stop(killed().event(in_sync(2, &[1, 2]))).assert_violations(&["controlled_shutdown"]);
+}
+
+#[test]
 fn stopping_broker_is_not_fenced_as_dead() {
     let fenced = |id| {
         HistoryBuilder::with(Checkers::only(ControlledShutdown::default()))
