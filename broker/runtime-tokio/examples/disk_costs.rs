@@ -46,7 +46,7 @@ async fn sync_many(rt: TokioRuntime, dir: PathBuf) {
         Strategy::InTurn,
         Strategy::AtOnce(4),
         Strategy::AtOnce(16),
-        Strategy::AtOnce(64),
+        Strategy::AtOnce(32),
         Strategy::FileSystem,
     ];
     println!("milliseconds per round: median (90th percentile); every file got 4 KiB more before each round");

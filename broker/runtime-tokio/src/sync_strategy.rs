@@ -32,7 +32,7 @@ pub(crate) const SYNC_THREADS: usize = 16;
 
 impl Strategy {
     /// The strategy for `files` files. It does not depend on the dirty bytes in the page cache.
-    /// docs/internals/storage.md has the measurements.
+    /// docs/internals/writes.md has the measurements.
     pub fn for_round(files: usize, _dirty_bytes: impl FnOnce() -> u64) -> Strategy {
         if files <= 1 { Strategy::InTurn } else { Strategy::AtOnce(SYNC_THREADS) }
     }
