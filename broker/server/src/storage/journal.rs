@@ -255,7 +255,7 @@ impl<R: Runtime> JournalTask<R> {
                 };
             }
         }
-        self.linger.round_began(wait, self.rt.now());
+        self.linger.round_began(bytes, wait, self.rt.now());
         Ok(round)
     }
 

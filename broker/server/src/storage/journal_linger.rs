@@ -3,8 +3,10 @@
 //! On a fast disk, a steady stream of small appends gets an fsync and a block for nearly each. That costs
 //! more CPU and more of the device than the appends do. So the rounds then begin at a fixed interval.
 //!
-//! Clients that send only after a response gain nothing from that, and lose throughput. They show by their
-//! silence: once they are all waiting, no append arrives. The journal then stops waiting, for ever longer.
+//! Clients that send only after a response gain nothing from that, and lose throughput. Once they are all
+//! waiting, no append arrives. The journal then stops waiting, for ever longer. A producer at its limit of
+//! requests in flight is silent too, but it sends larger batches. So the journal goes on waiting while about
+//! as many bytes arrive as before it began to wait.
 
 use model::Instant;
 use model::time::Duration;
@@ -15,6 +17,8 @@ const SAMPLE_ROUNDS: u32 = 32;
 const ROUND_BYTES_MIN: usize = 32 << 10;
 /// The shortest and the longest time without waiting, after it was useless.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(10));
+/// The time for which the rate without waiting is assumed to hold.
+const RATE_LIFETIME: Duration = Duration::from_secs(10);
 
 /// The state of the decision.
 pub(super) struct Linger {
@@ -23,12 +27,32 @@ pub(super) struct Linger {
     is_on: bool,
     /// When the last round's write began.
     last_write: Instant,
-    sample_began: Instant,
-    rounds: u32,
-    /// The rounds of the sample that waited in vain.
-    useless: u32,
+    sample: Sample,
+    /// The last sample without waiting, and its end.
+    without_waiting: (Sample, Instant),
     backoff: Duration,
     off_until: Instant,
+}
+
+/// Consecutive rounds.
+#[derive(Clone, Copy)]
+struct Sample {
+    began: Instant,
+    rounds: u32,
+    /// The rounds that had no arrival in the second half of their wait.
+    silent: u32,
+    bytes: u64,
+}
+
+impl Sample {
+    fn new(began: Instant) -> Sample {
+        Sample { began, rounds: 0, silent: 0, bytes: 0 }
+    }
+
+    /// Bytes per second, if the sample ends at `end`.
+    fn rate(&self, end: Instant) -> u128 {
+        u128::from(self.bytes) * 1_000_000_000 / end.since(self.began).as_nanos().max(1)
+    }
 }
 
 /// The times of one round's wait.
@@ -40,9 +64,9 @@ pub(super) struct Wait {
 
 impl Linger {
     pub(super) fn new(interval: Duration, now: Instant) -> Linger {
-        let (last_write, sample_began, off_until) = (now, now, now);
-        let backoff = BACKOFF.0;
-        Linger { interval, is_on: false, last_write, sample_began, rounds: 0, useless: 0, backoff, off_until }
+        let (sample, backoff) = (Sample::new(now), BACKOFF.0);
+        let without_waiting = (sample, now);
+        Linger { interval, is_on: false, last_write: now, sample, without_waiting, backoff, off_until: now }
     }
 
     /// Until when a round of this size waits, if it does.
@@ -51,23 +75,32 @@ impl Linger {
     }
 
     /// Records that the write of a round begins, and its wait if it had one.
-    pub(super) fn round_began(&mut self, wait: Option<Wait>, now: Instant) {
-        let is_useless = |wait: Wait| wait.last_arrival.since(wait.began) <= now.since(wait.began) / 2;
-        self.useless += u32::from(wait.is_some_and(is_useless));
-        (self.rounds, self.last_write) = (self.rounds + 1, now);
-        // A few rounds show waiting clients, so they lose little.
-        if self.useless > SAMPLE_ROUNDS / 4 && self.useless * 4 > self.rounds * 3 {
+    pub(super) fn round_began(&mut self, bytes: usize, wait: Option<Wait>, now: Instant) {
+        let is_silent = |wait: Wait| wait.last_arrival.since(wait.began) <= now.since(wait.began) / 2;
+        self.sample.silent += u32::from(wait.is_some_and(is_silent));
+        self.sample.rounds += 1;
+        self.sample.bytes += bytes as u64;
+        self.last_write = now;
+        if self.slows_clients(now) {
             (self.is_on, self.off_until) = (false, now + self.backoff);
             self.backoff = (2 * self.backoff).min(BACKOFF.1);
-        } else if self.rounds < SAMPLE_ROUNDS {
+        } else if self.sample.rounds < SAMPLE_ROUNDS {
             return;
         } else if self.is_on {
             self.backoff = (self.backoff / 2).max(BACKOFF.0);
         } else {
-            let is_frequent = now.since(self.sample_began) < self.interval * SAMPLE_ROUNDS / 2;
+            let is_frequent = now.since(self.sample.began) < self.interval * SAMPLE_ROUNDS / 2;
             self.is_on = is_frequent && now >= self.off_until;
+            self.without_waiting = (self.sample, now);
         }
-        (self.rounds, self.useless, self.sample_began) = (0, 0, now);
+        self.sample = Sample::new(now);
+    }
+
+    /// Whether the waiting lowers the throughput. A few rounds show that, so the clients lose little.
+    fn slows_clients(&self, now: Instant) -> bool {
+        let (Sample { silent, rounds, .. }, (before, ended)) = (self.sample, self.without_waiting);
+        let keeps_rate = now < ended + RATE_LIFETIME && self.sample.rate(now) * 3 >= before.rate(ended) * 2;
+        silent > SAMPLE_ROUNDS / 4 && silent * 4 > rounds * 3 && !keeps_rate
     }
 }
 

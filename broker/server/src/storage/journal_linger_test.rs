@@ -24,7 +24,7 @@ fn run(
         let later = arrivals.split_off(&(now, usize::MAX));
         let round = std::mem::replace(&mut arrivals, later);
         let last_arrival = round.last().unwrap().0.max(began);
-        linger.round_began(deadline.map(|_| Wait { began, last_arrival }), now);
+        linger.round_began(100 * round.len(), deadline.map(|_| Wait { began, last_arrival }), now);
         now = now + fsync;
         (fsyncs, appends, longest) =
             (fsyncs + 1, appends + round.len() as u64, longest.max(now.since(first)));
@@ -45,9 +45,28 @@ fn steady_appends_share_fsyncs_and_wait_at_most_one_interval() {
 #[test]
 fn large_round_does_not_wait() {
     let mut linger = Linger::new(INTERVAL, Instant(0));
-    (0..SAMPLE_ROUNDS).for_each(|_| linger.round_began(None, Instant(0)));
+    (0..SAMPLE_ROUNDS).for_each(|_| linger.round_began(100, None, Instant(0)));
     assert_eq!(linger.deadline(ROUND_BYTES_MIN - 1, Instant(1)), Some(Instant(0) + INTERVAL));
     assert_eq!(linger.deadline(ROUND_BYTES_MIN, Instant(1)), None);
+}
+
+#[test]
+fn waiting_goes_on_while_a_silent_producer_keeps_its_rate() {
+    // The producer has 5 MB a second, and sends nothing in the second half of a wait.
+    let waits_in_a_second = |bytes_per_wait: usize| {
+        let (mut linger, mut now, mut waits) = (Linger::new(INTERVAL, Instant(0)), Instant(0), 0);
+        while now < Instant(1_000_000_000) {
+            let began = now + Duration::from_micros(200);
+            let deadline = linger.deadline(1000, began);
+            now = deadline.unwrap_or(began);
+            let wait = deadline.map(|_| Wait { began, last_arrival: began });
+            linger.round_began(if wait.is_some() { bytes_per_wait } else { 1000 }, wait, now);
+            waits += usize::from(wait.is_some());
+        }
+        waits
+    };
+    assert!(waits_in_a_second(10_000) > 480);
+    assert!(waits_in_a_second(5000) < 50);
 }
 
 proptest! {
