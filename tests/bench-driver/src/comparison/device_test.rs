@@ -9,3 +9,19 @@ fn counters_are_the_sectors_read_and_written() {
     assert_eq!(parse(stat), Some(Transferred { read: 1_024_000, written: 3_072_000 }));
     assert_eq!(parse("1 2 3"), None);
 }
+
+#[test]
+fn wait_ends_after_the_last_stall_or_times_out() {
+    let wait = |stalls_until: Duration| {
+        let (mut now, mut writes) = (Duration::ZERO, 0);
+        let is_idle = is_idle_in_time(|| {
+            writes += 1;
+            now += if writes % 400 == 0 && now < stalls_until { 10 * STALL } else { STALL / 3 };
+            Ok(now)
+        });
+        (is_idle.unwrap(), now.as_secs())
+    };
+    assert_eq!(wait(Duration::ZERO), (true, 2));
+    assert_eq!(wait(Duration::from_secs(9)), (true, 11));
+    assert_eq!(wait(Duration::MAX), (false, IDLE_TIMEOUT.as_secs()));
+}

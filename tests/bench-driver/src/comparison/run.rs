@@ -112,6 +112,9 @@ pub(super) fn measure(
     }
     device::write_out(&programs.scratch)?;
     wait_until_quiet_for(QUIET_TIMEOUT);
+    if row.traffic.end_to_end && !device::wait_until_idle(&programs.scratch)? {
+        println!("the device still stalls without load, so the next run includes those stalls");
+    }
     let sample = clients
         .run_with(task(row, seconds), &subject.bootstrap(row), programs, |client| run.measure(client))?;
     if has_old_topic {
