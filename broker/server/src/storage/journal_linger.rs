@@ -99,7 +99,10 @@ impl Linger {
     /// Whether the waiting lowers the throughput. A few rounds show that, so the clients lose little.
     fn slows_clients(&self, now: Instant) -> bool {
         let (Sample { silent, rounds, .. }, (before, ended)) = (self.sample, self.without_waiting);
-        let keeps_rate = now < ended + RATE_LIFETIME && self.sample.rate(now) * 3 >= before.rate(ended) * 2;
+        // After slower rounds, waiting clients would lose too little to tell them from other producers.
+        let was_fast = ended.since(before.began) < self.interval * SAMPLE_ROUNDS / 4;
+        let is_comparable = was_fast && now < ended + RATE_LIFETIME;
+        let keeps_rate = is_comparable && self.sample.rate(now) * 4 >= before.rate(ended) * 3;
         silent > SAMPLE_ROUNDS / 4 && silent * 4 > rounds * 3 && !keeps_rate
     }
 }

@@ -69,6 +69,21 @@ fn waiting_goes_on_while_a_silent_producer_keeps_its_rate() {
     assert!(waits_in_a_second(5000) < 50);
 }
 
+/// Whether clients that send only after a response keep 98 % of their throughput.
+fn keeps_throughput(clients: usize, fsync_micros: u64, think_micros: u64) -> bool {
+    let appends = |interval| {
+        let first = (0..clients).map(|client| (Instant(0), client)).collect();
+        let think = |now, client| Some(now + Duration::from_micros(think_micros + 30 * client as u64));
+        run(interval, Duration::from_micros(fsync_micros), first, think).1
+    };
+    appends(INTERVAL) * 100 >= appends(Duration::ZERO) * 98
+}
+
+#[test]
+fn small_loss_of_rate_on_a_slow_disk_ends_the_waiting() {
+    assert!(keeps_throughput(2, 800, 20));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
@@ -78,11 +93,6 @@ proptest! {
         fsync_micros in 100..3000u64,
         think_micros in 20..300u64,
     ) {
-        let appends = |interval| {
-            let first = (0..clients).map(|client| (Instant(0), client)).collect();
-            let think = |now, client| Some(now + Duration::from_micros(think_micros + 30 * client as u64));
-            run(interval, Duration::from_micros(fsync_micros), first, think).1
-        };
-        prop_assert!(appends(INTERVAL) * 100 >= appends(Duration::ZERO) * 98);
+        prop_assert!(keeps_throughput(clients, fsync_micros, think_micros));
     }
 }
