@@ -218,6 +218,14 @@ impl Disk for TokioDisk {
         })
         .await
     }
+
+    async fn inodes(&self) -> Result<Option<(u64, u64)>, DiskError> {
+        self.blocking("inodes", Path::new(""), |root, _| {
+            let stat = rustix::fs::fstatvfs(root)?;
+            Ok((stat.f_files > 0).then_some((stat.f_ffree, stat.f_files)))
+        })
+        .await
+    }
 }
 
 /// Copies `path`, and asserts that it is inside the data directory. An empty path is the directory itself.

@@ -94,6 +94,12 @@ pub trait Disk: Clone + Send + Sync + 'static {
     fn size(&self) -> impl Future<Output = Result<u64, DiskError>> + Send {
         std::future::ready(Ok(u64::MAX))
     }
+
+    /// The free and the total number of inodes, or `None` if the file system has no such limit.
+    #[doc(hidden)]
+    fn inodes(&self) -> impl Future<Output = Result<Option<(u64, u64)>, DiskError>> + Send {
+        std::future::ready(Ok(None))
+    }
 }
 
 /// An open file. Cheap to clone, and all clones refer to the same file.
@@ -146,8 +152,8 @@ pub trait File: Clone + Send + Sync + 'static {
         }
     }
 
-    /// Allocates the first `len` bytes of an empty file, if that makes later writes cheaper. The file may
-    /// then have any length up to `len`, and reads as zeros.
+    /// Allocates the first `len` bytes of a file that is empty or has only zeros, if the platform can. The
+    /// file may then have any length up to `len`, and reads as zeros.
     #[doc(hidden)]
     fn allocate(&self, _len: u64) -> impl Future<Output = ()> + Send {
         std::future::ready(())

@@ -259,6 +259,12 @@ impl BrokerSettings {
         if self.given.contains_key(name) { delay } else { delay.min(self.retention_check_ms) }
     }
 
+    /// `tidemark.disk.reserve.bytes`, or `None` if the size of the disk decides.
+    #[doc(hidden)]
+    pub fn disk_reserve_bytes(&self) -> Option<u64> {
+        StaticConfigs(&self.given).number("tidemark.disk.reserve.bytes").try_into().ok()
+    }
+
     fn read(given: &StaticConfigs<'_>) -> Result<BrokerSettings, ConfigError> {
         let (listeners, controller_listeners) = given.split_listeners()?;
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();

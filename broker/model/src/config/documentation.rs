@@ -368,6 +368,8 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
      system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),
     ("tidemark.default.truststore.password", "The password of tidemark.default.truststore.location."),
+    ("tidemark.disk.reserve.bytes", "Disk space that records may not use, so that offset commits, deletion and a restart work on a \
+     full disk. -1 is a sixteenth of the disk, from 8 to 512 MiB, and at most an eighth. 0 turns the reserve off."),
     ("tidemark.fetch.session.memory.bytes", "Memory for consumers' fetch sessions. Followers have a separate budget of the same size."),
     ("tidemark.group.metadata.max.bytes", "The maximum total size of member metadata and assignments over all groups on a broker, in bytes."),
     ("tidemark.http.allowed.hosts", "More names by which HTTP clients may address this node: host names, *.domain or *."),
