@@ -86,8 +86,8 @@ pub struct Directory<D: Disk> {
     last_time: Option<Timestamp>,
     /// Whether [`Directory::begin`] has consumed the clean shutdown file.
     begun: bool,
-    /// Whether `begin` made all files durable after an unclean shutdown.
-    settled: bool,
+    /// The logs that `begin` made durable after an unclean shutdown, until `recovery` is called for them.
+    settled: BTreeSet<PartitionName>,
     /// Whether the previous process was killed after it had recovered every log, so the logs are exactly as
     /// it wrote them.
     killed: bool,
@@ -97,10 +97,8 @@ pub struct Directory<D: Disk> {
     pending_boot_file: Option<BootFile>,
     /// The journal of earlier processes. It is kept until `unreplayed` is empty.
     journal: Arc<JournalReplay>,
-    /// Logs that may need `journal` and have not been opened since the start.
+    /// Logs that have not been opened since an unclean shutdown. They may need `journal`.
     unreplayed: BTreeSet<PartitionName>,
-    /// Logs for which `recovery` was called, and which may have changed since.
-    touched: BTreeSet<PartitionName>,
     /// The checkpoint as read at startup. The caller tracks later values.
     recovery_points: OffsetCheckpoint,
     log_starts: OffsetCheckpoint,
@@ -130,13 +128,12 @@ impl<D: Disk> Directory<D> {
             boot,
             last_time,
             begun: false,
-            settled: false,
+            settled: BTreeSet::new(),
             killed: false,
             unrecovered: BTreeSet::new(),
             pending_boot_file: None,
             journal: Arc::default(),
             unreplayed: BTreeSet::new(),
-            touched: BTreeSet::new(),
             recovery_points,
             log_starts,
             cleaned,
@@ -194,9 +191,7 @@ impl<D: Disk> Directory<D> {
                 self.unrecovered = partitions_in(&listing).collect();
             }
             self.journal = Arc::new(JournalReplay::read_listed(&self.disk, &listing).await?);
-            if !self.journal.is_empty() {
-                self.unreplayed = partitions_in(&listing).collect();
-            }
+            self.unreplayed = partitions_in(&listing).collect();
         } else {
             // A broker without a journal may have run since these files were written, and changed the logs.
             let stale = JournalReplay::without_entries(&listing);
@@ -215,10 +210,23 @@ impl<D: Disk> Directory<D> {
         clean_shutdown::remove(&self.disk).await?;
         self.begun = true;
         let was_used = self.boot.is_some() || !self.recovery_points.is_empty();
-        if self.clean.is_none() && was_used {
-            self.settled = self.disk.sync_all().await;
+        if self.clean.is_none() && was_used && self.disk.sync_all().await {
+            self.settled = self.unreplayed.clone();
         }
         Ok(())
+    }
+
+    /// The number of logs that have been neither opened nor deleted since an unclean shutdown.
+    #[doc(hidden)]
+    pub fn logs_to_recover(&self) -> usize {
+        self.unreplayed.len()
+    }
+
+    /// Whether a checkpoint had an entry for `partition` at startup that has not been discarded.
+    #[doc(hidden)]
+    pub fn has_checkpoint(&self, partition: &PartitionName) -> bool {
+        let files = [&self.recovery_points, &self.log_starts, &self.high_watermarks];
+        files.iter().any(|offsets| offsets.contains_key(partition))
     }
 
     /// The journal that earlier processes left. It is empty once every log has been opened or deleted.
@@ -286,7 +294,7 @@ impl<D: Disk> Directory<D> {
     /// because the caller may change the log.
     pub fn recovery(&mut self, partition: &PartitionName) -> Recovery {
         assert!(self.begun, "Directory::begin must run before a log is opened");
-        let settled = self.settled && self.touched.insert(partition.clone());
+        let settled = self.settled.remove(partition);
         let offset = |offsets: &OffsetCheckpoint| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
         Recovery {
             clean: self.clean.is_some(),
@@ -301,6 +309,7 @@ impl<D: Disk> Directory<D> {
     /// Discards the checkpointed offsets of `partition`, because they belong to an earlier log with the same
     /// name.
     pub fn discard_checkpoints(&mut self, partition: &PartitionName) {
+        self.settled.remove(partition);
         self.recovery_points.remove(partition);
         self.log_starts.remove(partition);
         self.cleaned.remove(partition);

@@ -110,7 +110,10 @@ fn begin_after_kill_fsyncs_everything_before_logs_open() {
     let mut directory = open(&disk);
     assert!(directory.recovery(&name(0)).settled);
     assert!(!directory.recovery(&name(0)).settled, "the first caller may have changed the log");
-    assert!(directory.recovery(&name(1)).settled);
+    assert!(!directory.recovery(&name(1)).settled, "a log that did not exist is not remembered");
+    assert_eq!(directory.logs_to_recover(), 1);
+    finish(directory.recovered(&name(0))).unwrap();
+    assert_eq!(directory.logs_to_recover(), 0);
     drop(directory);
     disk.power_loss(0);
     assert!(disk.content("t-0/x").is_some());

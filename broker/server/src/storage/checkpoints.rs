@@ -4,13 +4,14 @@
 //! Checkpointed high watermarks let consumers read committed records after a full restart, before all
 //! replicas are back. They may lag, which is safe. Before a log is truncated below its checkpointed high
 //! watermark, the lower value is made durable; otherwise records written there later would count as committed
-//! after a crash.
+//! after a crash. Truncations that wait together share one write, and one that lowers nothing needs none.
 //!
 //! Recovery points only shorten the next start, so they are written periodically, and an update that finds
 //! the inbox full is sent again later. Entries of logs that were never opened are preserved. The
 //! clean-shutdown file covers every log, so it is written once, after all logs are closed. Nothing is written
 //! after a log directory failure. A write error causes such a failure, unless the disk is full.
 
+mod progress;
 mod table;
 mod task;
 
@@ -49,6 +50,9 @@ pub struct LogOffsets {
     pub log_start: Offset,
 }
 
+/// A log's offsets, and the offset to which its high watermark is lowered.
+type DurableUpdate = (LogOffsets, Option<Offset>);
+
 #[derive(Debug)]
 enum CheckpointMessage {
     LogOffsets(LogOffsets),
@@ -56,7 +60,7 @@ enum CheckpointMessage {
     HighWatermarks(Vec<(PartitionName, Offset)>),
     Cleaned(PartitionName, Offset),
     Closed(LogOffsets),
-    Durably { points: LogOffsets, truncate_to: Option<Offset>, reply: oneshot::Sender<Result<(), DiskError>> },
+    Durably { updates: Vec<DurableUpdate>, reply: oneshot::Sender<Result<(), DiskError>> },
     Starts { offsets: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
     Registering { boot: String, incarnation: Uuid, found: Option<BrokerEpoch>, reply: oneshot::Sender<()> },
     CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
@@ -173,18 +177,23 @@ impl Checkpoints {
     /// lowers its high watermark. After an error, which includes a failed log directory, the caller must not
     /// truncate.
     pub async fn record_truncation(&self, points: LogOffsets, to: Offset) -> Result<(), DiskError> {
-        self.durably(points, Some(to)).await
+        self.durably(vec![(points, Some(to))]).await
+    }
+
+    /// As [`Checkpoints::record_truncation`], for several logs with one write.
+    pub async fn record_truncations(&self, truncations: Vec<(LogOffsets, Offset)>) -> Result<(), DiskError> {
+        self.durably(truncations.into_iter().map(|(points, to)| (points, Some(to))).collect()).await
     }
 
     /// Durably records a log's offsets and removes its cleaner offset. For a log without a checkpointed high
     /// watermark.
     pub async fn record_durably(&self, points: LogOffsets) -> Result<(), DiskError> {
-        self.durably(points, None).await
+        self.durably(vec![(points, None)]).await
     }
 
-    async fn durably(&self, points: LogOffsets, truncate_to: Option<Offset>) -> Result<(), DiskError> {
+    async fn durably(&self, updates: Vec<DurableUpdate>) -> Result<(), DiskError> {
         let (reply, response) = oneshot::channel();
-        if self.sender.send(CheckpointMessage::Durably { points, truncate_to, reply }).await.is_err() {
+        if self.sender.send(CheckpointMessage::Durably { updates, reply }).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and writes nothing more.

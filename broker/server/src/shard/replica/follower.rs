@@ -17,13 +17,15 @@ use super::messages::{
 };
 use crate::shard::Shard;
 use crate::shard::inbox::Inbox;
+use crate::shard::partition::Partition;
 use crate::shard::pending_appends::PendingAppends;
+use crate::storage::checkpoints::LogOffsets;
 use bytes::Bytes;
 use log::TruncateError;
 use model::{Offset, PartitionKey};
 use records::batch::BatchHeader;
 use replica::{FetchOutcome, FollowerAction, LeaderResponse, Step};
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use tracing::{error, info, warn};
 
 /// A leader's response for one partition, and the follower's decision.
@@ -41,6 +43,7 @@ type Continuations = Vec<(PartitionKey, FetchContinuation)>;
 
 impl<R: Runtime> Shard<R> {
     pub(crate) async fn apply_replicated(&mut self, inbox: &mut Inbox<'_, R>, replicated: ReplicatedData) {
+        self.checkpoint_truncations(&replicated.parts).await;
         let mut next: Continuations = Vec::with_capacity(replicated.parts.len());
         let mut pending = PendingAppends::new();
         for part in replicated.parts {
@@ -97,20 +100,7 @@ impl<R: Runtime> Shard<R> {
             return FetchContinuation::Stop;
         }
         let Some(partition) = self.partitions.get_mut(&key) else { return FetchContinuation::Stop };
-        let ours = |theirs: model::EpochEnd| partition.log.epoch_end_offset(theirs.epoch);
-        let found = match &part.found {
-            ReplicatedPayload::Records(bytes) => FetchOutcome::Records { first: first_of(bytes, part.from) },
-            ReplicatedPayload::Diverges(theirs) => {
-                FetchOutcome::Diverges { theirs: *theirs, ours: ours(*theirs) }
-            }
-            ReplicatedPayload::OutOfRange => FetchOutcome::OutOfRange,
-        };
-        let response = LeaderResponse {
-            from: part.from,
-            high_watermark: part.high_watermark,
-            start: part.log_start,
-            found,
-        };
+        let response = leader_response(partition, &part);
         let Some(follower) = partition.follower(part.leader, part.epoch) else {
             return FetchContinuation::Stop;
         };
@@ -148,8 +138,44 @@ impl<R: Runtime> Shard<R> {
 
     /// Whether nothing uses the log's files, and they have all batches.
     async fn may_truncate(&mut self, key: PartitionKey) -> bool {
-        let busy = self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key);
-        !busy && self.write_buffer(key).await && !self.dir_failure.has_failed()
+        !self.uses_files(key) && self.write_buffer(key).await && !self.dir_failure.has_failed()
+    }
+
+    fn uses_files(&self, key: PartitionKey) -> bool {
+        self.group_commit.covers(key) || self.log_starts.covers(key) || self.cleaning.swaps(key)
+    }
+
+    /// Lowers the checkpoints for all truncations of a response with one write. Each truncation still
+    /// requests its own update, which then needs no write.
+    async fn checkpoint_truncations(&mut self, parts: &[ReplicatedPart]) {
+        let mut truncations = Vec::new();
+        for part in parts.iter().filter(|part| !matches!(part.found, ReplicatedPayload::Records(_))) {
+            let key = part.partition;
+            let Some(partition) = self.partitions.get(&key).filter(|_| !self.uses_files(key)) else {
+                continue;
+            };
+            let Some(follower) = partition.follower(part.leader, part.epoch) else { continue };
+            truncations.push(match follower.handle_response(&leader_response(partition, part)) {
+                FollowerAction::Cut(to) if self.truncation_may_lose_keys(key, to) => {
+                    (offsets_for_reset(partition, part.log_start), part.log_start)
+                }
+                FollowerAction::Cut(to) if to < partition.log.end().0 => {
+                    offsets_for_truncation(partition, to).await
+                }
+                FollowerAction::StartOver(at) => (offsets_for_reset(partition, at), at),
+                _ => continue,
+            });
+        }
+        if truncations.len() > 1 {
+            // Otherwise a report after the first truncation would raise the high watermarks of the others.
+            self.checkpoint_high_watermarks();
+            if let Err(error) = self.checkpoints.record_truncations(truncations).await
+                && error.kind != DiskErrorKind::NoSpace
+            {
+                error!(%error, "cannot lower the checkpoints of truncated logs");
+                self.fail_dir(OfflineReason::WriteFailed);
+            }
+        }
     }
 
     /// Begins the append of a leader's batches.
@@ -213,10 +239,7 @@ impl<R: Runtime> Shard<R> {
             return Ok(true);
         }
         info!(partition = %key, %to, end = %partition.log.end(), "truncating the log where it diverges from the leader's");
-        // Lower the recovery point first, so that recovery validates the records written there later.
-        let end = partition.log.end_after_truncation(to).await;
-        let mut points = crate::shard::log_offsets(partition);
-        points.recovery_point = points.recovery_point.min(end);
+        let (points, end) = offsets_for_truncation(partition, to).await;
         if let Err(error) = self.checkpoints.record_truncation(points, end).await {
             return self.handle_disk_error(key, &error);
         }
@@ -239,11 +262,7 @@ impl<R: Runtime> Shard<R> {
         self.log_starts.cancel(key);
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         info!(partition = %key, %at, end = %partition.log.end(), "discarding the whole log and replicating it again from the leader");
-        // Lower both checkpoints first, so that recovery validates later records and does not treat them as
-        // deleted.
-        let mut points = crate::shard::log_offsets(partition);
-        points.recovery_point = points.recovery_point.min(at);
-        points.log_start = points.log_start.min(at);
+        let points = offsets_for_reset(partition, at);
         if let Err(error) = self.checkpoints.record_truncation(points, at).await {
             return self.handle_disk_error(key, &error);
         }
@@ -291,6 +310,35 @@ impl<R: Runtime> Shard<R> {
             warn!(partition = %key, %error, "cannot replicate: {}", error.shortage());
         }
     }
+}
+
+fn leader_response<D: Disk>(partition: &Partition<D>, part: &ReplicatedPart) -> LeaderResponse {
+    let found = match &part.found {
+        ReplicatedPayload::Records(bytes) => FetchOutcome::Records { first: first_of(bytes, part.from) },
+        ReplicatedPayload::Diverges(theirs) => {
+            FetchOutcome::Diverges { theirs: *theirs, ours: partition.log.epoch_end_offset(theirs.epoch) }
+        }
+        ReplicatedPayload::OutOfRange => FetchOutcome::OutOfRange,
+    };
+    LeaderResponse { from: part.from, high_watermark: part.high_watermark, start: part.log_start, found }
+}
+
+/// The offsets to checkpoint before a truncation to `to`, and the log end after it. The recovery point is
+/// lowered first, so that recovery validates the records written there later.
+async fn offsets_for_truncation<D: Disk>(partition: &Partition<D>, to: Offset) -> (LogOffsets, Offset) {
+    let end = partition.log.end_after_truncation(to).await;
+    let mut points = crate::shard::log_offsets(partition);
+    points.recovery_point = points.recovery_point.min(end);
+    (points, end)
+}
+
+/// The offsets to checkpoint before a reset to `at`. Both are lowered first, so that recovery validates later
+/// records and does not treat them as deleted.
+fn offsets_for_reset<D: Disk>(partition: &Partition<D>, at: Offset) -> LogOffsets {
+    let mut points = crate::shard::log_offsets(partition);
+    points.recovery_point = points.recovery_point.min(at);
+    points.log_start = points.log_start.min(at);
+    points
 }
 
 /// The next step after a fetch from `from`. If the log no longer ends there, the fetcher gets the current

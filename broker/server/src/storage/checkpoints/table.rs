@@ -4,6 +4,7 @@ use super::LogOffsets;
 use log::{Directory, OffsetCheckpoint, PartitionName};
 use model::Offset;
 use runtime::{Disk, DiskError};
+use std::collections::BTreeSet;
 
 /// Contents of the checkpoint files, with one entry for each known log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,6 +18,11 @@ pub(super) struct CheckpointTable {
     pub(super) high_watermarks: OffsetCheckpoint,
     /// Whether the file has a high watermark that a truncation has lowered.
     high_watermark_lowered: bool,
+    /// The logs with a change since the last write, other than a higher recovery point or high watermark.
+    /// Size limit: the known logs.
+    unsaved: BTreeSet<PartitionName>,
+    /// Whether a file could not be read at startup and has not been replaced since.
+    has_unknown_file: bool,
 }
 
 impl CheckpointTable {
@@ -29,12 +35,29 @@ impl CheckpointTable {
             cleaned_changed: false,
             high_watermarks: directory.high_watermarks().clone(),
             high_watermark_lowered: false,
+            unsaved: BTreeSet::new(),
+            has_unknown_file: !directory.corrupt_checkpoints().is_empty(),
         }
     }
 
     pub(super) fn record(&mut self, points: LogOffsets) {
-        self.recovery_points.insert(points.name.clone(), points.recovery_point);
-        self.log_starts.insert(points.name, points.log_start);
+        let before = self.recovery_points.insert(points.name.clone(), points.recovery_point);
+        if before > Some(points.recovery_point) {
+            self.unsaved.insert(points.name.clone());
+        }
+        self.set_log_start(points.name, points.log_start);
+    }
+
+    pub(super) fn set_log_start(&mut self, name: PartitionName, to: Offset) {
+        if self.log_starts.get(&name).copied().unwrap_or(Offset::ZERO) != to {
+            self.unsaved.insert(name.clone());
+        }
+        self.log_starts.insert(name, to);
+    }
+
+    /// Whether the files must be written before the log of `name` may rely on its entries.
+    pub(super) fn needs_write(&self, name: &PartitionName) -> bool {
+        self.has_unknown_file || self.unsaved.contains(name)
     }
 
     pub(super) fn remove(&mut self, name: &PartitionName) {
@@ -42,10 +65,15 @@ impl CheckpointTable {
         self.log_starts.remove(name);
         self.remove_cleaned(name);
         self.high_watermarks.remove(name);
+        // The caller writes all files next. If that fails, they still have the entries.
+        self.unsaved.insert(name.clone());
     }
 
     pub(super) fn remove_cleaned(&mut self, name: &PartitionName) {
-        self.cleaned_changed |= self.cleaned.remove(name).is_some();
+        if self.cleaned.remove(name).is_some() {
+            self.cleaned_changed = true;
+            self.unsaved.insert(name.clone());
+        }
     }
 
     /// Lowers a log's high watermark to the truncation offset `to`.
@@ -53,6 +81,7 @@ impl CheckpointTable {
         if let Some(committed) = self.high_watermarks.get_mut(name).filter(|committed| **committed > to) {
             *committed = to;
             self.high_watermark_lowered = true;
+            self.unsaved.insert(name.clone());
         }
     }
 
@@ -68,6 +97,8 @@ impl CheckpointTable {
             directory.write_high_watermarks(&self.high_watermarks).await?;
             self.high_watermark_lowered = false;
         }
+        self.unsaved.clear();
+        self.has_unknown_file = false;
         Ok(())
     }
 

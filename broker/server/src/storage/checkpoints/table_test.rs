@@ -41,3 +41,30 @@ fn truncation_lowers_checkpointed_high_watermark() {
     table.truncate(&name, Offset(5));
     assert_eq!((table.high_watermarks[&name], table.high_watermark_lowered), (Offset(5), true));
 }
+
+#[test]
+fn only_changes_that_a_truncation_relies_on_need_a_write() {
+    let [name, other] = ["t", "other"].map(|topic| PartitionName::new(topic, PartitionIndex(0)));
+    let offsets = |point, start| LogOffsets {
+        name: name.clone(),
+        recovery_point: Offset(point),
+        log_start: Offset(start),
+    };
+    let needs_write = |change: &dyn Fn(&mut CheckpointTable)| {
+        let mut table = CheckpointTable::default();
+        table.record(offsets(7, 0));
+        table.high_watermarks.insert(name.clone(), Offset(7));
+        table.cleaned.insert(name.clone(), Offset(3));
+        change(&mut table);
+        assert!(!table.needs_write(&other), "another log has changed");
+        table.needs_write(&name)
+    };
+    assert!(!needs_write(&|table| table.record(offsets(9, 0))));
+    assert!(!needs_write(&|table| table.truncate(&name, Offset(7))));
+    assert!(needs_write(&|table| table.record(offsets(6, 0))));
+    assert!(needs_write(&|table| [6, 9].into_iter().for_each(|point| table.record(offsets(point, 0)))));
+    assert!(needs_write(&|table| table.record(offsets(7, 1))));
+    assert!(needs_write(&|table| table.truncate(&name, Offset(6))));
+    assert!(needs_write(&|table| table.remove_cleaned(&name)));
+    assert!(needs_write(&|table| table.remove(&name)));
+}

@@ -1,7 +1,8 @@
 //! The checkpoint task: applies the messages from its handles, and decides when to write each file.
 
+use super::progress::RecoveryProgress;
 use super::table::CheckpointTable;
-use super::{CheckpointMessage, CheckpointedState, LogOffsets};
+use super::{CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
 use log::{Directory, PartitionName, Recovery};
 use model::time::Duration;
@@ -10,7 +11,7 @@ use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use tokio::sync::{SetOnce, mpsc};
+use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::warn;
 
 /// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
@@ -33,6 +34,11 @@ pub(super) struct CheckpointTask<R: Runtime> {
     table: CheckpointTable,
     /// Recovery state of closed logs that may be reopened. At most one entry for each log.
     closed_at: BTreeMap<PartitionName, Recovery>,
+    /// The callers that wait for the next write of the table. Size limit: the capacity of the inbox.
+    waiting: Vec<oneshot::Sender<Result<(), DiskError>>>,
+    /// The messages handled since the first of them arrived.
+    handled: usize,
+    progress: RecoveryProgress,
     /// Whether the table has changes for the periodic write at `next_write`.
     changed: bool,
     next_write: Instant,
@@ -52,12 +58,15 @@ impl<R: Runtime> CheckpointTask<R> {
         retention_clock: RetentionClock,
     ) -> CheckpointTask<R> {
         CheckpointTask {
+            progress: RecoveryProgress::start(directory.logs_to_recover(), rt.now()),
             rt,
             table: CheckpointTable::of(&directory),
             directory,
             dir_failure,
             retention_clock,
             closed_at: BTreeMap::new(),
+            waiting: Vec::new(),
+            handled: 0,
             changed: false,
             next_write: Instant::default(),
             pause_until: Instant::default(),
@@ -91,7 +100,12 @@ impl<R: Runtime> CheckpointTask<R> {
                     self.write_high_watermarks().await;
                 }
             }
+            self.handled += usize::from(!self.waiting.is_empty());
+            if inbox.is_empty() || self.handled >= INBOX_MAX {
+                self.write_for_waiting().await;
+            }
         };
+        self.write_for_waiting().await;
         let closed = self.close(epoch).await.unwrap_or_else(|error| {
             warn!(%error, "cannot write the clean-shutdown file; the next start will run recovery");
             false
@@ -118,9 +132,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 self.write_boot(&boot, incarnation, found).await;
                 let _ = reply.send(());
             }
-            CheckpointMessage::Durably { points, truncate_to, reply } => {
-                let _ = reply.send(self.record_durably(points, truncate_to).await);
-            }
+            CheckpointMessage::Durably { updates, reply } => self.record_durably(updates, reply),
             CheckpointMessage::Starts { offsets, reply } => {
                 let _ = reply.send(self.record_log_starts(offsets).await);
             }
@@ -158,24 +170,44 @@ impl<R: Runtime> CheckpointTask<R> {
         self.table.record(points);
     }
 
-    async fn record_durably(
-        &mut self,
-        points: LogOffsets,
-        truncate_to: Option<Offset>,
-    ) -> Result<(), DiskError> {
-        self.table.remove_cleaned(&points.name);
-        if let Some(to) = truncate_to {
-            self.table.truncate(&points.name, to);
+    /// Replies at once if the files need no change.
+    fn record_durably(&mut self, updates: Vec<DurableUpdate>, reply: oneshot::Sender<Result<(), DiskError>>) {
+        let mut must_wait = self.dir_failure.has_failed();
+        for (points, truncate_to) in updates {
+            let name = points.name.clone();
+            self.table.remove_cleaned(&name);
+            if let Some(to) = truncate_to {
+                self.table.truncate(&name, to);
+            }
+            self.table.record(points);
+            must_wait |= self.table.needs_write(&name);
         }
-        self.table.record(points);
-        if self.dir_failure.has_failed() {
-            return Err(dir_failed_error());
+        if must_wait {
+            self.waiting.push(reply);
+        } else {
+            let _ = reply.send(Ok(()));
         }
-        self.table.write(&self.directory).await
+    }
+
+    /// Writes the table once for all waiting callers.
+    async fn write_for_waiting(&mut self) {
+        if self.waiting.is_empty() {
+            return;
+        }
+        let written = match self.dir_failure.has_failed() {
+            true => Err(dir_failed_error()),
+            false => self.table.write(&self.directory).await,
+        };
+        self.handled = 0;
+        for reply in self.waiting.drain(..) {
+            let _ = reply.send(written.clone());
+        }
     }
 
     async fn record_log_starts(&mut self, offsets: Vec<(PartitionName, Offset)>) -> Result<(), DiskError> {
-        self.table.log_starts.extend(offsets);
+        for (name, to) in offsets {
+            self.table.set_log_start(name, to);
+        }
         if self.dir_failure.has_failed() {
             return Ok(());
         }
@@ -183,7 +215,15 @@ impl<R: Runtime> CheckpointTask<R> {
     }
 
     fn checkpointed_state(&mut self, name: &PartitionName) -> CheckpointedState {
-        let recovery = self.closed_at.get(name).copied().unwrap_or_else(|| self.directory.recovery(name));
+        let mut recovery = self.closed_at.get(name).copied().unwrap_or_else(|| {
+            let found = self.directory.recovery(name);
+            // The clean-shutdown file covers neither a new log nor the remains of a removed one.
+            Recovery { clean: found.clean && self.directory.has_checkpoint(name), ..found }
+        });
+        // An earlier attempt to open the log may have lowered it.
+        if let Some(current) = self.table.recovery_points.get(name) {
+            recovery.recovery_point = recovery.recovery_point.min(*current);
+        }
         let high_watermark = self.table.high_watermarks.get(name).copied().unwrap_or(Offset::ZERO);
         CheckpointedState { recovery, high_watermark, journal: self.directory.journal() }
     }
@@ -193,10 +233,6 @@ impl<R: Runtime> CheckpointTask<R> {
             self.table.remove(name);
             self.directory.discard_checkpoints(name);
             self.closed_at.remove(name);
-            // Any remains of this log were not closed cleanly, despite the clean-shutdown file.
-            if self.directory.clean_shutdown().is_some() {
-                self.closed_at.insert(name.clone(), Recovery::default());
-            }
         }
         self.table.write_all(&self.directory).await
     }
@@ -259,6 +295,7 @@ impl<R: Runtime> CheckpointTask<R> {
         {
             self.handle_write_error(&error);
         }
+        self.progress.update(self.directory.logs_to_recover(), self.rt.now());
     }
 
     /// Removes the boot marker after an I/O error: the page cache may have lost written data, so the next
