@@ -11,6 +11,7 @@
 mod acls;
 mod brokers;
 mod configs;
+mod disks;
 mod group_offsets;
 mod groups;
 mod lag;
@@ -27,10 +28,13 @@ mod transactions;
 mod users;
 
 pub use acls::AclFilter;
+pub(crate) use brokers::log_dirs;
 pub use brokers::{
     BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
+#[doc(hidden)]
+pub use disks::{DiskState, StorageStatus};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,

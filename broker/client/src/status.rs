@@ -4,10 +4,14 @@
 //! The client queries the quorum, the log sizes and the groups concurrently. An unresponsive broker is
 //! reported as such and does not prevent the others from being reported.
 
-use crate::admin::{Admin, AdminError, PartitionDescription, QuorumDescription, TopicDescription, TotalLag};
+use crate::admin::{
+    Admin, AdminError, LogDirsByBroker, PartitionDescription, QuorumDescription, TopicDescription, TotalLag,
+    log_dirs,
+};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
 use futures_util::future::join3;
+use model::CollectByInsert;
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,9 +92,12 @@ impl<R: Runtime> Admin<R> {
         Ok(self.status_with_lags().await?.0)
     }
 
-    /// Like [`Admin::status`], and also returns which lags are unknown or incomplete.
+    /// Like [`Admin::status`], and also returns which lags are unknown or incomplete, and the log directories
+    /// of the live brokers.
     #[doc(hidden)]
-    pub async fn status_with_lags(&mut self) -> Result<(ClusterStatus, GroupLags), AdminError> {
+    pub async fn status_with_lags(
+        &mut self,
+    ) -> Result<(ClusterStatus, GroupLags, LogDirsByBroker), AdminError> {
         let metadata = self.metadata(Some(Vec::new()), false).await?;
         // A broker handles the requests of one connection in order, so each query has its own client.
         let mut for_sizes = self.connect_again().await?;
@@ -131,7 +138,8 @@ impl<R: Runtime> Admin<R> {
             topics,
             groups,
         };
-        Ok((status, lags))
+        let directories = logs.into_iter().map(|(broker, logs)| (broker, logs.and_then(log_dirs)));
+        Ok((status, lags, directories.collect_by_insert()))
     }
 
     /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.

@@ -9,6 +9,8 @@ use model::time::Duration;
 const OPTIONAL_TIMEOUT: Duration = Duration::from_millis(1_000);
 /// The time that a broker has to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// The time that a fenced broker gets to respond. It is usually down.
+pub(crate) const FENCED_TIMEOUT: Duration = Duration::from_millis(300);
 /// The time for which a page repeats a request while a leader or a coordinator changes.
 const RETRY_TIMEOUT: Duration = Duration::from_millis(200);
 

@@ -1,5 +1,7 @@
 //! The queries of what the nodes know and the Kafka protocol does not carry. The server implements them.
 
+#[doc(hidden)]
+pub use inspection::DiskChange;
 pub use inspection::{
     CONNECTIONS_LISTED_MAX, Change, Connection, ConnectionOrder, ConnectionQuery, Connections, EpochStart,
     EventKind, FenceCause, GroupMember, History, HistoryPoint, PartitionCause, PartitionInFlight,
@@ -41,6 +43,13 @@ pub trait Inspection: Send + Sync {
     /// Recent changes and their causes. An event needs Describe on its topic or group, or else on the
     /// cluster. Other events are left out.
     fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline>;
+
+    /// When the disks of the responding brokers became full or had space again. Needs Describe on the
+    /// cluster.
+    #[doc(hidden)]
+    fn disk_changes<'a>(&'a self, _identity: &'a Identity) -> Inspected<'a, Vec<DiskChange>> {
+        Box::pin(std::future::ready(Ok(Vec::new())))
+    }
 }
 
 /// Why an inspection has no result.

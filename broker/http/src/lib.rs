@@ -46,6 +46,8 @@ pub use frontend::{Frontend, Gateway};
 pub use login::Login;
 pub use monitoring::Readiness;
 #[doc(hidden)]
+pub use monitoring::StorageHealth;
+#[doc(hidden)]
 pub use monitoring::is_probe;
 pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 pub use origin::AllowedHosts;

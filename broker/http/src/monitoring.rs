@@ -16,6 +16,7 @@ use crate::routes::Operation;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use client::admin::DiskState;
 
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -111,21 +112,37 @@ pub(crate) async fn respond(
     match route(method, path) {
         Ok(Page::Metrics) => metrics(client, authorization).await,
         Ok(Page::Health) => Text::new(StatusCode::OK, "alive\n"),
-        Ok(Page::Ready) => not_ready(node).unwrap_or(Text::new(StatusCode::OK, "ready\n")),
+        Ok(Page::Ready) => probe(node.readiness(), node.storage_health(), Ok("ready")),
         Ok(Page::CaughtUp) => {
-            let behind = node.catching_up().await.map(|what| unavailable(&format!("catching up: {what}")));
-            not_ready(node).or(behind).unwrap_or(Text::new(StatusCode::OK, "caught up\n"))
+            let behind = node.catching_up().await.map(|what| format!("catching up: {what}"));
+            probe(node.readiness(), node.storage_health(), behind.map_or(Ok("caught up"), Err))
         }
         Err(response) => response,
     }
 }
 
-fn not_ready(node: &dyn Node) -> Option<Text> {
-    node.readiness().not_ready_reason().map(unavailable)
-}
-
-fn unavailable(why: &str) -> Text {
-    Text::new(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n"))
+/// The response to a probe whose result is `if_ready` on a ready node. Further lines warn about the storage.
+/// A node with a full disk stays ready, because consumers and the operator who frees it must reach it.
+fn probe(readiness: Readiness, storage: StorageHealth, if_ready: Result<&str, String>) -> Text {
+    let StorageHealth { disk, leaders_not_open: leaders, followers_not_open: followers } = storage;
+    let (status, mut body) = match (readiness.not_ready_reason(), if_ready) {
+        (Some(why), _) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
+        _ if leaders > 0 => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("not open: {leaders} of the partitions that this broker leads\n"),
+        ),
+        (None, Err(why)) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
+        (None, Ok(result)) => (StatusCode::OK, format!("{result}\n")),
+    };
+    if followers > 0 {
+        body += &format!("not open: {followers} of the replicas that this broker does not lead\n");
+    }
+    body += match disk {
+        Some(DiskState::Full) => "disk full: records are rejected\n",
+        Some(DiskState::Low) => "disk almost full\n",
+        Some(DiskState::Ok) | None => "",
+    };
+    Text::new(status, body)
 }
 
 async fn metrics(client: &dyn Client, authorization: Option<&[u8]>) -> Text {
@@ -156,6 +173,18 @@ fn route(method: &[u8], path: &[u8]) -> Result<Page, Text> {
             Err(Text::new(StatusCode::NOT_FOUND, "there are /metrics, /health, /ready and /caught-up\n"))
         }
     }
+}
+
+/// The state of a node's disk and logs.
+#[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
+pub struct StorageHealth {
+    /// How full the disk is, if that is known.
+    pub disk: Option<DiskState>,
+    /// The partitions that the node leads and whose logs are not open.
+    pub leaders_not_open: usize,
+    /// Its other replicas whose logs are not open.
+    pub followers_not_open: usize,
 }
 
 /// The conditions that determine whether a node is ready.

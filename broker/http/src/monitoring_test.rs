@@ -29,6 +29,22 @@ fn node_that_is_not_ready_reports_the_reason() {
 }
 
 #[test]
+fn probe_names_a_full_disk_and_fails_while_a_led_log_is_not_open() {
+    let ready = |is_active, disk, leaders_not_open, followers_not_open| {
+        let readiness = Readiness { is_broker: true, has_controller: true, is_open: true, is_active };
+        let storage = StorageHealth { disk: Some(disk), leaders_not_open, followers_not_open };
+        let text = probe(readiness, storage, Ok("ready"));
+        let lines = str::from_utf8(&text.body).unwrap().lines().map(|line| line.split(':').next().unwrap());
+        format!("{} {}", text.status.as_u16(), lines.collect::<Vec<_>>().join(", "))
+    };
+    assert_eq!(ready(true, DiskState::Ok, 0, 0), "200 ready");
+    assert_eq!(ready(true, DiskState::Low, 0, 2), "200 ready, not open, disk almost full");
+    assert_eq!(ready(true, DiskState::Full, 0, 0), "200 ready, disk full");
+    assert_eq!(ready(false, DiskState::Full, 0, 0), "503 fenced, disk full");
+    assert_eq!(ready(true, DiskState::Ok, 1, 0), "503 not open");
+}
+
+#[test]
 fn get_and_head_name_a_page_and_other_methods_get_a_status() {
     assert_eq!(route(b"GET", b"/ready"), Ok(Page::Ready));
     assert_eq!(route(b"HEAD", b"/health"), Ok(Page::Health));

@@ -2,7 +2,7 @@
 
 use crate::inspection::Inspection;
 use crate::login::Login;
-use crate::monitoring::Readiness;
+use crate::monitoring::{Readiness, StorageHealth};
 use crate::registry_service::RegistryService;
 use model::security::KafkaPrincipal;
 use model::time::{Duration, Instant};
@@ -70,6 +70,12 @@ pub trait Node: Send + Sync + 'static {
 
     /// The conditions for `/ready`.
     fn readiness(&self) -> Readiness;
+
+    /// The state of the node's disk and logs, for `/ready`.
+    #[doc(hidden)]
+    fn storage_health(&self) -> StorageHealth {
+        StorageHealth::default()
+    }
 
     /// What the node has yet to fetch since its start, for `/caught-up`. The text names no topic.
     #[doc(hidden)]

@@ -43,6 +43,18 @@ pub struct TimelineEvent {
     pub partition_count: usize,
 }
 
+/// A broker's disk became full, or had space again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct DiskChange {
+    /// The broker's wall clock, in milliseconds since the Unix epoch.
+    pub time_ms: i64,
+    /// The broker's ID.
+    pub broker: i32,
+    /// Whether the disk is full from then on.
+    pub is_full: bool,
+}
+
 /// A class of [`Change`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventKind {

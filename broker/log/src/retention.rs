@@ -130,11 +130,11 @@ impl<D: Disk> RetentionCheck<D> {
                 if retention.ms.is_none() {
                     return Ok(RetentionResult { from, oldest: None });
                 }
-                let mut latest = view.latest_of(segment).await?;
-                if retention.is_too_old(latest, now) {
-                    let file = view.open(segment.base).await?;
-                    latest = latest.max(self.verify(file, segment.size, segment.base >= validated).await?);
-                }
+                let latest = match self.verified_latest(segment, validated).await {
+                    // Other replicas may have the missing file, so it expires only with a later segment.
+                    Err(ReadError::Gone) => continue,
+                    latest => latest?,
+                };
                 if !retention.is_too_old(latest, now) {
                     return Ok(RetentionResult {
                         from,
@@ -165,6 +165,20 @@ impl<D: Disk> RetentionCheck<D> {
             }
         }
         Ok(RetentionResult { from, oldest: None })
+    }
+
+    /// The latest timestamp of a sealed segment. One that makes the segment expire is verified.
+    async fn verified_latest(
+        &self,
+        segment: SealedSegment,
+        validated: Offset,
+    ) -> Result<Timestamp, ReadError> {
+        let latest = self.view.latest_of(segment).await?;
+        if !self.retention.is_too_old(latest, self.now) {
+            return Ok(latest);
+        }
+        let file = self.view.open(segment.base).await?;
+        Ok(latest.max(self.verify(file, segment.size, segment.base >= validated).await?))
     }
 
     /// Checks a segment that has expired according to its headers. Returns the latest timestamp that they may

@@ -45,6 +45,15 @@ fn segments_expire_when_latest_record_is_too_old() {
 }
 
 #[test]
+fn segment_whose_file_is_missing_expires_with_a_later_one() {
+    let (disk, mut log) = written();
+    finish(disk.remove_file(&segment_file(log.dir(), Offset(3), names::LOG))).expect("the file exists");
+    for (now, from) in [(103, 3), (108, 3), (109, 9), (111, 11)] {
+        assert_eq!(kept_from(&mut log, by_time(100), now, 11).0, from, "at {now}");
+    }
+}
+
+#[test]
 fn segments_expire_while_log_exceeds_retention_bytes() {
     let (_, mut log) = written();
     let len = batch(0).head.len() as u64;

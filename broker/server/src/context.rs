@@ -17,6 +17,8 @@ use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
 use crate::share::Shares;
+use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
@@ -54,6 +56,10 @@ pub struct Context {
     pub settings: BrokerSettings,
     /// The shards, which own the partitions.
     pub shards: Shards,
+    /// The state of the disk's space.
+    pub space: DiskSpaceMonitor,
+    /// The replicas without an open log.
+    pub unopened: UnopenedLogs,
     /// The handle for metadata queries and changes.
     pub metadata: kraft::Handle,
     /// Memory for frames that are still arriving.
@@ -117,6 +123,10 @@ pub struct Context {
 pub struct TaskHandles {
     /// The shards, which own the partitions.
     pub shards: Shards,
+    /// The state of the disk's space.
+    pub space: DiskSpaceMonitor,
+    /// The replicas without an open log.
+    pub unopened: UnopenedLogs,
     /// The metadata task.
     pub metadata: kraft::Handle,
     /// Forwards requests to the active controller when that is another node.
@@ -166,6 +176,8 @@ impl Context {
         Context {
             settings,
             shards: handles.shards,
+            space: handles.space,
+            unopened: handles.unopened,
             metadata: handles.metadata,
             frames,
             replicas,

@@ -155,11 +155,29 @@ impl<R: Runtime> Admin<R> {
         &mut self,
         topic: Option<&TopicDescription>,
     ) -> Result<LogDirsByBroker, AdminError> {
-        let topics = topic.map(|topic| {
-            let partitions = topic.partitions.iter().map(|partition| partition.index).collect();
-            vec![DescribableLogDirTopic { topic: topic.name.clone(), partitions }]
-        });
-        self.log_dirs_of(topics).await
+        self.log_dirs_of(topic.map(all_partitions)).await
+    }
+
+    /// Like [`Admin::log_dirs`], for the fenced brokers. One with a full disk still responds. Each gets
+    /// `timeout` for its connection and for its response.
+    #[doc(hidden)]
+    pub async fn fenced_log_dirs(
+        &mut self,
+        topic: Option<&TopicDescription>,
+        timeout: Duration,
+    ) -> LogDirsByBroker {
+        let (fenced, live): (Vec<_>, Vec<_>) =
+            self.brokers().await.unwrap_or_default().into_iter().partition(|broker| broker.is_fenced);
+        // The replacement of a broker may have its endpoint.
+        let own =
+            fenced.into_iter().filter(|broker| live.iter().all(|other| other.endpoint != broker.endpoint));
+        let endpoints = own.filter_map(|broker| Some((broker.id, broker.endpoint?))).collect_by_insert();
+        let request = DescribeLogDirsRequest { topics: topic.map(all_partitions) };
+        let responses = self.call_endpoints(endpoints, &request, timeout).await;
+        responses
+            .into_iter()
+            .map(|(broker, response)| (broker, response.and_then(log_dirs)))
+            .collect_by_insert()
     }
 
     pub(super) async fn log_dirs_of(
@@ -254,7 +272,12 @@ fn quorum_replica(state: &ReplicaState) -> QuorumReplica {
     }
 }
 
-fn log_dirs(response: DescribeLogDirsResponse) -> Result<Vec<LogDir>, AdminError> {
+fn all_partitions(topic: &TopicDescription) -> Vec<DescribableLogDirTopic> {
+    let partitions = topic.partitions.iter().map(|partition| partition.index).collect();
+    vec![DescribableLogDirTopic { topic: topic.name.clone(), partitions }]
+}
+
+pub(crate) fn log_dirs(response: DescribeLogDirsResponse) -> Result<Vec<LogDir>, AdminError> {
     check(response.error_code, None)?;
     let mut directories = Vec::new();
     // A failed directory reports no replicas and no sizes.

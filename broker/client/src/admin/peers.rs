@@ -148,6 +148,23 @@ impl<R: Runtime> Admin<R> {
         responses.into_iter().map(|response| response.expect("each request has a result")).collect()
     }
 
+    /// Sends the same request to brokers that Metadata omits, on new connections. Each gets `timeout` for its
+    /// connection and for its response.
+    pub(super) async fn call_endpoints<Q: Request + Clone>(
+        &mut self,
+        endpoints: BTreeMap<i32, Endpoint>,
+        request: &Q,
+        timeout: Duration,
+    ) -> Vec<(i32, Result<Q::Response, AdminError>)> {
+        let brokers: Vec<i32> = endpoints.keys().copied().collect();
+        let peers = Peers { endpoints, connect_timeout: timeout, ..Peers::new() };
+        let live = std::mem::replace(&mut self.peers, peers);
+        let request_timeout = std::mem::replace(&mut self.config.request_timeout, timeout);
+        let responses = self.call_brokers(brokers.iter().map(|id| (*id, request.clone())).collect()).await;
+        (self.peers, self.config.request_timeout) = (live, request_timeout);
+        brokers.into_iter().zip(responses).collect()
+    }
+
     /// The IDs of the brokers that are not fenced.
     pub async fn live_brokers(&mut self) -> Result<Vec<i32>, AdminError> {
         self.metadata(Some(Vec::new()), false).await?;

@@ -1,6 +1,6 @@
 //! One broker: its log directories, its replicas and its configs.
 
-use super::{Counts, LIST, disk_usage, log_bytes, state};
+use super::{Counts, LIST, all_log_dirs, disk_usage, disk_warning, log_bytes, state};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
 use client::admin::{AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, LogDir};
@@ -24,6 +24,8 @@ struct Replica<'a> {
     is_leader: bool,
     is_in_sync: bool,
     bytes: Option<u64>,
+    /// Whether the broker has responded without this log.
+    is_not_open: bool,
 }
 
 #[derive(Template)]
@@ -37,8 +39,7 @@ struct Configs {
 pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -> Result<Page> {
     let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
     let broker = find(&mut admin, id).await?;
-    let (topics, log_dirs) = join(admin.topics(), sizes.log_dirs(None)).await;
-    // Only live brokers are in the result.
+    let (topics, log_dirs) = join(admin.topics(), all_log_dirs(&mut sizes)).await;
     let directories = log_dirs?.remove(&id).unwrap_or(Err(AdminError::Unreachable("fenced".to_owned())));
     let (topics, error) = (topics?, directories.as_ref().err());
     let directories = directories.as_deref().unwrap_or_default();
@@ -53,9 +54,10 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
             is_leader: at.leader == Some(id),
             is_in_sync: at.in_sync.contains(&id),
             bytes: bytes.get(&(&topic.name, at.index)).copied(),
+            is_not_open: error.is_none() && !bytes.contains_key(&(&topic.name, at.index)),
         }));
     }
-    rows.sort_by_key(|row| (row.is_in_sync, Reverse(row.bytes)));
+    rows.sort_by_key(|row| (row.is_in_sync && !row.is_not_open, Reverse(row.bytes)));
     let (rows, pager) = paging.cut(rows);
     let content = Replicas { counts: Counts::of(id, &topics), directories, rows, pager };
     let page = frame(&broker, &content, false, error).live();

@@ -1,6 +1,6 @@
 //! The list of brokers, with the replicas and the disk usage of each.
 
-use super::{Counts, disk_usage, log_bytes, state};
+use super::{Counts, all_log_dirs, disk_usage, disk_warning, log_bytes, state};
 use crate::partial;
 use crate::prelude::*;
 use client::admin::{BrokerDescription, LogDir};
@@ -26,7 +26,7 @@ pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
     let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
     let (brokers, pager) = paging.cut(admin.brokers().await?);
     let quorum = partial::optional(&cx, admin.quorum());
-    let (quorum, topics, log_dirs) = join3(quorum, admin.topics(), sizes.log_dirs(None)).await;
+    let (quorum, topics, log_dirs) = join3(quorum, admin.topics(), all_log_dirs(&mut sizes)).await;
     let (topics, mut log_dirs) = (topics?, log_dirs?);
     let row = |broker: BrokerDescription| {
         let directories = log_dirs.remove(&broker.id).unwrap_or(Ok(Vec::new()));

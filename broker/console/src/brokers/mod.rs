@@ -4,8 +4,9 @@ mod detail;
 mod list;
 mod quorum;
 
+use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::{BrokerDescription, LogDir, TopicDescription};
+use client::admin::{BrokerDescription, DiskState, LogDir, LogDirsByBroker, TopicDescription};
 
 const LIST: &str = "/console/brokers";
 
@@ -56,4 +57,21 @@ fn log_bytes(directory: &LogDir) -> u64 {
 fn disk_usage(directory: &LogDir) -> Option<(u64, u64)> {
     let total = directory.total_bytes?;
     Some((total.saturating_sub(directory.usable_bytes?), total))
+}
+
+/// The text and the tone of the badge for a disk that lacks space.
+fn disk_warning(directory: &LogDir) -> Option<(&'static str, &'static str)> {
+    match directory.disk_state()? {
+        DiskState::Ok => None,
+        DiskState::Low => Some(("Disk almost full", "warn")),
+        DiskState::Full => Some(("Disk full", "bad")),
+    }
+}
+
+/// The log directories of the live brokers, and of the fenced ones that respond.
+async fn all_log_dirs(admin: &mut SessionAdmin) -> Result<LogDirsByBroker> {
+    let mut all = admin.fenced_log_dirs(None, partial::FENCED_TIMEOUT).await;
+    all.retain(|_, directories| directories.is_ok());
+    all.extend(admin.log_dirs(None).await?);
+    Ok(all)
 }

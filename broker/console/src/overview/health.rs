@@ -1,6 +1,6 @@
 //! The counts of the overview, and the problems that they show.
 
-use client::admin::{BrokerDescription, TopicDescription};
+use client::admin::{BrokerDescription, DiskState, StorageStatus, TopicDescription};
 
 /// The state of the brokers, and of the topics that the principal may describe.
 pub(super) struct Health {
@@ -13,10 +13,29 @@ pub(super) struct Health {
     pub offline_partitions: usize,
     pub under_replicated: usize,
     pub has_controller: bool,
+    pub full_disks: Vec<i32>,
+    pub low_disks: Vec<i32>,
+    /// The brokers that have not opened the logs of all their replicas.
+    pub with_logs_not_open: Vec<i32>,
 }
 
 impl Health {
-    pub fn of(brokers: &[BrokerDescription], topics: &[TopicDescription], has_controller: bool) -> Health {
+    /// A partition counts as offline if its leader has not opened its log.
+    pub fn of(
+        brokers: &[BrokerDescription],
+        topics: &[TopicDescription],
+        storage: &StorageStatus,
+        has_controller: bool,
+    ) -> Health {
+        let disks =
+            |wanted| storage.disks().filter(|(_, state, _)| *state == wanted).map(|it| it.0).collect();
+        let leaders_not_open = topics.iter().flat_map(|topic| {
+            topic.partitions.iter().zip(topic.topic_partitions()).filter(|(at, name)| {
+                let not_open = storage.not_open.get(name);
+                at.leader.zip(not_open).is_some_and(|(leader, not_open)| not_open.contains(&leader))
+            })
+        });
+        let has_log_not_open = |id: &i32| storage.not_open.values().any(|brokers| brokers.contains(id));
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         Health {
             brokers: brokers.len(),
@@ -28,17 +47,24 @@ impl Health {
             user_topics: topics.iter().filter(|topic| !topic.name.starts_with('_')).count(),
             topics: topics.len(),
             partitions: partitions().count(),
-            offline_partitions: partitions().filter(|it| it.leader.is_none()).count(),
+            offline_partitions: partitions().filter(|it| it.leader.is_none()).count()
+                + leaders_not_open.count(),
             under_replicated: partitions().filter(|it| it.in_sync.len() < it.replicas.len()).count(),
             has_controller,
+            full_disks: disks(DiskState::Full),
+            low_disks: disks(DiskState::Low),
+            with_logs_not_open: brokers.iter().map(|broker| broker.id).filter(has_log_not_open).collect(),
         }
     }
 
     /// The text and the tone of the page's badge.
     pub fn summary(&self) -> (&'static str, &'static str) {
-        if !self.has_controller || self.offline_partitions > 0 {
+        if !self.has_controller || self.offline_partitions > 0 || !self.full_disks.is_empty() {
             ("Unhealthy", "bad")
-        } else if !self.offline_brokers.is_empty() || self.under_replicated > 0 {
+        } else if !self.offline_brokers.is_empty()
+            || self.under_replicated > 0
+            || !self.with_logs_not_open.is_empty()
+        {
             ("Degraded", "warn")
         } else {
             ("Healthy", "ok")

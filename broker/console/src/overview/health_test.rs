@@ -1,7 +1,7 @@
 //! Tests the counts and the badge of the overview.
 
 use super::*;
-use client::admin::PartitionDescription;
+use client::admin::{LogDir, PartitionDescription, TopicPartition};
 use model::TopicId;
 
 fn broker(id: i32, is_fenced: bool) -> BrokerDescription {
@@ -23,7 +23,7 @@ fn topic(name: &str, in_sync: &[i32]) -> TopicDescription {
 #[test]
 fn counts_cover_all_brokers_and_partitions() {
     let topics = [topic("_schemas", &[1, 2]), topic("a", &[1]), topic("b", &[])];
-    let health = Health::of(&[broker(1, false), broker(2, true)], &topics, true);
+    let health = Health::of(&[broker(1, false), broker(2, true)], &topics, &StorageStatus::default(), true);
     assert_eq!((health.brokers, health.offline_brokers), (2, vec![2]));
     assert_eq!((health.topics, health.user_topics, health.partitions), (3, 2, 3));
     assert_eq!((health.under_replicated, health.offline_partitions), (2, 1));
@@ -32,11 +32,29 @@ fn counts_cover_all_brokers_and_partitions() {
 #[test]
 fn badge_names_the_worst_problem() {
     let badge = |is_fenced, in_sync: &[i32], has_controller| {
-        Health::of(&[broker(1, is_fenced)], &[topic("a", in_sync)], has_controller).summary().0
+        Health::of(&[broker(1, is_fenced)], &[topic("a", in_sync)], &StorageStatus::default(), has_controller)
+            .summary()
+            .0
     };
     assert_eq!(badge(false, &[1, 2], true), "Healthy");
     assert_eq!(badge(true, &[1, 2], true), "Degraded");
     assert_eq!(badge(false, &[1], true), "Degraded");
     assert_eq!(badge(true, &[], true), "Unhealthy");
     assert_eq!(badge(false, &[1, 2], false), "Unhealthy");
+}
+
+#[test]
+fn full_disk_or_log_that_is_not_open_is_not_healthy() {
+    let badge = |usable_bytes, not_open: &[i32]| {
+        let disk = LogDir { path: String::new(), total_bytes: Some(100), usable_bytes, replicas: Vec::new() };
+        let storage = StorageStatus {
+            directories: [(1, Ok(vec![disk]))].into(),
+            not_open: [(TopicPartition::new("a", 0), not_open.to_vec())].into(),
+        };
+        Health::of(&[broker(1, false), broker(2, false)], &[topic("a", &[1, 2])], &storage, true).summary().0
+    };
+    assert_eq!(badge(Some(5), &[]), "Healthy");
+    assert_eq!(badge(Some(0), &[]), "Unhealthy");
+    assert_eq!(badge(Some(50), &[2]), "Degraded");
+    assert_eq!(badge(Some(50), &[1]), "Unhealthy");
 }

@@ -5,6 +5,7 @@ mod health;
 use crate::diagnosis::warn_of_silent;
 use crate::partial;
 use crate::prelude::*;
+use client::admin::{AdminError, StorageStatus};
 use futures_util::future::join3;
 use health::Health;
 use http::inspection::{History, HistoryPoint};
@@ -32,12 +33,22 @@ async fn overview(cx: Context) -> Result<Page> {
     let (for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
     let brokers = admin.brokers().await?;
     let history = node.inspection().history(cx.session.identity());
-    let (topics, quorum, history) =
-        join3(admin.topics(), partial::in_time(&cx, for_quorum.quorum()), history).await;
+    let with_storage = async {
+        let topics = admin.topics().await?;
+        let directories = partial::optional(&cx, admin.log_dirs(None)).await;
+        let storage = match directories {
+            Some(live) => admin.storage_status(&topics, live, partial::FENCED_TIMEOUT).await,
+            None => StorageStatus::default(),
+        };
+        Ok::<_, AdminError>((topics, storage))
+    };
+    let (described, quorum, history) =
+        join3(with_storage, partial::in_time(&cx, for_quorum.quorum()), history).await;
+    let (topics, storage) = described?;
     // A principal without Describe on the cluster sees neither the quorum nor the history.
     let is_denied = history.is_err();
     let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
-    let health = Health::of(&brokers, &topics?, controller.is_some() || is_denied);
+    let health = Health::of(&brokers, &topics, &storage, controller.is_some() || is_denied);
     let (state, tone) = health.summary();
     let own = cluster.brokers.iter().find(|broker| broker.node_id == node.id());
     let overview = Overview {

@@ -41,9 +41,9 @@ impl MetadataTasks {
         quorum: RecoveredQuorum<R>,
         storage: &StorageTasks,
     ) -> (MetadataTasks, Diagnostics) {
-        let StorageTasks { shards, checkpoints, dir_failure, .. } = storage;
+        let StorageTasks { shards, checkpoints, dir_failure, space, .. } = storage;
         let members = quorum.replicas.clone();
-        let local_replicas = LocalReplicas::start(rt, settings, shards, checkpoints, dir_failure);
+        let local_replicas = LocalReplicas::start(rt, settings, shards, checkpoints, dir_failure, space);
         let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);
         let (committed, images) =
             committed_image::channel(ClusterImage::new(meta.cluster.clone()), diagnostics.timeline.clone());

@@ -86,6 +86,8 @@ impl<R: Runtime> Startup<R> {
             replicas: Duration::from_secs(settings.throttle_window_seconds),
         };
         TaskHandles {
+            space: storage.space.clone(),
+            unopened: storage.unopened.clone(),
             shards: storage.shards.clone(),
             coordinators,
             transactions: transactions.coordinators(),

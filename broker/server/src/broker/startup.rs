@@ -55,12 +55,13 @@ impl<R: Runtime> Broker<R> {
     ) -> Result<Broker<R>, StartError> {
         let Checked { listeners, logins, login_tasks, security, inspection } = check(&rt, &settings).await?;
 
-        let (directory, incarnation) = open_directory(&rt, &settings).await?;
+        let (directory, space, incarnation) = open_directory(&rt, &settings).await?;
         let descriptors = allocate_descriptors(&settings, descriptors_max);
-        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, &descriptors);
+        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, space, &descriptors);
 
         let meta = &incarnation.meta;
-        let quorum = kraft::open(&rt, &settings, meta, &inspection, &security, &storage.checkpoints).await;
+        let StorageTasks { checkpoints, space, .. } = &storage;
+        let quorum = kraft::open(&rt, &settings, meta, &inspection, &security, checkpoints, space).await;
         let quorum = quorum.map_err(|error| StartError::Metadata(error.0))?;
         let (metadata, diagnostics) = MetadataTasks::start(&rt, &settings, meta, quorum, &storage);
         if !settings.roles.broker

@@ -13,6 +13,7 @@ use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
+use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::fd_budget::FdBudget;
 use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
@@ -35,17 +36,19 @@ pub(super) struct Incarnation {
     pub predecessor: Option<Predecessor>,
 }
 
-/// Opens the log directory, formats it if necessary, and records that a new incarnation has begun.
+/// Opens the log directory, formats it if necessary, starts to monitor its space, and records that a new
+/// incarnation has begun.
 pub(super) async fn open_directory<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-) -> Result<(Directory<R::Disk>, Incarnation), StartError> {
+) -> Result<(Directory<R::Disk>, DiskSpaceMonitor, Incarnation), StartError> {
     let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
     let meta = identify(rt, &mut directory, settings).await?;
+    let space = DiskSpaceMonitor::start(rt, settings).await;
     let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
     let predecessor = directory.predecessor(boot.as_deref());
     directory.begin(boot.as_deref(), id).await.map_err(|error| StartError::Directory(error.into()))?;
-    Ok((directory, Incarnation { id, meta, boot, predecessor }))
+    Ok((directory, space, Incarnation { id, meta, boot, predecessor }))
 }
 
 /// The handles of the tasks that write to the log directory, and its health.
@@ -56,6 +59,7 @@ pub(super) struct StorageTasks {
     pub dir_failure: LogDirFailure,
     pub space: DiskSpaceMonitor,
     pub stall: DiskStall,
+    pub unopened: UnopenedLogs,
     pub corruption: CorruptionReporter,
     pub pauses: Pauses,
 }
@@ -72,6 +76,7 @@ impl StorageTasks {
         rt: &R,
         settings: &BrokerSettings,
         directory: Directory<R::Disk>,
+        space: DiskSpaceMonitor,
         descriptors: &FdBudget,
     ) -> (StorageTasks, ShardOutputs) {
         let dir_failure = LogDirFailure::new();
@@ -79,7 +84,7 @@ impl StorageTasks {
         let first_journal_file = directory.journal().next_number();
         let checkpoints = Checkpoints::start(rt, directory, dir_failure.clone(), every);
 
-        let (space, stall) = (DiskSpaceMonitor::start(rt), DiskStall::default());
+        let (stall, unopened) = (DiskStall::default(), UnopenedLogs::default());
         // An fsync is overdue when it takes longer than an in-sync follower may lag.
         let stall_watch =
             StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
@@ -96,6 +101,7 @@ impl StorageTasks {
             proposals: proposal_sender,
             space: space.clone(),
             stall: stall_watch,
+            unopened: unopened.clone(),
             journal: journal.clone(),
             file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
@@ -104,8 +110,17 @@ impl StorageTasks {
             pauses: pauses.clone(),
         };
         let shards = start_shards(rt, settings, &checkpoints, &dir_failure, &handles);
-        let tasks =
-            StorageTasks { shards, checkpoints, journal, dir_failure, space, stall, corruption, pauses };
+        let tasks = StorageTasks {
+            shards,
+            checkpoints,
+            journal,
+            dir_failure,
+            space,
+            stall,
+            unopened,
+            corruption,
+            pauses,
+        };
         (tasks, ShardOutputs { assignments, proposals, corruption: corruption_reports })
     }
 }

@@ -21,12 +21,12 @@ use crate::cluster::lifecycle_error::{AttemptError, check, from_link_error, from
 use crate::kraft::{Handle, QuorumMembers};
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::disk_space;
+use crate::storage::disk_fencing;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::DiskStall;
 use controller::{BrokerRegistration, ClusterImage, Heartbeat, HeartbeatReply, NodeEndpoint, features};
 use log::{MetaProperties, Predecessor};
-use model::config::BrokerSettings;
+use model::config::{BrokerSettings, Overrides};
 use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -67,6 +67,8 @@ pub struct Lifecycle<R: Runtime> {
     rt: R,
     heartbeat_interval: Duration,
     timeout: Duration,
+    /// The configs from the broker's properties file.
+    given: Overrides,
     registration: BrokerRegistration,
     /// The previous incarnation, if all replicas are exactly as it left them; `None` after registration.
     predecessor: Option<Predecessor>,
@@ -141,6 +143,7 @@ impl<R: Runtime> Lifecycle<R> {
             rt,
             heartbeat_interval: Duration::from_millis(settings.heartbeat_interval_ms),
             timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
+            given: settings.given.clone(),
             registration,
             predecessor: identity.predecessor,
             metadata,
@@ -439,8 +442,11 @@ impl<R: Runtime> Lifecycle<R> {
         let now = self.rt.now();
         // The active controller first resigns from the quorum, if there is another voter.
         let stuck = !self.channel.is_local() && self.metadata.is_stuck(now);
-        let should_resign = || disk_space::should_resign(&self.published.load(), self.registration.id);
-        let can_write = !self.space.is_short() && !self.stall.is_stalled(now);
+        let (image, me, space) = (self.published.load(), self.registration.id, self.space.state());
+        let should_resign = || disk_fencing::should_resign(&image, me);
+        let is_needed =
+            || space.rejects_only_records() && disk_fencing::coordinators_need(&image, me, &self.given);
+        let can_write = (!space.is_short() || is_needed()) && !self.stall.is_stalled(now);
         stuck || (phase == HeartbeatPhase::Stay && !can_write && should_resign())
     }
 

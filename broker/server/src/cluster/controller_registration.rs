@@ -84,31 +84,35 @@ impl<R: Runtime> ControllerRegistrar<R> {
 
     /// Keeps the controller registered for the life of the process.
     pub async fn run(mut self) {
+        let mut register_at = self.rt.now();
         loop {
             if let Some(voter) = self.members.changed_own_voter()
                 && let Err(why) = self.update_voter(voter).await
             {
                 debug!(%why, "the voter set does not have this node's address yet");
             }
-            let pause = match self.is_known() {
-                true => {
-                    self.security_image.mark_loaded();
-                    self.check_interval
-                }
-                false => {
+            let pause = if self.is_in(&self.published.load()) {
+                self.security_image.mark_loaded();
+                self.check_interval
+            } else {
+                if !self.is_in(&self.metadata.committed_image()) && self.rt.now() >= register_at {
                     match self.register().await {
-                        Ok(()) => info!("registered as a controller"),
+                        Ok(()) => {
+                            info!("registered as a controller");
+                            // This node's copy of the metadata log may not have the record yet.
+                            register_at = self.rt.now() + self.timeout;
+                        }
                         Err(why) => debug!(%why, "not registered as a controller yet"),
                     }
-                    RETRY_BACKOFF
                 }
+                RETRY_BACKOFF
             };
             self.rt.sleep_until(self.rt.now() + pause).await;
         }
     }
 
-    fn is_known(&self) -> bool {
-        let image = self.published.load();
+    /// Whether `image` has this incarnation's registration.
+    fn is_in(&self, image: &ClusterImage) -> bool {
         let known = image.controller(self.registration.id);
         known.is_some_and(|known| known.incarnation == self.registration.incarnation)
     }

@@ -11,8 +11,8 @@
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
-//! on disk. A rename that fails on a full disk is retried with the next image. Until then, a shard that opens
-//! a log under that name renames the old directory itself.
+//! on disk. A deletion may use the whole disk reserve, and is retried every second if that is not enough.
+//! Until then, a shard that opens a log under that name renames the old directory itself.
 
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
@@ -22,6 +22,8 @@ use crate::storage::dir_deletion::DirDeleter;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::DirOwner;
+use crate::storage::disk_full::DiskFullReporter;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
@@ -47,6 +49,8 @@ pub struct LocalReplicas<R: Runtime> {
     pub(crate) checkpoints: Checkpoints,
     pub(crate) dir_failure: LogDirFailure,
     pub(crate) dir_deleter: DirDeleter,
+    space: DiskSpaceMonitor,
+    full: DiskFullReporter,
     /// The last image applied to the shards; `None` until an image has this incarnation.
     pub(crate) applied_image: Option<ClusterImage>,
     /// The brokers eligible for an ISR, as last sent to the shards.
@@ -72,6 +76,7 @@ impl<R: Runtime> LocalReplicas<R> {
         shards: &Shards,
         checkpoints: &Checkpoints,
         dir_failure: &LogDirFailure,
+        space: &DiskSpaceMonitor,
     ) -> LocalReplicas<R> {
         LocalReplicas {
             rt: rt.clone(),
@@ -80,6 +85,8 @@ impl<R: Runtime> LocalReplicas<R> {
             checkpoints: checkpoints.clone(),
             dir_failure: dir_failure.clone(),
             dir_deleter: DirDeleter::start(rt, dir_failure.clone()),
+            space: space.clone(),
+            full: DiskFullReporter::default(),
             applied_image: None,
             brokers: Arc::default(),
             producer_expiration_ms: settings.producers.expiration_ms,
@@ -177,6 +184,11 @@ impl<R: Runtime> LocalReplicas<R> {
             self.traffic.sweep();
         }
         self.quarantine_corrupt(corrupt).await?;
+        self.delete_pending().await
+    }
+
+    /// Renames the directories of removed replicas for deletion, if there are any.
+    pub(crate) async fn delete_pending(&mut self) -> Result<(), ShardStopped> {
         if self.pending_deletion.is_empty() {
             return Ok(());
         }
@@ -199,7 +211,7 @@ impl<R: Runtime> LocalReplicas<R> {
     /// Quarantines closed corrupt logs, so that `assign` creates empty ones. If the disk is full, they are
     /// reopened as they are.
     async fn quarantine_corrupt(
-        &self,
+        &mut self,
         corrupt: Vec<(PartitionName, PartitionKey)>,
     ) -> Result<(), ShardStopped> {
         let (names, keys): (Vec<_>, Vec<_>) = corrupt.into_iter().unzip();
@@ -221,7 +233,13 @@ impl<R: Runtime> LocalReplicas<R> {
             }
             names.push(name.clone());
         }
-        dir_rename::rename_dirs(disk, &self.checkpoints, names, RenameReason::Deleted).await?;
+        loop {
+            match dir_rename::rename_dirs(disk, &self.checkpoints, names.clone(), RenameReason::Deleted).await
+            {
+                Err(error) if self.space.release_for(&error).await => {}
+                renamed => break renamed?,
+            }
+        }
         for (name, topic) in std::mem::take(&mut self.pending_deletion) {
             self.rt.observe(Event::Left { partition: PartitionKey { topic, index: name.index } });
         }
@@ -265,11 +283,13 @@ impl<R: Runtime> LocalReplicas<R> {
     }
 
     /// Handles the result of a rename. A full disk is tolerated; any other error fails the log directory.
-    fn handle_rename_result(&self, renamed: Result<(), DiskError>) -> Result<(), ShardStopped> {
+    fn handle_rename_result(&mut self, renamed: Result<(), DiskError>) -> Result<(), ShardStopped> {
         match renamed {
             Ok(()) => Ok(()),
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                warn!(%error, "cannot rename partition directories: {}; will retry", error.shortage());
+                if self.full.record(self.rt.now(), &error) {
+                    warn!(%error, "cannot rename partition directories: {}; will retry", error.shortage());
+                }
                 Ok(())
             }
             Err(error) => {

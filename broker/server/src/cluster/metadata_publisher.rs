@@ -9,6 +9,7 @@ use crate::diagnostics::timeline::TimelineRecorder;
 use crate::kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
+use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Offset};
 use runtime::Runtime;
 use std::collections::BTreeMap;
@@ -16,6 +17,9 @@ use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::debug;
+
+/// Backoff after a full disk has prevented the deletion of a partition.
+const DELETION_RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The task's state.
 pub struct MetadataPublisher<R: Runtime> {
@@ -96,7 +100,21 @@ impl<R: Runtime> MetadataPublisher<R> {
     /// Runs until a `Stop` message, until all handles are dropped, or until a shard has stopped.
     pub async fn run(mut self) {
         let mut drained = Vec::with_capacity(INBOX_MAX);
-        while self.messages.recv_many(&mut drained, INBOX_MAX).await > 0 {
+        let (rt, mut retry_at) = (self.local_replicas.rt.clone(), None);
+        loop {
+            let is_pending = !self.local_replicas.pending_deletion.is_empty();
+            retry_at = is_pending.then(|| retry_at.unwrap_or(rt.now() + DELETION_RETRY_BACKOFF));
+            tokio::select! { biased;
+                () = rt.sleep_until(retry_at.unwrap_or_default()), if is_pending => {
+                    retry_at = None;
+                    if self.local_replicas.dir_failure.has_failed()
+                        || self.local_replicas.delete_pending().await.is_err()
+                    {
+                        return;
+                    }
+                }
+                received = self.messages.recv_many(&mut drained, INBOX_MAX) => if received == 0 { return },
+            }
             for message in drained.drain(..) {
                 match message {
                     PublisherMessage::Committed => {}

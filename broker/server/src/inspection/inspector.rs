@@ -12,7 +12,8 @@ use crate::support::principal::Principal;
 use http::Identity;
 use http::inspection::{Inspected, Inspection, InspectionError};
 use inspection::{
-    ConnectionQuery, Connections, History, PartitionReplicas, ShareGroupInFlight, Timeline, TimelineQuery,
+    ConnectionQuery, Connections, DiskChange, History, PartitionReplicas, ShareGroupInFlight, Timeline,
+    TimelineQuery,
 };
 use model::{BrokerId, CollectByInsert, PartitionIndex};
 use protocol::ApiKey;
@@ -149,6 +150,18 @@ impl<R: Runtime> Inspection for Inspector<R> {
             let Parts { replies, silent } =
                 self.gather(&client, self.brokers(), Query::ShareGroup(group.to_owned()), part).await;
             Ok(ShareGroupInFlight { partitions: replies.into_values().flatten().collect(), silent })
+        })
+    }
+
+    fn disk_changes<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, Vec<DiskChange>> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::History)?;
+            let part = |reply| if let Reply::DiskChanges(part) = reply { Some(part) } else { None };
+            let replies = self.gather(&client, self.brokers(), Query::DiskChanges, part).await.replies;
+            let changes = replies.into_iter().flat_map(|(broker, changes)| {
+                changes.into_iter().map(move |(time_ms, is_full)| DiskChange { time_ms, broker, is_full })
+            });
+            Ok(changes.collect())
         })
     }
 

@@ -24,6 +24,7 @@ pub(crate) enum Query {
     Connections(ConnectionQuery),
     Timeline(TimelineQuery),
     ShareGroup(String),
+    DiskChanges,
 }
 
 /// A node's response to the [`Query`] of the same name.
@@ -35,6 +36,8 @@ pub(crate) enum Reply {
     Connections(NodeConnections),
     Timeline(NodeTimeline),
     ShareGroup(Vec<PartitionInFlight>),
+    /// Each has its time in milliseconds, and whether the disk became full.
+    DiskChanges(Vec<(i64, bool)>),
 }
 
 impl Query {

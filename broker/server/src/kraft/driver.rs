@@ -23,6 +23,7 @@ use crate::quotas::Mutations;
 use crate::storage::checkpoints::{Checkpoints, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use bytes::Bytes;
 use controller::{Controller, Decision};
 use log::snapshot::{Snapshots, Writer};
@@ -91,6 +92,7 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) listeners_closed: bool,
     /// Rate limiter for disk-full log messages.
     pub(super) full: DiskFullReporter,
+    pub(super) space: DiskSpaceMonitor,
     /// Since when the metadata log has lacked disk space. Read by the broker lifecycle.
     pub(super) stuck: Arc<Snapshot<Option<Instant>>>,
     /// Quorum events. They have priority, so that elections do not wait for controller writes.

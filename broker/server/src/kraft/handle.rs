@@ -153,6 +153,11 @@ impl Handle {
         &self.security_image
     }
 
+    /// The latest committed image. The published one is behind it while logs are being opened.
+    pub fn committed_image(&self) -> Arc<ClusterImage> {
+        self.applied.latest().load()
+    }
+
     /// The node to send writes to: the active controller, while this node is in contact with it.
     pub fn write_target(&self) -> Option<BrokerId> {
         let known = self.leadership();

@@ -126,7 +126,12 @@ impl<R: Runtime> KraftDriver<R> {
             AppendBatch::whole(BatchHeader::parse(&batch).expect("a batch that was checked"), batch)
         };
         let batches: Vec<AppendBatch> = records::batch::split(batches).map(whole).collect();
-        self.log.append(&batches).await.map_err(DriverError::Append)?;
+        loop {
+            match self.log.append(&batches).await {
+                Err(AppendError::NoSpace(error)) if self.space.release_for(&error).await => {}
+                appended => break appended.map_err(DriverError::Append)?,
+            }
+        }
         if let Some((checker, batches)) = copy {
             checker.appended(batches);
         }
@@ -180,11 +185,15 @@ impl<R: Runtime> KraftDriver<R> {
         Ok(())
     }
 
-    /// Sleeps before retrying a write that failed because the disk is full. The quorum sends nothing until
-    /// the write is done, so the node stalls. Fails on any other disk error, or if the node is stopping.
+    /// Frees a reserve file, or else sleeps, before retrying a write that failed because the disk is full.
+    /// The quorum sends nothing until the write is done, so the node stalls. Fails on any other disk error,
+    /// or if the node is stopping.
     async fn wait_for_space(&mut self, error: DiskError) -> Result<(), DriverError> {
         if error.kind != DiskErrorKind::NoSpace {
             return Err(DriverError::Disk(error));
+        }
+        if self.space.release_for(&error).await {
+            return Ok(());
         }
         if self.full.record(self.rt.now(), &error) {
             warn!(%error, "{}; this node pauses its quorum participation until it can write", error.shortage());

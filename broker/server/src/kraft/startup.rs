@@ -24,10 +24,11 @@ use crate::quotas::Mutations;
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::recovery_report;
 use crate::support::node_security::NodeSecurity;
 use controller::{Controller, METADATA_TOPIC};
-use log::{CheckpointError, Log, LogConfig, MetaProperties, PartitionName, Recovery};
+use log::{CheckpointError, Log, LogConfig, MetaProperties, OpenError, PartitionName, Recovery};
 use model::PartitionIndex;
 use model::config::{BrokerSettings, QuorumSettings};
 use model::time::Duration;
@@ -49,6 +50,7 @@ pub struct RecoveredQuorum<R: Runtime> {
     snapshots: log::snapshot::Snapshots<R::Disk>,
     shelf: SnapshotPolicy,
     purge: Option<Purge>,
+    space: DiskSpaceMonitor,
     /// This replica of the metadata log, and the voters.
     pub replicas: QuorumMembers,
 }
@@ -70,14 +72,19 @@ pub async fn open<R: Runtime>(
     inspection: &Inspection,
     security: &NodeSecurity,
     checkpoints: &Checkpoints,
+    space: &DiskSpaceMonitor,
 ) -> Result<RecoveredQuorum<R>, BootError> {
     let name = PartitionName::new(METADATA_TOPIC, PartitionIndex(0));
     let votes = settings.roles.controller;
-    let known = checkpoints.checkpointed_state(name.clone()).await.recovery;
-    // The quorum does not depend on an observer's log. Anything that recovery truncates is fetched again.
-    let recovery = Recovery { killed: known.killed && votes, ..known };
-    let opened = Log::open(rt.disk().clone(), name.dir(), log_config(settings), recovery).await;
-    let (mut log, recovered) = opened.map_err(|error| BootError(error.to_string()))?;
+    let (mut log, recovered) = loop {
+        let known = checkpoints.checkpointed_state(name.clone()).await.recovery;
+        // The quorum does not depend on an observer's log. Anything that recovery truncates is fetched again.
+        let recovery = Recovery { killed: known.killed && votes, ..known };
+        match Log::open(rt.disk().clone(), name.dir(), log_config(settings), recovery).await {
+            Err(OpenError::Disk(error)) if space.release_for(&error).await => {}
+            opened => break opened.map_err(|error| BootError(error.to_string()))?,
+        }
+    };
     recovery_report::report_recovery(rt, METADATA, &log, &recovered);
     let Restored { snapshots, kept, image, view, history } =
         restore(rt, &mut log, &name, checkpoints, &meta.cluster).await?;
@@ -109,7 +116,8 @@ pub async fn open<R: Runtime>(
     }
     let shelf = SnapshotPolicy::new(settings.snapshots, kept);
     let purge = inspection.timestamp_deltas_end.map(Purge::below);
-    Ok(RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas })
+    let space = space.clone();
+    Ok(RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, space, replicas })
 }
 
 impl<R: Runtime> RecoveredQuorum<R> {
@@ -123,7 +131,8 @@ impl<R: Runtime> RecoveredQuorum<R> {
         checkpoints: &Checkpoints,
         dir_failure: &LogDirFailure,
     ) -> (Handle, ControllerTasks) {
-        let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, replicas } = self;
+        let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, space, replicas } =
+            self;
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
         let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
         let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
@@ -159,6 +168,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             requests: inbox,
             stopping: stopping.clone(),
             full: DiskFullReporter::default(),
+            space,
             stuck: stuck.clone(),
             events: event_receiver,
             peers,

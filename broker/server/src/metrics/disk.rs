@@ -1,7 +1,34 @@
-//! Metrics for the process's disk I/O. The simulator's runtime does not measure it.
+//! Metrics for the disk's space, and for the process's disk I/O, which the simulator does not measure.
 
 use super::prometheus::{MetricType, MetricsWriter};
+use crate::context::Context;
+use client::admin::DiskState;
 use runtime::DiskMetrics;
+
+pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
+    let (state, image) = (context.space.state(), context.image());
+    let (disk, sample) = (state.disk_state(), state.sample);
+    let unopened = context.unopened.count(&image, context.settings.node_id);
+    let gauges = [
+        (
+            "tidemark_disk_full",
+            "1 while the disk is full and records are rejected.",
+            (disk == DiskState::Full).into(),
+        ),
+        ("tidemark_disk_low", "1 while the disk is almost full or full.", (disk != DiskState::Ok).into()),
+        ("tidemark_disk_size_bytes", "Size of the file system that has the log directory.", sample.size),
+        ("tidemark_disk_free_bytes", "Free bytes of that file system.", sample.free),
+        ("tidemark_disk_usable_bytes", "Bytes that records may still use.", state.usable_bytes(sample.free)),
+        (
+            "tidemark_replicas_not_open",
+            "Replicas of this broker whose logs are not open.",
+            (unopened.leaders + unopened.followers) as u64,
+        ),
+    ];
+    for (name, help, value) in gauges.into_iter().filter(|(.., value)| *value < u64::MAX) {
+        text.single(name, MetricType::Gauge, help, value);
+    }
+}
 
 pub(super) fn write(text: &mut MetricsWriter, disk: &DiskMetrics) {
     let name = "tidemark_fsync_seconds";

@@ -73,6 +73,7 @@ pub async fn page(
     certificates::write(&mut text, context);
     network::write_errors(&mut text, &context.diagnostics.errors);
     network::write_connections(&mut text, context);
+    disk::write_space(&mut text, context);
     if let Some(disk) = context.disk_metrics() {
         disk::write(&mut text, &disk);
     }

@@ -43,6 +43,7 @@ use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::StallWatch;
 use crate::storage::journal::Journal;
+use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
@@ -141,6 +142,8 @@ pub struct ShardHandles {
     pub space: DiskSpaceMonitor,
     /// Reports of a stalled disk.
     pub stall: StallWatch,
+    /// The replicas without an open log.
+    pub unopened: UnopenedLogs,
     /// The write-ahead journal.
     pub journal: Journal,
     /// The number of segment files that each shard may keep open.

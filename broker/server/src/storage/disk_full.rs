@@ -8,12 +8,15 @@ use runtime::DiskError;
 /// Minimum interval between disk-full log messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The message of the response to a request that a full disk has rejected.
+pub const DISK_FULL: &str = "The disk is full.";
+
 /// Rate limiter for disk-full log messages.
 #[derive(Default)]
 pub struct DiskFullReporter {
     last_logged: Option<Instant>,
-    /// The monitor that is notified of every error. `None` for the metadata log, which tracks a full disk
-    /// itself (`Handle::is_stuck`).
+    /// The monitor that is notified of every error. `None` for the metadata log and for deletion, which call
+    /// [`DiskSpaceMonitor::release_for`].
     space: Option<DiskSpaceMonitor>,
 }
 
@@ -38,7 +41,7 @@ impl DiskFullReporter {
 
 /// The message of the response to a request that failed with a `NoSpace` error.
 pub fn client_message(error: &DiskError) -> String {
-    if error.lacks_descriptor() { "Too many files are open." } else { "The disk is full." }.to_owned()
+    if error.lacks_descriptor() { "Too many files are open." } else { DISK_FULL }.to_owned()
 }
 
 #[cfg(test)]

@@ -1,57 +1,75 @@
-//! Disk space monitor: decides whether the broker should resign its leaderships because its disk is full.
+//! The disk space monitor: measures the disk, keeps the reserve files, and publishes the state.
 //!
-//! ```text
-//!          write fails              still full after SHORT_AFTER
-//!  enough ────────────▶ suspect ───────────────────────────────────▶ short
-//!     ▲                    │                                           │
-//!     └────────────────────┴── ENOUGH_BYTES are free, and no write ────┘
-//!                              has failed for QUIET_PERIOD
-//! ```
-//!
-//! A temporary file can fill a disk briefly, and producers retry for that long. After that they need a leader
-//! with space, and a follower without space blocks commits until it leaves the ISR. The broker therefore asks
-//! to be fenced until it has space again. It does not if it is the only replica with all committed records,
-//! because those can still be read.
+//! `disk_state` has the rules. While the disk is full, each failed write frees one more reserve file. The
+//! last files are only for the metadata log and for deletion, which an operator needs to end that state.
 
-use controller::ClusterImage;
-use model::BrokerId;
-use model::time::Duration;
-use runtime::{Disk, DiskError, Runtime};
+use super::disk_reserve::ReserveFiles;
+use super::disk_state::{FILES_FOR_METADATA, Limits, Sample, SpaceState};
+use client::admin::DiskState;
+use model::config::BrokerSettings;
+use runtime::{Disk, DiskError, DiskErrorKind, Runtime};
+use std::collections::VecDeque;
 use std::sync::Arc;
-use sync::Snapshot;
-use tokio::sync::{Notify, mpsc};
-use tracing::{info, warn};
+use sync::{Counter, Locked, Snapshot};
+use tokio::sync::{Notify, mpsc, oneshot};
+use tracing::{debug, info, warn};
 
-/// Time for which the disk must stay full before the broker resigns.
-const SHORT_AFTER: Duration = Duration::from_secs(1);
-/// Interval between checks of a disk that is or may be full.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Free bytes needed to recover: a few batches more than one request can hold.
-const ENOUGH_BYTES: u64 = 16 * 1024 * 1024;
-/// Time without a failed write needed to recover. Followers retry once a second.
-const QUIET_PERIOD: Duration = Duration::from_millis(1250);
+/// Capacity of the queue of [`DiskSpaceMonitor::release_for`]. A further caller waits.
+const RELEASES_MAX: usize = 4;
+/// Maximum entries of [`DiskSpaceMonitor::history`]. The oldest is dropped.
+const HISTORY_MAX: usize = 100;
 
 /// Handle to the disk space monitor. Cheap to clone.
 #[derive(Clone)]
 pub struct DiskSpaceMonitor {
     write_failed: mpsc::Sender<DiskError>,
-    short: Arc<Snapshot<bool>>,
-    changed: Arc<Notify>,
+    releases: mpsc::Sender<oneshot::Sender<bool>>,
+    limits: Limits,
+    published: Arc<Published>,
+}
+
+/// What the task publishes.
+struct Published {
+    state: Snapshot<SpaceState>,
+    /// How often the broker has begun or ceased to reject records. The shards read it for every append.
+    rejection_changes: Counter,
+    short_changed: Notify,
+    history: Locked<VecDeque<(i64, bool)>>,
 }
 
 impl DiskSpaceMonitor {
-    /// Starts the task, which polls the disk of `rt` after a write fails for lack of space.
-    pub fn start<R: Runtime>(rt: &R) -> DiskSpaceMonitor {
+    /// Starts the task. If the disk is full, the reserve has made space for the node's start on return. The
+    /// caller must hold the lock of the log directory.
+    pub async fn start<R: Runtime>(rt: &R, settings: &BrokerSettings) -> DiskSpaceMonitor {
+        let size = rt.disk().size().await.unwrap_or(u64::MAX);
+        let limits = Limits::new(size, settings.disk_reserve_bytes(), settings.journal_bytes);
+        let state = SpaceState::new(limits);
+        let published = Arc::new(Published {
+            state: Snapshot::new(state),
+            rejection_changes: Counter::default(),
+            short_changed: Notify::new(),
+            history: Locked::new(VecDeque::new()),
+        });
+        let files = ReserveFiles::new(rt.disk().clone(), limits.file_bytes());
+        let mut task = Monitor { rt: rt.clone(), limits, state, files, published: published.clone() };
+        if limits.reserve > 0 || size < u64::MAX {
+            task.files.find().await;
+            task.measure().await;
+            task.publish().await;
+            if task.state.sample.free < limits.file_bytes() {
+                task.files.release(0).await;
+            }
+        }
         // One pending notification is enough.
         let (write_failed, failures) = mpsc::channel(1);
-        let space = DiskSpaceMonitor {
-            write_failed,
-            short: Arc::new(Snapshot::new(false)),
-            changed: Arc::new(Notify::new()),
-        };
-        let (short, changed) = (space.short.clone(), space.changed.clone());
-        rt.spawn_detached("space", watch(rt.clone(), failures, short, changed));
-        space
+        let (releases, requested) = mpsc::channel(RELEASES_MAX);
+        rt.spawn_detached("space", task.run(failures, requested));
+        DiskSpaceMonitor { write_failed, releases, limits, published }
+    }
+
+    /// `tidemark.journal.bytes`, limited by the size of the disk.
+    pub fn journal_bytes(&self) -> u64 {
+        self.limits.journal
     }
 
     /// Reports a write that failed for lack of space or of a file descriptor.
@@ -60,80 +78,208 @@ impl DiskSpaceMonitor {
         let _ = self.write_failed.try_send(error.clone());
     }
 
-    /// Whether the disk has been full long enough for the broker to resign.
+    /// Reports a failed write that the broker can do without, if the reserve may help a later attempt.
+    pub fn optional_write_failed(&self, error: &DiskError) {
+        if self.reserve_may_help(error) {
+            self.write_failed(error);
+        }
+    }
+
+    /// Frees a reserve file, even the last one, if `error` is for lack of space. Returns whether the caller
+    /// should repeat its write.
+    pub async fn release_for(&self, error: &DiskError) -> bool {
+        let (reply, released) = oneshot::channel();
+        self.reserve_may_help(error) && self.releases.send(reply).await.is_ok() && released.await == Ok(true)
+    }
+
+    fn reserve_may_help(&self, error: &DiskError) -> bool {
+        self.limits.reserve > 0 && error.kind == DiskErrorKind::NoSpace && !error.lacks_descriptor()
+    }
+
+    /// The state as of the latest measurement.
+    pub fn state(&self) -> SpaceState {
+        *self.published.state.load()
+    }
+
+    /// As [`SpaceState::rejects_records`], without a write to memory that threads share.
+    pub fn rejects_records(&self) -> bool {
+        self.published.rejection_changes.get() % 2 == 1
+    }
+
+    /// As [`SpaceState::is_short`].
     pub fn is_short(&self) -> bool {
-        *self.short.load()
+        self.state().is_short()
+    }
+
+    /// As [`SpaceState::must_free_space`].
+    pub fn must_free_space(&self) -> bool {
+        self.state().must_free_space()
     }
 
     /// Waits until [`DiskSpaceMonitor::is_short`] changes. Supports one waiter at a time.
     pub async fn changed(&self) {
-        self.changed.notified().await;
+        self.published.short_changed.notified().await;
+    }
+
+    /// The wall-clock times, in milliseconds, at which the disk became full (true) or had space again.
+    pub fn history(&self) -> Vec<(i64, bool)> {
+        self.published.history.with(|history| history.iter().copied().collect())
     }
 }
 
-async fn watch<R: Runtime>(
+struct Monitor<R: Runtime> {
     rt: R,
-    mut failures: mpsc::Receiver<DiskError>,
-    short: Arc<Snapshot<bool>>,
-    changed: Arc<Notify>,
-) {
-    while let Some(mut error) = failures.recv().await {
-        let since = rt.now();
-        let mut latest = since;
-        loop {
-            rt.sleep_until(rt.now() + POLL_INTERVAL).await;
-            if let Ok(next) = failures.try_recv() {
-                (error, latest) = (next, rt.now());
-            }
-            // If the free space is unknown, only failed writes count.
-            let free = rt.disk().free().await.unwrap_or(u64::MAX);
-            if free >= ENOUGH_BYTES && rt.now() >= latest + QUIET_PERIOD {
-                break;
-            }
-            let still = free < ENOUGH_BYTES || latest > since;
-            if still && !*short.load() && rt.now() >= since + SHORT_AFTER {
-                if error.lacks_descriptor() && free >= ENOUGH_BYTES {
-                    warn!(%error, "too many files have been open for a second; resigning leaderships until writes succeed");
-                } else {
-                    warn!("the disk has been full for a second; resigning leaderships until it has space");
-                }
-                short.publish(true);
-                changed.notify_one();
-            }
-        }
-        if *short.load() {
-            if error.lacks_descriptor() {
-                info!("files can be opened again");
-            } else {
-                info!("the disk has space again");
-            }
-            short.publish(false);
-            changed.notify_one();
-        }
-    }
+    limits: Limits,
+    state: SpaceState,
+    files: ReserveFiles<R::Disk>,
+    published: Arc<Published>,
 }
 
-/// Whether a broker with a full disk should ask to be fenced, according to its image. It should if it shares
-/// an ISR with others or is already fenced, and no replicated partition depends on it alone. Partitions with
-/// one replica are ignored, because no other broker can lead them.
-pub fn should_resign(image: &ClusterImage, me: BrokerId) -> bool {
-    let Some(broker) = image.broker(me) else { return false };
-    let mut shared = false;
-    for key in image.partitions_in_sync_on(me) {
-        let Some(partition) = image.partition(key) else { continue };
-        if partition.replicas.len() > 1 && partition.isr == [me] {
+impl<R: Runtime> Monitor<R> {
+    async fn run(
+        mut self,
+        mut failures: mpsc::Receiver<DiskError>,
+        mut releases: mpsc::Receiver<oneshot::Sender<bool>>,
+    ) {
+        let rt = self.rt.clone();
+        let mut next = self.state.next_sample_in().map(|_| rt.now());
+        // Shards can fail many writes at once. They get one reserve file between two measurements.
+        let mut takes_failure = true;
+        loop {
+            tokio::select! { biased;
+                reply = releases.recv() => {
+                    let Some(reply) = reply else { return };
+                    let _ = reply.send(self.lacked_space(0).await);
+                }
+                () = rt.sleep_until(next.unwrap_or_default()), if next.is_some() => {
+                    self.check().await;
+                    (next, takes_failure) = (None, true);
+                }
+                Some(error) = failures.recv(), if takes_failure => {
+                    takes_failure = false;
+                    if error.lacks_descriptor() {
+                        self.state.write_failed(rt.now(), false);
+                    } else {
+                        self.lacked_space(FILES_FOR_METADATA).await;
+                    }
+                }
+            }
+            next = next.or_else(|| Some(rt.now() + self.state.next_sample_in()?));
+        }
+    }
+
+    /// Handles a write that found no space. Returns whether that has freed a reserve file.
+    async fn lacked_space(&mut self, keep: u64) -> bool {
+        let (was_full, files) = (self.state.rejects_records(), self.files.count());
+        self.state.write_failed(self.rt.now(), true);
+        if self.limits.reserve == 0 {
             return false;
         }
-        shared |= partition.isr.len() > 1;
+        self.measure().await;
+        self.publish().await;
+        // The first failure is usually one of records, which get nothing from the reserve.
+        if self.files.count() == files && (was_full || keep == 0) {
+            self.files.release(keep).await;
+        }
+        self.files.count() < files
     }
-    let waits_for_me = |key| {
-        let Some(partition) = image.partition(key) else { return false };
-        let elected = [&partition.isr, &partition.elr, &partition.last_known_elr];
-        partition.replicas.len() > 1 && elected.iter().any(|members| members.contains(&me))
-    };
-    (shared || broker.fenced) && !image.partitions_without_leader().any(waits_for_me)
+
+    /// Measures the disk, restores the reserve, and ends a shortage if the disk has space.
+    async fn check(&mut self) {
+        self.measure().await;
+        while self.state.may_grow_reserve(self.rt.now()) {
+            let grown = self.files.grow().await;
+            let has_grown = grown.is_ok();
+            self.allocated(grown);
+            self.measure().await;
+            if !has_grown {
+                break;
+            }
+        }
+        if self.state.rejects_records() && self.state.may_recover(self.rt.now()) {
+            let probed = self.files.probe(self.limits.probe_bytes()).await;
+            self.allocated(probed);
+        }
+        if self.state.may_recover(self.rt.now()) {
+            self.state.recover();
+        }
+        self.publish().await;
+    }
+
+    /// Handles the result of creating a file. The writers of the logs report a disk that has failed.
+    fn allocated(&mut self, result: Result<(), DiskError>) {
+        let Err(error) = result else { return };
+        debug!(%error, "cannot create a reserve file");
+        if error.kind == DiskErrorKind::NoSpace && !error.lacks_descriptor() {
+            self.state.write_failed(self.rt.now(), true);
+        }
+    }
+
+    async fn measure(&mut self) {
+        let disk = self.rt.disk();
+        // If the free space is unknown, only failed writes count.
+        let sample = Sample {
+            size: disk.size().await.unwrap_or(u64::MAX),
+            free: disk.free().await.unwrap_or(u64::MAX),
+            inodes: disk.inodes().await.unwrap_or(None),
+            files: self.files.count(),
+        };
+        self.state.measured(self.rt.now(), sample);
+    }
+
+    /// Publishes the state. A disk that has become full gets free space only after records are rejected.
+    async fn publish(&mut self) {
+        let (before, after) = (*self.published.state.load(), self.state);
+        self.published.state.publish(after);
+        report(&before, &after);
+        if before.is_short() != after.is_short() {
+            self.published.short_changed.notify_one();
+        }
+        let is_full = after.disk_state() == DiskState::Full;
+        if is_full != (before.disk_state() == DiskState::Full) {
+            let time_ms = self.rt.wall_ms();
+            self.published.history.with(|history| {
+                if history.len() == HISTORY_MAX {
+                    history.pop_front();
+                }
+                history.push_back((time_ms, is_full));
+            });
+        }
+        if before.rejects_records() != after.rejects_records() {
+            self.published.rejection_changes.add(1);
+            for _ in 0..if is_full { after.files_to_release() } else { 0 } {
+                self.files.release(FILES_FOR_METADATA).await;
+            }
+        }
+    }
 }
 
-#[cfg(test)]
-#[path = "disk_space_test.rs"]
-mod tests;
+/// Logs a change of the state.
+fn report(before: &SpaceState, after: &SpaceState) {
+    let Sample { free: free_bytes, inodes, files, .. } = after.sample;
+    let free_inodes = inodes.map(|(free, _)| free);
+    match (before.disk_state(), after.disk_state()) {
+        (DiskState::Ok | DiskState::Low, DiskState::Full) => {
+            warn!(free_bytes, free_inodes, "disk full; rejecting records until it has space")
+        }
+        (DiskState::Full, DiskState::Ok | DiskState::Low) => info!(free_bytes, "the disk has space again"),
+        (DiskState::Ok, DiskState::Low) => {
+            let usable_bytes = after.usable_bytes(free_bytes);
+            warn!(usable_bytes, free_inodes, "disk almost full; delete records or add space")
+        }
+        _ => {}
+    }
+    if files <= FILES_FOR_METADATA && before.sample.files > FILES_FOR_METADATA {
+        warn!("the disk reserve is used up; only metadata changes and deletion still get space");
+    }
+    match (before.is_short(), after.is_short()) {
+        (false, true) if after.disk_state() == DiskState::Full => {
+            warn!("the disk has been full for a second; resigning leaderships until it has space")
+        }
+        (false, true) => {
+            warn!("too many files have been open for a second; resigning leaderships until writes succeed")
+        }
+        (true, false) if before.disk_state() != DiskState::Full => info!("files can be opened again"),
+        _ => {}
+    }
+}

@@ -2,7 +2,7 @@
 //! system hangs.
 //!
 //! Such a broker still sends heartbeats, so it would stay the leader and block all writes, although other
-//! replicas are complete. It therefore resigns, as with a full disk (`disk_space`), until the disk responds
+//! replicas are complete. It therefore resigns, as with a full disk (`disk_fencing`), until the disk responds
 //! again.
 //!
 //! The task that runs the fsync reports the delay, because a shard may hang too, in a write to the same disk.

@@ -5,11 +5,12 @@ use super::report::{
     split_failures, waiting_for_brokers,
 };
 use super::selection::{SELECTION, parse_selection};
+use super::status::FENCED_TIMEOUT;
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, BrokerDescription, Election, Feature, LogDir, TopicSelection};
+use client::admin::{Admin, BrokerDescription, DiskState, Election, Feature, LogDir, TopicSelection};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
@@ -123,18 +124,28 @@ async fn log_dirs(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result
         Some(name) => Some(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?),
         None => None,
     };
-    let mut disks = Table::new(["BROKER", "REPLICAS", "STORED", "FREE", "DISK", "PATH"]);
+    let mut disks = Table::new(["BROKER", "REPLICAS", "STORED", "FREE", "DISK", "PATH", "STATE"]);
     let mut logs = Table::new(["BROKER", "TOPIC", "PARTITION", "STORED"]);
     let (mut objects, mut failures) = (Vec::new(), Vec::new());
-    for (broker, directories) in admin.log_dirs(topic.as_ref()).await? {
+    let live = admin.log_dirs(topic.as_ref()).await?;
+    let mut all = admin.fenced_log_dirs(topic.as_ref(), FENCED_TIMEOUT).await;
+    all.extend(live);
+    for (broker, directories) in all {
         let directories = directories.unwrap_or_else(|error| {
             failures.push(failure(format_args!("broker {broker}"), &error));
             Vec::new()
         });
-        for LogDir { path, total_bytes, usable_bytes, replicas } in directories {
+        for directory in directories {
+            let state = directory.disk_state();
+            let LogDir { path, total_bytes, usable_bytes, replicas } = directory;
             let stored = format_size(replicas.iter().map(|log| log.bytes).sum());
             let [free, total] = [usable_bytes, total_bytes].map(|bytes| optional(bytes.map(format_size)));
-            disks.row([&broker, &replicas.len(), &stored, &free, &total, &path]);
+            let words = state.map(|state| match state {
+                DiskState::Ok => "ok",
+                DiskState::Low => "disk almost full",
+                DiskState::Full => "disk full",
+            });
+            disks.row([&broker, &replicas.len(), &stored, &free, &total, &path, &optional(words)]);
             for log in replicas.iter().filter(|_| topic.is_some()) {
                 logs.row([&broker, &log.partition.topic, &log.partition.partition, &format_size(log.bytes)]);
             }
@@ -142,7 +153,7 @@ async fn log_dirs(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result
                 replicas.iter().map(|log| partition_json(&log.partition, json!({"bytes": log.bytes})));
             objects.push(json!({
                 "broker": broker, "path": path, "total_bytes": total_bytes, "usable_bytes": usable_bytes,
-                "replicas": replicas.collect::<Value>(),
+                "disk": state.map(DiskState::name), "replicas": replicas.collect::<Value>(),
             }));
         }
     }

@@ -6,15 +6,19 @@ use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::Args;
-use client::admin::{PartitionDescription, TotalLag};
+use client::admin::{AdminError, DiskState, PartitionDescription, StorageStatus, TopicPartition, TotalLag};
 use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus};
 use model::text::escape;
+use model::time::Duration;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 
 /// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
 const LINES_MAX: usize = 10;
+
+/// The time that a fenced broker gets to respond. It is usually down.
+pub(super) const FENCED_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Options of `tidemark status`.
 #[derive(Debug, Args)]
@@ -34,30 +38,47 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
 
 async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
-    let (status, lags) = bootstrap::with_progress(&rt, waiting_for_brokers, admin.status_with_lags()).await?;
+    let collect = async {
+        let (status, lags, directories) = admin.status_with_lags().await?;
+        let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
+        Ok::<_, AdminError>((status, lags, storage))
+    };
+    let (status, lags, storage) = bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
     bootstrap::print(&if output.is_json() {
-        json_document(&to_json(&status, &lags))
+        json_document(&to_json(&status, &lags, &storage))
     } else {
-        render(&status, &lags)
+        render(&status, &lags, &storage)
     })?;
-    if status.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+    if status.is_healthy() && storage.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+}
+
+/// The brokers that have not opened their log of a partition.
+fn not_open<'a>(storage: &'a StorageStatus, topic: &str, at: &PartitionDescription) -> &'a [i32] {
+    storage.not_open.get(&TopicPartition::new(topic, at.index)).map_or(&[], Vec::as_slice)
+}
+
+fn is_unhealthy(storage: &StorageStatus, topic: &str, at: &PartitionDescription) -> bool {
+    at.is_offline_or_under_replicated() || !not_open(storage, topic, at).is_empty()
 }
 
 /// Unlike the text, the JSON has all unhealthy partitions and all groups.
-fn to_json(status: &ClusterStatus, lags: &GroupLags) -> Value {
+fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> Value {
     let partitions =
         || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
     let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
+        let disk = storage.disks().find(|(broker, ..)| broker == id);
         json!({
             "broker": id, "address": endpoint.as_ref().map(ToString::to_string), "stored_bytes": bytes,
+            "disk": disk.map(|(_, state, _)| state.name()), "usable_bytes": disk.map(|(.., bytes)| bytes),
             "leaders": partitions().filter(|(_, at)| at.leader == Some(*id)).count(),
             "replicas": partitions().filter(|(_, at)| at.replicas.contains(id)).count(),
         })
     };
-    let unhealthy = partitions().filter(|(_, at)| at.is_offline_or_under_replicated()).map(|(topic, at)| {
+    let unhealthy = partitions().filter(|(topic, at)| is_unhealthy(storage, topic, at)).map(|(topic, at)| {
         json!({
             "topic": topic, "partition": at.index, "leader": at.leader, "replicas": at.replicas,
             "isr": at.in_sync, "under_min_isr": status.is_under_min_isr(topic, at),
+            "not_open": not_open(storage, topic, at),
         })
     });
     let group = |GroupStatus { name, state, members, lag }: &GroupStatus| {
@@ -65,7 +86,8 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags) -> Value {
         json!({"group": name, "state": state, "members": members, "lag": lag, "lag_known": is_known})
     };
     json!({
-        "cluster_id": status.cluster_id, "healthy": status.is_healthy(), "controller": status.controller,
+        "cluster_id": status.cluster_id, "healthy": status.is_healthy() && storage.is_healthy(),
+        "controller": status.controller,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
         "unhealthy_partitions": unhealthy.collect::<Value>(),
@@ -73,7 +95,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags) -> Value {
     })
 }
 
-fn render(status: &ClusterStatus, lags: &GroupLags) -> String {
+fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut output = String::new();
     let mut line =
@@ -96,13 +118,26 @@ fn render(status: &ClusterStatus, lags: &GroupLags) -> String {
     for BrokerStatus { id, endpoint, bytes } in brokers {
         let leads = partitions().filter(|(_, partition)| partition.leader == Some(*id)).count();
         let replicas = partitions().filter(|(_, partition)| partition.replicas.contains(id)).count();
-        let address = endpoint.as_ref().map_or("away".to_owned(), ToString::to_string);
-        let stored = bytes.map_or("no response".to_owned(), format_size);
+        // A fenced broker has no endpoint in the metadata, and may still have responded.
+        let directories = storage.directories.get(id).and_then(|directories| directories.as_ref().ok());
+        let absent = if directories.is_some() { "fenced" } else { "away" };
+        let address = endpoint.as_ref().map_or(absent.to_owned(), ToString::to_string);
+        let reported =
+            directories.map(|all| all.iter().flat_map(|it| &it.replicas).map(|log| log.bytes).sum());
+        let stored = bytes.or(reported).map_or("no response".to_owned(), format_size);
         line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
     }
+    for (id, state, usable) in storage.disks() {
+        match state {
+            DiskState::Ok => {}
+            DiskState::Low => {
+                line(format!("broker {id}: disk almost full: {} left for records", format_size(usable)))
+            }
+            DiskState::Full => line(format!("broker {id}: disk full: records are rejected")),
+        }
+    }
     line(String::new());
-    let mut unhealthy: Vec<_> =
-        partitions().filter(|(_, partition)| partition.is_offline_or_under_replicated()).collect();
+    let mut unhealthy: Vec<_> = partitions().filter(|(name, at)| is_unhealthy(storage, name, at)).collect();
     let is_below_min_isr = |name: &str, partition: &PartitionDescription| {
         partition.leader.is_some() && status.is_under_min_isr(name, partition)
     };
@@ -127,7 +162,8 @@ fn render(status: &ClusterStatus, lags: &GroupLags) -> String {
         } else {
             ""
         };
-        line(format!("  {name}-{}: {}{min_isr_warning}", partition.index, describe_problem(partition)));
+        let problem = describe_problem(partition, not_open(storage, name, partition));
+        line(format!("  {name}-{}: {problem}{min_isr_warning}", partition.index));
     }
     overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
     line(String::new());
@@ -161,13 +197,15 @@ fn overflow_line(all: usize) -> Option<String> {
 }
 
 /// Describes the problem of an unhealthy partition.
-fn describe_problem(partition: &PartitionDescription) -> String {
-    match partition.leader {
-        None => "no leader".to_owned(),
-        Some(leader) => {
-            format!("leader {leader}, not in sync: {}", list(&partition.missing().collect::<Vec<_>>()))
+fn describe_problem(partition: &PartitionDescription, not_open: &[i32]) -> String {
+    let mut text = partition.leader.map_or("no leader".to_owned(), |leader| format!("leader {leader}"));
+    let missing: Vec<i32> = partition.missing().filter(|_| partition.leader.is_some()).collect();
+    for (problem, brokers) in [("not in sync", &missing[..]), ("not open on", not_open)] {
+        if !brokers.is_empty() {
+            text += &format!(", {problem}: {}", list(brokers));
         }
     }
+    text
 }
 
 fn list(ids: &[i32]) -> String {

@@ -1,7 +1,7 @@
 //! Tests the status output for healthy and unhealthy clusters.
 
 use super::*;
-use client::admin::TopicDescription;
+use client::admin::{LogDir, TopicDescription};
 use model::{TopicId, Uuid};
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
 /// The text for a cluster in which all lags are known.
 fn render(status: &ClusterStatus) -> String {
     let lags = status.groups.iter().map(|group| (group.name.clone(), TotalLag::Exact(group.lag)));
-    super::render(status, &lags.collect())
+    super::render(status, &lags.collect(), &StorageStatus::default())
 }
 
 #[test]
@@ -56,8 +56,9 @@ fn unknown_lag_is_not_shown_as_zero() {
         let mut status = cluster(&[1, 2], 1);
         status.groups = vec![GroupStatus { lag, ..status.groups.remove(0) }];
         let lags = GroupLags::from([("a".to_owned(), total)]);
-        assert_eq!(super::render(&status, &lags).split_whitespace().last(), Some(text));
-        let group = &to_json(&status, &lags)["groups"][0];
+        let storage = StorageStatus::default();
+        assert_eq!(super::render(&status, &lags, &storage).split_whitespace().last(), Some(text));
+        let group = &to_json(&status, &lags, &storage)["groups"][0];
         assert_eq!((&group["lag"], &group["lag_known"]), (&json!(lag), &json!(is_known)));
     }
 }
@@ -124,6 +125,47 @@ fn all_in_sync_is_reported_only_with_a_healthy_quorum() {
     for unhealthy in [without, behind, unresponsive, cluster(&[1], 1), cluster(&[], 1)] {
         assert!(!unhealthy.is_healthy(), "{unhealthy:?}");
     }
+}
+
+#[test]
+fn full_disk_is_named_also_if_its_broker_is_fenced() {
+    let disk = |usable_bytes| {
+        Ok(vec![LogDir {
+            path: String::new(),
+            total_bytes: Some(100_000),
+            usable_bytes,
+            replicas: Vec::new(),
+        }])
+    };
+    let directories = BTreeMap::from([(1, disk(Some(5_000))), (2, disk(Some(0)))]);
+    let mut storage = StorageStatus { directories, ..StorageStatus::default() };
+    let (status, lags) = (cluster(&[1], 0), GroupLags::new());
+    let output = super::render(&status, &lags, &storage);
+    let lines =
+        "broker 1: disk almost full: 5.0 KB left for records\nbroker 2: disk full: records are rejected\n";
+    assert!(output.contains(lines) && output.contains("fenced"), "{output}");
+    let json = to_json(&status, &lags, &storage);
+    assert_eq!([&json["brokers"][0]["disk"], &json["brokers"][1]["disk"]], ["low", "full"]);
+    assert_eq!(json["healthy"], false);
+    storage.directories.remove(&2);
+    assert!(storage.is_healthy(), "an almost full disk is only a warning");
+}
+
+#[test]
+fn partition_whose_log_is_not_open_is_unhealthy() {
+    let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
+    let storage = StorageStatus { not_open, ..StorageStatus::default() };
+    let (status, lags) = (cluster(&[1, 2], 2), GroupLags::new());
+    let output = super::render(&status, &lags, &storage);
+    assert!(
+        output.contains("1 offline or under-replicated:\n  tide-1: leader 1, not open on: 1\n"),
+        "{output}"
+    );
+    let json = to_json(&status, &lags, &storage);
+    assert_eq!(
+        (&json["healthy"], &json["unhealthy_partitions"][0]["not_open"]),
+        (&json!(false), &json!([1]))
+    );
 }
 
 #[test]

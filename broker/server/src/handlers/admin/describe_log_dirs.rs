@@ -3,7 +3,8 @@
 //! * Versions 1 to 5. A null topic list selects all topics. Partitions that are not on this broker are
 //!   omitted.
 //! * There is one directory, reported by its absolute path, so there are no future replicas. From version 4
-//!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown.
+//!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown. The
+//!   usable bytes exclude the reserve, and are 0 while the disk is full.
 //! * A log's offset lag is the distance from its end to the high watermark that this broker knows.
 
 use crate::context::Context;
@@ -32,7 +33,7 @@ pub(crate) async fn apply(
         log_dir: absolute(&context.settings.log_dirs[0]),
         topics: topics(&context.image(), &measured, request.topics.as_deref()),
         total_bytes: i64::try_from(size).unwrap_or(-1),
-        usable_bytes: i64::try_from(free).unwrap_or(-1),
+        usable_bytes: i64::try_from(context.space.state().usable_bytes(free)).unwrap_or(-1),
         ..DescribeLogDirsResult::default()
     };
     let response = DescribeLogDirsResponse { results: vec![directory], ..DescribeLogDirsResponse::default() };

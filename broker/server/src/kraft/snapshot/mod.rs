@@ -158,6 +158,7 @@ impl<R: Runtime> KraftDriver<R> {
         match self.checkpoints.record_durably(points).await {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                self.space.optional_write_failed(&error);
                 warn!(%error, "cannot advance the metadata log's start offset: {}", error.shortage());
                 return Ok(false);
             }
@@ -250,6 +251,7 @@ impl<R: Runtime> KraftDriver<R> {
         match replaced {
             Ok(()) => {}
             Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                self.space.optional_write_failed(&error);
                 warn!(snapshot = %id, %error, "cannot install the leader's snapshot: {}", error.shortage());
                 self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
                 return Ok(Input::SnapshotFailed(id));
@@ -288,10 +290,10 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Removes a snapshot whose write failed. Only disk errors other than a full disk are fatal.
     async fn discard_failed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<(), DriverError> {
-        if let Some(error) = disk(error.clone())
-            && error.kind != DiskErrorKind::NoSpace
-        {
-            return Err(DriverError::Disk(error));
+        match disk(error.clone()) {
+            Some(error) if error.kind != DiskErrorKind::NoSpace => return Err(DriverError::Disk(error)),
+            Some(error) => self.space.optional_write_failed(&error),
+            None => {}
         }
         warn!(snapshot = %id, %error, "cannot write a metadata snapshot");
         self.snapshots.discard(id).await.map_err(DriverError::Disk)

@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::inspection::Inspector;
 use crate::support::node_security::NodeSecurity;
 use http::inspection::Inspection;
-use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService};
+use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService, StorageHealth};
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use runtime::{CompletedRequest, Event, Runtime};
@@ -92,6 +92,16 @@ impl<R: Runtime> http::Node for HttpNode<R> {
             has_controller: context.metadata.leadership().active().is_some(),
             is_open: context.is_open(),
             is_active: context.image().broker(context.settings.node_id).is_some_and(|it| it.is_active()),
+        }
+    }
+
+    fn storage_health(&self) -> StorageHealth {
+        let context = &self.context;
+        let unopened = context.unopened.count(&context.image(), context.settings.node_id);
+        StorageHealth {
+            disk: Some(context.space.state().disk_state()),
+            leaders_not_open: unopened.leaders,
+            followers_not_open: unopened.followers,
         }
     }
 

@@ -213,10 +213,10 @@ impl<R: Runtime> Shard<R> {
         self.log_starts.checkpoint(&self.rt, &self.checkpoints, starts);
     }
 
-    /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is short of
-    /// space.
+    /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is nearly
+    /// full.
     fn remove_garbage(&mut self, now: Instant) {
-        let now = if self.others.space.is_short() { Instant(u64::MAX) } else { now };
+        let now = if self.others.space.must_free_space() { Instant(u64::MAX) } else { now };
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
         while due.len() < REMOVED_AT_ONCE_MAX
             && let Some(entry) = self.log_starts.garbage.first_entry()

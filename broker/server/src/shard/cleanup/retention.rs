@@ -1,6 +1,6 @@
 //! Retention by `retention.ms` and `retention.bytes`, checked every `log.retention.check.interval.ms` in any
 //! role. `log::Retention` has the rules. The first check comes after `log.initial.task.delay.ms`, so that a
-//! broker that restarts often deletes too.
+//! broker that restarts often deletes too. A full disk is checked every few seconds.
 //!
 //! Most logs are checked in memory. If files must be read, another task does that, and its result is used
 //! unless the log was truncated meanwhile. If all records have expired, the active segment is rolled first.
@@ -29,6 +29,9 @@ const CHECKS_MAX: usize = 64;
 /// Maximum interval between checks while a starting shard may still be opening its logs.
 const STARTUP_INTERVAL_MAX: Duration = Duration::from_secs(30);
 
+/// Maximum interval between checks while the disk is full.
+const DISK_FULL_INTERVAL_MAX: Duration = Duration::from_secs(3);
+
 /// Schedule and state of the retention checks.
 pub(crate) struct RetentionChecker<R: Runtime> {
     schedule: Schedule,
@@ -55,6 +58,11 @@ struct Schedule {
 impl Schedule {
     fn new(now: Instant, first_after: Duration, interval: Duration) -> Schedule {
         Schedule { next: now + first_after, interval, logs_at_startup: Some(0) }
+    }
+
+    /// Brings the next check forward, because a lowered retention limit must free a full disk soon.
+    fn disk_is_full(&mut self, now: Instant) {
+        self.next = self.next.min(now + DISK_FULL_INTERVAL_MAX);
     }
 
     /// Whether a check is due. If so, schedules the next one. Logs open only after the broker has registered,
@@ -140,7 +148,12 @@ impl<R: Runtime> Shard<R> {
 
     /// Starts retention checks if they are due.
     pub(crate) fn start_retention_checks(&mut self, now: Instant) {
-        if self.retention.schedule.take_due(now, self.partitions.len()) {
+        let is_due = self.retention.schedule.take_due(now, self.partitions.len());
+        let is_disk_full = self.others.space.rejects_records();
+        if is_disk_full {
+            self.retention.schedule.disk_is_full(now);
+        }
+        if is_due {
             self.schedule_leftover_segments(now);
             if self.retention.remaining.is_empty() {
                 self.retention.remaining = self.partitions.keys().copied().collect();
@@ -161,6 +174,12 @@ impl<R: Runtime> Shard<R> {
             && let Some(key) = self.retention.remaining.pop_front()
         {
             let Some(partition) = self.partitions.get(&key) else { continue };
+            let (start, end) = (partition.log.start(), partition.log.end().0);
+            // DeleteRecords has emptied the active segment, and no append can roll it now.
+            if is_disk_full && start == end && partition.log.active_base() < end {
+                self.retention.expired.push_back((key, end, Arc::downgrade(&partition.open)));
+                continue;
+            }
             let Some(retention) = partition.retention() else { continue };
             if retention.bytes.is_some() && self.cleaning.covers(key) {
                 self.retention.deferred.insert(key);
@@ -215,14 +234,14 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         let Some(partition) = self.partitions.get(&key) else { return };
-        if partition.log.end().0 == to {
+        if partition.log.end().0 == to && partition.log.active_base() < to {
             match self.roll_segment(key).await {
                 Ok(()) => {
                     self.group_commit.mark(key);
                     self.rt.observe(Event::Rolled { partition: key, base: to });
                 }
                 // The next check retries.
-                Err(AppendError::NoSpace(_)) => {}
+                Err(AppendError::NoSpace(error)) => self.others.space.optional_write_failed(&error),
                 Err(error) => {
                     error!(partition = %key, %error, "cannot roll a segment");
                     return self.fail_dir(OfflineReason::WriteFailed);

@@ -21,3 +21,15 @@ fn first_check_comes_after_the_initial_task_delay() {
 fn logs_that_open_after_the_first_check_do_not_wait_a_whole_interval() {
     assert_eq!(checks(30, 100), [30, 60, 90, 120, 150, 450]);
 }
+
+#[test]
+fn full_disk_is_checked_every_few_seconds() {
+    let mut schedule = Schedule::new(Instant(0), Duration::from_secs(30), Duration::from_secs(300));
+    let is_due = |second: &u64| {
+        let now = Instant(0) + Duration::from_secs(*second);
+        let is_due = schedule.take_due(now, 10);
+        schedule.disk_is_full(now);
+        is_due
+    };
+    assert_eq!((0..10).filter(is_due).collect::<Vec<_>>(), [3, 6, 9]);
+}

@@ -6,6 +6,7 @@ use crate::shard::messages::{AppendRejection, Produce, ProducePart, TransactionC
 use crate::shard::pending_appends::{Append, Finished, PendingAppends};
 use crate::shard::produce::delayed_produce::DelayedProduce;
 use crate::shard::{Shard, error_codes};
+use crate::storage::disk_full::DISK_FULL;
 use log::AppendError;
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
@@ -61,6 +62,11 @@ fn report(
 /// The same error for any number of parts.
 fn all_failed(code: ErrorCode) -> impl Iterator<Item = PartResult> {
     std::iter::repeat_with(move || Err(code.into()))
+}
+
+/// Whether a part is neither a coordinator's write nor a transaction marker, which may use the disk reserve.
+fn has_client_records(part: &ProducePart) -> bool {
+    part.led_in.is_none() && !matches!(part.transaction, TransactionCheck::Marker { .. })
 }
 
 impl<R: Runtime> Shard<R> {
@@ -153,9 +159,16 @@ impl<R: Runtime> Shard<R> {
             return report(requests, key, from, all_failed(ErrorCode::NotLeaderOrFollower));
         };
         let (now, wall) = (self.rt.now(), Timestamp(self.rt.wall_ms()));
+        let is_rejected = self.others.space.rejects_records() && parts.iter().any(has_client_records);
         let (placed, batches) = partition.place_parts(parts, now, wall);
         if batches.is_empty() {
             return report(requests, key, from, placed.results);
+        }
+        if is_rejected {
+            partition.parts_failed(&batches, now);
+            let rejection =
+                || AppendRejection { message: Some(DISK_FULL), ..ErrorCode::KafkaStorageError.into() };
+            return report(requests, key, from, std::iter::repeat_with(|| Err(rejection())));
         }
         let append = Append { key, batches, wall };
         if let Some(finished) = self.begin_append(pending, append, (placed, from), false, now).await {

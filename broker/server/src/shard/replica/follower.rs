@@ -190,6 +190,11 @@ impl<R: Runtime> Shard<R> {
             Some((append, before)) if !append.batches.is_empty() => (append, before),
             planned => return self.part_applied(&decision, Ok(planned.is_some())),
         };
+        if self.rejects_replicated(&append) {
+            // The leader's log start offset may free space.
+            self.adopt_leader_offsets(decision.key, &decision.response);
+            return FetchContinuation::Again;
+        }
         let begun = self.begin_append(pending, append, (index, decision, before), true, self.rt.now()).await;
         let Some((append, (_, decision, _), result)) = begun else { return FetchContinuation::Again };
         let applied = self.replicated(append, before, result);

@@ -3,6 +3,7 @@
 use crate::shard::Shard;
 use crate::shard::pending_appends::Append;
 use bytes::Bytes;
+use controller::INTERNAL_TOPICS;
 use log::{AppendBatch, AppendError, SPAN_MAX};
 use model::{Offset, PartitionKey, Timestamp};
 use records::batch::{ExpectedRange, check_replicated};
@@ -38,6 +39,15 @@ impl<R: Runtime> Shard<R> {
         batches.truncate(batches.partition_point(|batch| batch.header.next_offset().0 - first.0 <= SPAN_MAX));
         let append = Append { key, batches, wall: Timestamp(self.rt.wall_ms()) };
         Some((append, LogBefore { end: from, segment: partition.log.active_base() }))
+    }
+
+    /// Whether the append must wait because the disk is full. What coordinators write, and transaction
+    /// markers, may use the reserve.
+    pub(super) fn rejects_replicated(&self, Append { key, batches, .. }: &Append) -> bool {
+        let is_internal = |topic: &str| INTERNAL_TOPICS.contains(&topic) || topic == registry::TOPIC;
+        self.others.space.rejects_records()
+            && !is_internal(&self.partitions[key].name.topic)
+            && !batches.iter().all(|batch| batch.header.is_control())
     }
 
     /// Applies the result of the append. Returns false if the disk is full.

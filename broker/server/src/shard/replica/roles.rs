@@ -46,6 +46,7 @@ impl<R: Runtime> Shard<R> {
                 !self.pending_removals.contains_key(&key),
                 "{key} is assigned before its removal has completed"
             );
+            self.others.unopened.insert(key);
             self.open_queue.enqueue(assignment);
         }
     }
@@ -121,6 +122,7 @@ impl<R: Runtime> Shard<R> {
                     self.needs_tick.insert(key);
                 }
                 self.partitions.insert(key, Box::new(partition));
+                self.others.unopened.remove(key);
                 self.observe_role(key, &pending.role);
                 self.update_fetcher(key);
                 pending.reply(Ok(()));
@@ -135,8 +137,9 @@ impl<R: Runtime> Shard<R> {
             }
             Err(OpenLogError::NoSpace(error)) => {
                 // Report it like a failed append: a broker without space for a log should not lead.
-                let _ = self.full.record(self.rt.now(), &error);
-                warn!(%topic, partition = %key.index, %error, "cannot open a log: {}; will retry", error.shortage());
+                if self.full.record(self.rt.now(), &error) {
+                    warn!(%topic, partition = %key.index, %error, "cannot open a log: {}; will retry", error.shortage());
+                }
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
@@ -178,6 +181,7 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         self.open_queue.cancel(key);
+        self.others.unopened.remove(key);
         self.open_queue.incomplete.remove(&key);
         let removed = self.partitions.remove(&key);
         removed.iter().for_each(|partition| self.background_writes.remove(&partition.write_progress));

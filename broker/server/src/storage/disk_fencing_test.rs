@@ -9,6 +9,10 @@ type PartitionSpec = (&'static [i32], &'static [i32], &'static [i32], i32);
 
 /// An image of brokers 1 to 3, of which some are fenced, with these partitions.
 fn image(fenced: &[i32], partitions: &[PartitionSpec]) -> ClusterImage {
+    image_of("t", fenced, partitions)
+}
+
+fn image_of(topic: &str, fenced: &[i32], partitions: &[PartitionSpec]) -> ClusterImage {
     let mut image = ClusterImage::new(ClusterId("here".into()));
     let mut add = |record: MetadataRecord| {
         let end = image.end();
@@ -21,7 +25,7 @@ fn image(fenced: &[i32], partitions: &[PartitionSpec]) -> ClusterImage {
             .into());
     }
     let topic_id = Uuid([7; 16]);
-    add(TopicRecord { name: "t".into(), topic_id }.into());
+    add(TopicRecord { name: topic.into(), topic_id }.into());
     for (partition_id, &(replicas, isr, elr, leader)) in (0..).zip(partitions) {
         add(PartitionRecord {
             partition_id,
@@ -84,4 +88,16 @@ fn fenced_broker_stays_fenced_while_others_lead() {
 #[test]
 fn unregistered_broker_does_not_resign() {
     assert!(!should_resign(&image(&[], &[SHARED]), BrokerId(9)));
+}
+
+#[test]
+fn coordinators_need_the_broker_only_to_keep_their_minimum_isr() {
+    let given = Overrides::from_iter([("min.insync.replicas".into(), "2".into())]);
+    let needs = |topic, isr| {
+        coordinators_need(&image_of(topic, &[], &[(&[1, 2, 3], isr, &[], 2)]), BrokerId(1), &given)
+    };
+    assert!(!needs("__consumer_offsets", &[1, 2, 3]));
+    assert!(needs("__consumer_offsets", &[1, 2]));
+    assert!(needs("__consumer_offsets", &[2]), "a fenced broker returns");
+    assert!(!needs("t", &[1, 2]));
 }

@@ -1,0 +1,131 @@
+//! Finds the disks that are full and the replicas that have no open log, from DescribeLogDirs.
+
+use super::{Admin, LogDir, LogDirsByBroker, TopicDescription, TopicPartition};
+use model::time::Duration;
+use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The time that a broker gets to open the log of a new replica.
+const OPENING_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// How full a disk is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
+pub enum DiskState {
+    /// It has enough space.
+    Ok,
+    /// It is almost full.
+    Low,
+    /// Its broker rejects records.
+    Full,
+}
+
+impl DiskState {
+    /// The state of a disk of `total` bytes, of which records may still use `usable`. It is low with less
+    /// than a tenth, or with less than a twentieth if that is over 10 GiB.
+    pub fn of(total: u64, usable: u64) -> DiskState {
+        match usable {
+            0 => DiskState::Full,
+            _ if usable < (total / 10).min(10 << 30).max(total / 20) => DiskState::Low,
+            _ => DiskState::Ok,
+        }
+    }
+
+    /// Its name in JSON and in tables.
+    pub fn name(self) -> &'static str {
+        match self {
+            DiskState::Ok => "ok",
+            DiskState::Low => "low",
+            DiskState::Full => "full",
+        }
+    }
+}
+
+impl LogDir {
+    /// The state of its disk, if the broker reported the sizes.
+    #[doc(hidden)]
+    pub fn disk_state(&self) -> Option<DiskState> {
+        Some(DiskState::of(self.total_bytes?, self.usable_bytes?))
+    }
+}
+
+/// What the brokers report about their disks and logs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct StorageStatus {
+    /// The log directories of the registered brokers, including the fenced ones.
+    pub directories: LogDirsByBroker,
+    /// The brokers that have a replica of a partition and have not opened its log.
+    pub not_open: BTreeMap<TopicPartition, Vec<i32>>,
+}
+
+impl StorageStatus {
+    /// The state and the usable bytes of the fullest disk of each broker that reported one.
+    pub fn disks(&self) -> impl Iterator<Item = (i32, DiskState, u64)> + '_ {
+        self.directories.iter().filter_map(|(broker, directories)| {
+            let disks =
+                directories.iter().flatten().filter_map(|it| Some((it.disk_state()?, it.usable_bytes?)));
+            disks.max_by_key(|(state, _)| *state).map(|(state, usable)| (*broker, state, usable))
+        })
+    }
+
+    /// Whether no disk is full and all logs are open.
+    pub fn is_healthy(&self) -> bool {
+        self.not_open.is_empty() && self.disks().all(|(_, state, _)| state != DiskState::Full)
+    }
+}
+
+impl<R: Runtime> Admin<R> {
+    /// Completes the `live` brokers' directories with those of the fenced brokers, which get `fenced_timeout`
+    /// to respond, and finds the replicas of `topics` that a live broker has not opened.
+    #[doc(hidden)]
+    pub async fn storage_status(
+        &mut self,
+        topics: &[TopicDescription],
+        live: LogDirsByBroker,
+        fenced_timeout: Duration,
+    ) -> StorageStatus {
+        let mut not_open = replicas_without_log(topics, &live);
+        if !not_open.is_empty() {
+            // A topic may have been created, moved or deleted between the two requests.
+            self.runtime.sleep_until(self.runtime.now() + OPENING_TIMEOUT).await;
+            if let (Ok(directories), Ok(topics)) = (self.log_dirs(None).await, self.topics().await) {
+                let again = replicas_without_log(&topics, &directories);
+                not_open.retain(|replica| again.contains(replica));
+            }
+        }
+        let mut status = StorageStatus::default();
+        for (partition, broker) in not_open {
+            status.not_open.entry(partition).or_default().push(broker);
+        }
+        status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
+        status.directories.extend(live);
+        status
+    }
+}
+
+/// The replicas that the metadata assigns to a broker that has responded without their logs.
+fn replicas_without_log(
+    topics: &[TopicDescription],
+    directories: &LogDirsByBroker,
+) -> BTreeSet<(TopicPartition, i32)> {
+    let mut open = BTreeSet::new();
+    for (broker, directories) in directories {
+        for log in directories.iter().flatten().flat_map(|directory| &directory.replicas) {
+            open.insert((log.partition.topic.as_str(), log.partition.partition, *broker));
+        }
+    }
+    let mut missing = BTreeSet::new();
+    for (topic, at) in topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at))) {
+        for broker in at.replicas.iter().filter(|broker| matches!(directories.get(broker), Some(Ok(_)))) {
+            if !open.contains(&(topic.name.as_str(), at.index, *broker)) {
+                missing.insert((TopicPartition::new(&topic.name, at.index), *broker));
+            }
+        }
+    }
+    missing
+}
+
+#[cfg(test)]
+#[path = "disks_test.rs"]
+mod tests;

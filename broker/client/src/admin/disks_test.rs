@@ -1,0 +1,30 @@
+//! Tests of the states of disks, and of the search for replicas without an open log.
+
+use super::*;
+use crate::admin::{AdminError, PartitionDescription, ReplicaLog};
+
+#[test]
+fn large_disk_is_low_at_a_smaller_share() {
+    let state = |total_gib: u64, usable_gib: u64| DiskState::of(total_gib << 30, usable_gib << 30);
+    assert_eq!([10, 9, 0].map(|usable| state(100, usable)), [DiskState::Ok, DiskState::Low, DiskState::Full]);
+    assert_eq!([500, 499].map(|usable| state(10_000, usable)), [DiskState::Ok, DiskState::Low]);
+}
+
+#[test]
+fn only_a_broker_that_has_responded_can_lack_a_log() {
+    let (replicas, in_sync) = (vec![1, 2, 3, 4], vec![1, 2, 3, 4]);
+    let partitions =
+        vec![PartitionDescription { index: 0, leader: Some(1), leader_epoch: 0, replicas, in_sync }];
+    let topic =
+        TopicDescription { name: "t".to_owned(), id: Default::default(), internal: false, partitions };
+    let with_log_of = |topic| {
+        let log = ReplicaLog { partition: TopicPartition::new(topic, 0), bytes: 0, offset_lag: 0 };
+        Ok(vec![LogDir { path: String::new(), total_bytes: None, usable_bytes: None, replicas: vec![log] }])
+    };
+    let silent = Err(AdminError::Unreachable(String::new()));
+    let directories = LogDirsByBroker::from([(1, with_log_of("t")), (2, with_log_of("other")), (3, silent)]);
+    assert_eq!(
+        replicas_without_log(&[topic], &directories),
+        BTreeSet::from([(TopicPartition::new("t", 0), 2)])
+    );
+}
