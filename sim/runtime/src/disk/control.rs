@@ -2,6 +2,7 @@
 
 use super::image::Image;
 use super::params::{DiskParams, NextFailure};
+use super::restriction::Restriction;
 use super::tree::Tree;
 use crate::runtime::{NodeId, World};
 use crate::trace::RecordKind;
@@ -70,6 +71,21 @@ impl DiskControl {
         if let Some(index) = failures.iter().position(|next| next == failure) {
             failures.remove(index);
         }
+    }
+
+    /// Begins a restriction, or ends it with `None`.
+    #[doc(hidden)]
+    pub fn restrict(&self, restriction: Option<Restriction>) {
+        self.world.shared.lock().machine_mut(self.node).disk.restriction = restriction;
+    }
+
+    /// Drops some of the writes whose fsync has failed from the page cache. They then read as the old data or
+    /// as zeros. This also happens when a process exits.
+    #[doc(hidden)]
+    pub fn evict_failed_writes(&self) {
+        let mut state = self.world.shared.lock();
+        let disk = &mut state.machine_mut(self.node).disk;
+        disk.tree.evict_failed_writes(&mut disk.crashes);
     }
 
     /// Makes the next fsync of written data put one sector in the wrong place. The trace gets a note when it

@@ -20,7 +20,7 @@ fn boot(node: &NodeHandle) -> SimRuntime {
     runtime.unwrap()
 }
 
-fn run<T, F, Fut>(seed: u64, main: F) -> T
+pub(super) fn run<T, F, Fut>(seed: u64, main: F) -> T
 where
     F: FnOnce(World, NodeHandle, SimRuntime) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
@@ -34,7 +34,7 @@ where
     finished.unwrap_or_else(|failure| panic!("{failure}")).value
 }
 
-fn path(name: &str) -> &Path {
+pub(super) fn path(name: &str) -> &Path {
     Path::new(name)
 }
 
@@ -44,12 +44,12 @@ async fn create(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
     file
 }
 
-async fn write(file: &SimFile, offset: u64, content: &[u8]) {
+pub(super) async fn write(file: &SimFile, offset: u64, content: &[u8]) {
     file.write_at(offset, vec![Bytes::copy_from_slice(content)]).await.unwrap();
 }
 
 /// Creates a file whose content and name are durable.
-async fn durable(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
+pub(super) async fn durable(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
     let file = create(rt, name, content).await;
     file.sync().await.unwrap();
     rt.disk().sync_dir(path("")).await.unwrap();
@@ -57,7 +57,7 @@ async fn durable(rt: &SimRuntime, name: &str, content: &[u8]) -> SimFile {
 }
 
 /// The distinct outcomes of `case` over many seeds.
-fn outcomes<F, Fut>(case: F) -> BTreeSet<String>
+pub(super) fn outcomes<F, Fut>(case: F) -> BTreeSet<String>
 where
     F: Fn(NodeHandle, SimRuntime) -> Fut + Copy + Send + 'static,
     Fut: Future<Output = String>,
@@ -65,12 +65,12 @@ where
     (0..150).map(|seed| run(seed, move |_, node, rt| case(node, rt))).collect()
 }
 
-fn set(expected: &[&str]) -> BTreeSet<String> {
+pub(super) fn set(expected: &[&str]) -> BTreeSet<String> {
     expected.iter().map(|one| (*one).to_owned()).collect()
 }
 
 /// The content after a power loss, one letter per sector; `-` when there is no such file.
-fn sectors(node: &NodeHandle, name: &str) -> String {
+pub(super) fn sectors(node: &NodeHandle, name: &str) -> String {
     node.power_loss();
     let letter = |sector: &[u8]| if sector[0] == 0 { '0' } else { sector[0] as char };
     let content = node.disk().durable().read(path(name));
@@ -165,7 +165,7 @@ fn data_of_failed_fsync_may_be_lost_after_later_successful_fsync() {
         file.sync().await.unwrap();
         sectors(&node, "f")
     });
-    assert!(seen.contains("a") && seen.contains("ac") && seen.contains("bc"), "{seen:?}");
+    assert_eq!(seen, set(&["ac", "bc"]));
 }
 
 #[test]

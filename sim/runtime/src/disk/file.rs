@@ -3,7 +3,11 @@
 use super::image::Image;
 use crate::random::Stream;
 use bytes::Bytes;
+use std::ops::Range;
 use std::sync::Arc;
+
+/// Probability that an eviction drops a failed write from the page cache, in parts per million.
+const EVICTED_PPM: u32 = 250_000;
 
 /// A file's contents.
 pub(super) struct FileNode {
@@ -16,8 +20,6 @@ pub(super) struct FileNode {
     /// Bytes in `dirty` that the kernel may still write back.
     dirty_bytes: u64,
     next: u64,
-    /// Whether an fsync has failed since the file was created or last lost its page cache.
-    tainted: bool,
     /// Whether a writeback has failed that no fsync has reported.
     has_writeback_error: bool,
     /// Time of the last write on the machine's wall clock; 0 if the file was never written.
@@ -34,8 +36,8 @@ pub(super) struct Dirty {
     pub(super) change: Change,
     /// The file's length after the change.
     pub(super) len_after: u64,
-    /// Whether an fsync that covered the change has failed. The kernel then treats it as clean and never
-    /// writes it.
+    /// Whether this is a write whose fsync has failed. The kernel then treats it as clean and never writes
+    /// it. It stays in the list until durable changes have replaced all of its bytes.
     pub(super) sync_failed: bool,
 }
 
@@ -58,7 +60,6 @@ impl FileNode {
             dirty: Vec::new(),
             dirty_bytes: 0,
             next: 0,
-            tainted: false,
             has_writeback_error: false,
             modified_ms: 0,
             handles: Arc::new(()),
@@ -98,14 +99,9 @@ impl FileNode {
         self.next
     }
 
-    /// Completes an fsync that started when `next_change` was `below`. After an earlier failed fsync, the
-    /// seed decides whether this one persists anything.
-    pub(super) fn synced(&mut self, below: u64, rng: &mut Stream) {
-        if self.tainted && rng.chance(500_000) {
-            self.mark_sync_failed(below);
-        } else {
-            self.persist(|dirty| dirty.number < below);
-        }
+    /// Completes an fsync that started when `next_change` was `below`.
+    pub(super) fn synced(&mut self, below: u64) {
+        self.persist(|dirty| dirty.number < below);
     }
 
     /// Makes all pending changes durable, except those covered by a failed fsync.
@@ -113,11 +109,32 @@ impl FileNode {
         self.persist(|_| true);
     }
 
-    /// Records a failed fsync. Changes since the last successful one stay readable but may never reach the
-    /// device.
+    /// Records a failed fsync. Writes since the last successful one stay readable but may never reach the
+    /// device. A change of the length stays pending, because the file system's journal stores it.
     pub(super) fn sync_failed(&mut self) {
-        self.tainted = true;
-        self.mark_sync_failed(u64::MAX);
+        for dirty in &mut self.dirty {
+            dirty.sync_failed = matches!(dirty.change, Change::Write { .. });
+        }
+        self.dirty_bytes = 0;
+    }
+
+    /// Drops some of the failed writes from the page cache, so that reads return what the device has. Leaves
+    /// a file with pending changes alone.
+    pub(super) fn evict_failed_writes(&mut self, rng: &mut Stream) {
+        if self.dirty.iter().any(|dirty| !dirty.sync_failed) {
+            return;
+        }
+        for dirty in &mut self.dirty {
+            if let Change::Write { offset, parts } = &mut dirty.change
+                && rng.chance(EVICTED_PPM)
+            {
+                let len = parts.iter().map(Bytes::len).sum();
+                let mut stored = self.durable.read(*offset, len as u64).to_vec();
+                stored.resize(len, 0);
+                self.live.write(*offset, &stored);
+                *parts = vec![stored.into()];
+            }
+        }
     }
 
     /// Makes the oldest changes durable, up to the first that ends after `end`.
@@ -136,13 +153,6 @@ impl FileNode {
     /// Whether an fsync must report a failed writeback. Only one does.
     pub(super) fn take_writeback_error(&mut self) -> bool {
         std::mem::take(&mut self.has_writeback_error)
-    }
-
-    fn mark_sync_failed(&mut self, below: u64) {
-        for dirty in self.dirty.iter_mut().filter(|dirty| dirty.number < below && !dirty.sync_failed) {
-            dirty.sync_failed = true;
-            self.dirty_bytes -= dirty.change.bytes();
-        }
     }
 
     fn push_change(&mut self, change: Change) {
@@ -171,27 +181,47 @@ impl FileNode {
 
     /// Makes the `chosen` changes durable in order, skipping those covered by a failed fsync.
     fn persist(&mut self, chosen: impl Fn(&Dirty) -> bool) {
-        let (durable, live, bytes) = (&mut self.durable, &self.live, &mut self.dirty_bytes);
-        self.dirty.retain(|dirty| {
-            if dirty.sync_failed || !chosen(dirty) {
-                return true;
+        for dirty in std::mem::take(&mut self.dirty) {
+            if dirty.sync_failed || !chosen(&dirty) {
+                self.dirty.push(dirty);
+                continue;
             }
-            *bytes -= dirty.change.bytes();
-            match &dirty.change {
+            self.dirty_bytes -= dirty.change.bytes();
+            let replaced = match &dirty.change {
                 Change::Write { offset, parts } => {
                     let mut at = *offset;
                     for part in parts {
-                        durable.write(at, part);
+                        self.durable.write(at, part);
                         at += part.len() as u64;
                     }
-                    durable.share(live, *offset, at);
+                    self.durable.share(&self.live, *offset, at);
+                    *offset..at
                 }
-                Change::SetLen { .. } => {}
-            }
+                Change::SetLen { after, .. } => *after..u64::MAX,
+            };
             // The length is stored in the inode, so it is persisted even if earlier changes were lost.
-            durable.set_len(dirty.len_after);
-            false
-        });
+            self.durable.set_len(dirty.len_after);
+            // The earlier changes that remain are failed writes. No crash may put them over this change.
+            let failed = std::mem::take(&mut self.dirty).into_iter();
+            self.dirty.extend(failed.flat_map(|failed| failed.without(&replaced, dirty.len_after)));
+        }
+    }
+}
+
+impl Dirty {
+    /// The parts of a failed write that are outside `range`, in a file whose durable length is now `len`.
+    fn without(self, range: &Range<u64>, len: u64) -> Vec<Dirty> {
+        let Change::Write { offset, parts } = &self.change else { unreachable!("only a write can fail") };
+        let (start, end) = (*offset, offset + self.change.bytes());
+        if range.end <= start || end <= range.start {
+            return vec![Dirty { len_after: len, ..self }];
+        }
+        let data = Bytes::from(parts.concat());
+        let part = |kept: Range<u64>| {
+            let parts = vec![data.slice((kept.start - start) as usize..(kept.end - start) as usize)];
+            Dirty { change: Change::Write { offset: kept.start, parts }, len_after: len, ..self }
+        };
+        [start..range.start, range.end..end].into_iter().filter(|kept| !kept.is_empty()).map(part).collect()
     }
 }
 

@@ -17,6 +17,7 @@ mod image;
 mod params;
 mod perform;
 mod removal;
+mod restriction;
 mod state;
 mod tree;
 mod view;
@@ -27,6 +28,8 @@ pub use params::{DiskOp, DiskParams, NextFailure};
 #[doc(hidden)]
 pub use removal::Removal;
 #[doc(hidden)]
+pub use restriction::Restriction;
+#[doc(hidden)]
 pub use view::DiskView;
 
 pub(crate) use state::DiskState;
@@ -34,6 +37,9 @@ pub(crate) use state::DiskState;
 /// The device's atomic write unit, in bytes.
 pub const SECTOR_BYTES: u64 = 512;
 
+#[cfg(test)]
+#[path = "kernel_test.rs"]
+mod kernel_tests;
 #[cfg(test)]
 #[path = "disk_prop.rs"]
 mod properties;

@@ -158,7 +158,7 @@ impl DiskRequest {
     }
 
     /// Whether the operation creates a new file or directory.
-    fn creates_name(&self, tree: &Tree) -> bool {
+    pub(super) fn creates_name(&self, tree: &Tree) -> bool {
         match self {
             DiskRequest::Open { path, mode: OpenMode::CreateNew | OpenMode::Truncate }
             | DiskRequest::Lock { path }
@@ -220,6 +220,10 @@ impl State {
         let now = self.queue.now();
         self.hasher.mix(now);
         self.hasher.mix(u64::from(node.0) << 8 ^ request.op() as u64);
+        let disk = &self.machine(node).disk;
+        if let Some((kind, detail)) = disk.restriction.and_then(|one| one.rejects(&request, &disk.tree)) {
+            return Err(request.error(kind, detail));
+        }
         let fails = self.disk_fails(node, &request);
         let wall_ms = self.machine(node).clock.wall_ms(now);
         let disk = &mut self.machine_mut(node).disk;
@@ -291,7 +295,7 @@ impl State {
                 // Some platforms do not support this, and on others there is too much to write.
                 let supported = disk.sync_all_rng.chance(500_000);
                 if supported && !disk.params.lies {
-                    disk.tree.all_synced(below, &mut disk.faults);
+                    disk.tree.all_synced(below);
                 }
                 Ok(DiskResponse::All(supported))
             }
@@ -415,12 +419,12 @@ impl State {
                 Change::SetLen { .. } => None,
             });
         let (Some(at), true) = (written, disk.misdirect) else {
-            node_file.synced(below, &mut disk.faults);
+            node_file.synced(below);
             return;
         };
         disk.misdirect = false;
         let before = node_file.durable.read(at, SECTOR_BYTES);
-        node_file.synced(below, &mut disk.faults);
+        node_file.synced(below);
         let data = node_file.durable.read(at, SECTOR_BYTES);
         let mut hole = before.to_vec();
         hole.resize(data.len(), 0);

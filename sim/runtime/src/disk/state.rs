@@ -4,6 +4,7 @@ use super::SECTOR_BYTES;
 use super::directory::Inode;
 use super::params::{DiskOp, DiskParams, NextFailure};
 use super::perform::{DiskRequest, DiskResponse};
+use super::restriction::Restriction;
 use super::tree::Tree;
 use crate::net::Latency;
 use crate::random::Stream;
@@ -37,6 +38,7 @@ pub(crate) struct DiskState {
     hung: Vec<(DiskOp, u64)>,
     pub(super) failures: Vec<NextFailure>,
     pub(super) misdirect: bool,
+    pub(super) restriction: Option<Restriction>,
     /// The number of the lock that holds each lock file.
     pub(super) locks: BTreeMap<Inode, u64>,
     pub(super) next_lock: u64,
@@ -66,6 +68,7 @@ impl DiskState {
             hung: Vec::new(),
             failures: Vec::new(),
             misdirect: false,
+            restriction: None,
             locks: BTreeMap::new(),
             next_lock: 1,
         }
@@ -192,7 +195,7 @@ impl State {
     }
 
     /// Handles the end of a process. Each in-flight operation takes effect fully, partly or not at all. A
-    /// power loss then discards the page cache.
+    /// power loss then discards the page cache. After an exit, the kernel may evict failed writes.
     pub(crate) fn disk_process_ended(&mut self, node: NodeId, life: ProcessEvent) {
         let disk = &mut self.machine_mut(node).disk;
         let ops = std::mem::take(&mut disk.ops);
@@ -212,6 +215,8 @@ impl State {
         if life == ProcessEvent::PowerLost {
             disk.tree.crash(&mut disk.crashes);
             disk.failures.clear();
+        } else if life == ProcessEvent::Exited {
+            disk.tree.evict_failed_writes(&mut disk.crashes);
         }
         // Release any lock that one of those operations acquired.
         disk.locks.clear();

@@ -207,10 +207,10 @@ impl Tree {
     }
 
     /// Completes a `sync_all` that started at these change numbers.
-    pub(super) fn all_synced(&mut self, below: &[(Inode, u64)], rng: &mut Stream) {
+    pub(super) fn all_synced(&mut self, below: &[(Inode, u64)]) {
         for (inode, below) in below {
             match self.nodes.get_mut(inode) {
-                Some(Node::File(file)) => file.synced(*below, rng),
+                Some(Node::File(file)) => file.synced(*below),
                 Some(Node::Dir(dir)) => self.unlinked += dir.synced(*below),
                 // The inode has been removed since.
                 None => {}
@@ -224,6 +224,15 @@ impl Tree {
         for node in self.nodes.values_mut() {
             if let Node::File(file) = node {
                 file.sync_failed();
+            }
+        }
+    }
+
+    /// Drops some of the writes whose fsync has failed from the page cache.
+    pub(super) fn evict_failed_writes(&mut self, rng: &mut Stream) {
+        for node in self.nodes.values_mut() {
+            if let Node::File(file) = node {
+                file.evict_failed_writes(rng);
             }
         }
     }
