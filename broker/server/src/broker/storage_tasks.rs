@@ -90,7 +90,9 @@ impl StorageTasks {
             StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
         let health =
             DiskHealth { failure: dir_failure.clone(), space: space.clone(), stall: stall_watch.clone() };
-        let journal = Journal::start(rt, first_journal_file, settings, health);
+        let mut limited = settings.clone();
+        limited.journal_bytes = space.journal_bytes();
+        let journal = Journal::start(rt, first_journal_file, &limited, health);
 
         let (assignment_sender, assignments) = AssignmentSender::new();
         let (proposal_sender, proposals) = ProposalSender::new();
